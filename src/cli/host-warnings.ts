@@ -2,18 +2,29 @@
 import type { PutFunctionReply } from '../api/client/client.ts';
 import type { HostSettings } from '../packaging/builds/django.ts';
 import { hostUrl } from './host-url.ts';
+import { shellWord } from '../packaging/files/source.ts';
+import { commandText } from '../packaging/builds/step.ts';
 
 type Urls = Pick<PutFunctionReply, 'applicationUrl' | 'urls' | 'routeUrls'>;
 
-/** @param redeploy the command that deploys the same code again, given more flags */
+/** The command that deploys the same code again, given more flags. */
+export function redeploy(
+  source: readonly string[],
+  name: string,
+  command: readonly string[],
+): (flags: string) => string {
+  const end = command.length === 0 ? '' : ` -- ${command.map(shellWord).join(' ')}`;
+  return (flags) => `baton deploy ${commandText([...source, '--name', name])} ${flags}${end}`;
+}
+
 export function missingHostWarnings(
   { applicationUrl = '', routeUrls }: Urls,
-  redeploy: (flags: string) => string,
+  commandWith: (flags: string) => string,
 ): readonly string[] {
   const [, address] = /^\w+:\/\/([^/]+):\d+\/function\/[^/]+\/$/.exec(applicationUrl) ?? [];
   if (address === undefined || routeUrls.length > 0) return [];
   return [
-    `warning: links that start with / need a host name, and the cluster has no domain; point a DNS name HOST at ${address}, and run: ${redeploy('--set routes=HOST')}`,
+    `warning: links that start with / need a host name, and the cluster has no domain; point a DNS name HOST at ${address}, and run: ${commandWith('--set routes=HOST')}`,
   ];
 }
 

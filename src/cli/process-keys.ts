@@ -3,13 +3,11 @@ import { canonicalDocument } from '../api/client/client.ts';
 import { isMap } from '../lib/objects.ts';
 import { ALL_PROCESSES, type Commands, type PackagedTasks } from '../packaging/tasks/commands.ts';
 import { usage } from './flags.ts';
+import { isOneOff } from '../packaging/programs/procfile.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 type Processes = Readonly<Record<string, Document>>;
 type Change = { readonly key: string; readonly inner: string | undefined; readonly value: unknown };
-
-/** On Heroku, this line of a Procfile is for one-off commands. It would exit at once. */
-const CONSOLE = 'console';
 
 /** @param path `NAME` or `NAME.KEY` @param value undefined: unset */
 export function processChange(path: string, value: string | undefined): Change {
@@ -66,9 +64,10 @@ export function withTasks(document: Document, tasks: PackagedTasks | undefined, 
         `add one, as in --process ${name}=COMMAND; --procfile takes those of a Procfile`,
       );
   if (tasks === undefined) return document;
-  const processes = tasks.fromProcfile.includes(CONSOLE)
-    ? { ...before, [CONSOLE]: { count: 0, ...before[CONSOLE] } }
-    : before;
+  const oneOff = tasks.fromProcfile
+    .filter(isOneOff)
+    .map((name) => [name, { count: 0, ...before[name] }] as const);
+  const processes = { ...before, ...Object.fromEntries(oneOff) };
   return { ...withCommands({ ...document, processes }, commands), web: tasks.web };
 }
 

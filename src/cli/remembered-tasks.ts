@@ -1,16 +1,17 @@
 /** The part of the revision key `packaging` that records where the release command and the processes come from. */
 import { z } from 'zod';
 import { gainsDefault, hasDefault } from '../lib/defaults.ts';
-import { procfileLines } from '../packaging/programs/start-command.ts';
 import type { PackagedTasks } from '../packaging/tasks/commands.ts';
 import { usage } from './flags.ts';
 import type { Described } from './functions-file.ts';
-import { commandsOf, removedCommands, withCommands } from './process-keys.ts';
+import { processesOf, commandsOf, removedCommands, withCommands } from './process-keys.ts';
 import { changedSettings, type Change } from './settings.ts';
+import { isOneOff, procfileLines } from '../packaging/programs/procfile.ts';
+import type { ProcfileFacts } from '../core/model/procfile.ts';
 
 type Document = Described['document'];
 
-export interface StoredTasks {
+export interface StoredTasks extends ProcfileFacts {
   /** The names of the commands that follow the Procfile, and `web` if it is false because of that file. Undefined: the user has not decided. */
   readonly procfile?: false | readonly string[] | undefined;
   /** The lines of the Procfile that a flag has removed. */
@@ -23,6 +24,8 @@ export const storedTasks: z.ZodObject<{
   [Key in keyof StoredTasks]-?: z.ZodOptional<z.ZodType<StoredTasks[Key]>>;
 }> = z.object({
   procfile: z.union([z.literal(false), z.array(z.string())]).optional(),
+  inBash: z.array(z.string()).optional(),
+  uncounted: z.array(z.string()).optional(),
   omitted: z.array(z.string()).optional(),
   written: z.record(z.string(), z.string()).optional(),
 });
@@ -61,7 +64,12 @@ export function recallTasks(
   const settings = changedSettings(inForce && ownKeys(inForce, stored), changes);
   const omitted = new Set([...((asked === undefined && stored.omitted) || []), ...removedCommands(changes)]);
   const web = settings['web'] as boolean | undefined;
-  return { ...recalled, tasks: { ...tasks, own: commandsOf(settings), web, omitted: [...omitted] } };
+  // The cluster stores a count for each process, whether or not the user gave one.
+  const kept = Object.entries(processesOf(inForce ?? {})).filter(
+    ([name, { count = 1 }]) => count !== 1 || stored.uncounted?.includes(name) !== true,
+  );
+  const counted = countedIn(changedSettings({ processes: Object.fromEntries(kept) }, changes));
+  return { ...recalled, tasks: { ...tasks, counted, own: commandsOf(settings), web, omitted: [...omitted] } };
 }
 
 /** The keys in force as the user wrote them, without those of the Procfile. */
@@ -76,11 +84,26 @@ function ownKeys(inForce: Document, { procfile, written = {} }: StoredTasks): Do
   };
 }
 
-export function tasksToStore(
-  { buildKeys, tasks: request, document, path = '' }: Described,
-  tasks: PackagedTasks | undefined,
-): StoredTasks {
+function countedIn(document: Document): readonly string[] {
+  return Object.entries(processesOf(document)).flatMap(([name, { count }]) =>
+    count === undefined ? [] : [name],
+  );
+}
+
+export function procfileFacts(
+  { tasks: request, document }: Pick<Described, 'tasks' | 'document'>,
+  { fromProcfile, inBash }: PackagedTasks,
+): ProcfileFacts {
+  const counted = request?.counted ?? countedIn(document);
+  const uncounted = fromProcfile.filter(
+    (name) => name !== 'release' && !isOneOff(name) && !counted.includes(name),
+  );
+  return { ...(inBash && { inBash }), ...(uncounted.length > 0 && { uncounted }) };
+}
+
+export function tasksToStore(described: Described, tasks: PackagedTasks | undefined): StoredTasks {
   if (tasks === undefined) return {};
+  const { buildKeys, tasks: request, document, path = '' } = described;
   const { own = commandsOf(document), omitted = [], web = document['web'] } = request ?? {};
   const written = Object.entries(own)
     .map(([name, line]) => [tasks.commands[name] ?? line, line] as const)
@@ -91,6 +114,7 @@ export function tasksToStore(
   return {
     ...(follows !== undefined && { procfile: follows && followed }),
     ...(follows === true && omitted.length > 0 && { omitted }),
+    ...procfileFacts(described, tasks),
     ...(written.length > 0 && { written: Object.fromEntries(written) }),
   };
 }

@@ -121,7 +121,9 @@ export function packagingOf(described: Described, packaged: Packaged | undefined
       ? { isFile: true }
       : { kind: packaged.kind, passedWish: packaged.passedWish, procfile: tasks.procfile };
   const text = JSON.stringify({ ...facts, ...tasks, ...(hasKeys && { keys }) });
-  return text.length <= limits.commandWordChars ? text : JSON.stringify(facts);
+  return text.length <= limits.commandWordChars
+    ? text
+    : JSON.stringify({ ...facts, inBash: tasks.inBash, uncounted: tasks.uncounted });
 }
 
 interface Found {

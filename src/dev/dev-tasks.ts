@@ -2,6 +2,7 @@
 import type { Prepared } from '../cli/prepare.ts';
 import { commandsOf, processesOf, withCommands } from '../cli/process-keys.ts';
 import { limits } from '../lib/limits.ts';
+import { procfileFacts } from '../cli/remembered-tasks.ts';
 
 type Document = Prepared['document'];
 
@@ -23,9 +24,11 @@ export function devTasks(
     const graceMs = Math.min(Number(process['graceMs'] ?? limits.processGraceMs), MAX_GRACE_MS);
     return [name, { ...process, graceMs }] as const;
   });
+  const facts = packaged?.tasks === undefined ? {} : procfileFacts({ document }, packaged.tasks);
+  const stored = Object.keys(facts).length > 0 && { packaging: JSON.stringify(facts) };
   return {
     document: withCommands(
-      { ...document, processes: Object.fromEntries(processes) },
+      { ...document, ...stored, processes: Object.fromEntries(processes) },
       Object.fromEntries(commands),
     ),
     notes: isSkipped

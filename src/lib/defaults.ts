@@ -27,6 +27,10 @@ export const DEFAULTS = {
     release: '0.6',
     text: 'a Procfile also applies if it gets its commands after the first deployment',
   },
+  declaredServers: {
+    release: '0.6',
+    text: 'any declared server outranks a framework, and a script gets its packages',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

@@ -13,3 +13,7 @@ export function endOf(text: string, maxChars: number): string {
 
 /** The arguments that run a command line. */
 export const inShell = (line: string): readonly string[] => ['/bin/sh', '-c', line];
+
+/** A line for any shell that runs this line in bash where there is one. */
+export const preferringBash = (line: string): string =>
+  `exec "$(command -v bash || echo /bin/sh)" -c '${line.replaceAll("'", String.raw`'\''`)}'`;

@@ -23,7 +23,7 @@ import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
 import { Project, surroundingsIfUniform, type ProjectRequest } from './kinds/project.ts';
 import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
-import { projectWarnings } from './kinds/warnings.ts';
+import { migrationHint, projectWarnings } from './kinds/warnings.ts';
 import { fileStart, planFunction, type PackageOptions } from './package-function.ts';
 import { packagedPlan, type Packaged } from './packaged.ts';
 import { sourcesOf, type Code, type Plan } from './artifact/plan.ts';
@@ -33,6 +33,8 @@ import { pythonEnvironment } from './python/python.ts';
 import { taskLabel, type Commands } from './tasks/commands.ts';
 import { missingProgramWarnings, runnableCommands } from './tasks/lines.ts';
 import { variableFiles, variableValues } from './files/variable-files.ts';
+import { mayNeedBash } from './programs/shell-line.ts';
+import { affinityHint, buildAtStartHint } from './kinds/hints.ts';
 
 /** The outputs for which all files of the directory are packaged. */
 const WHOLE_DIRECTORY: ReadonlySet<Output['type']> = new Set([
@@ -75,6 +77,7 @@ export interface ShownPlan {
   /** The release command and the processes, by name. */
   readonly commands?: Commands;
   readonly unused: readonly Unused[];
+  readonly warning?: string;
 }
 
 /** @throws BatonError `invalid-argument` (nothing to run, or a step failed) or `too-large` */
@@ -86,10 +89,12 @@ async function packageWithWarnings(request: PathRequest): Promise<Packaged> {
   const { path, isInPlace = false } = request;
   const project = projectAt(request);
   const packaged = await (project === undefined ? packageFile(request) : packageProject(project, request));
-  const warnings = isInPlace
-    ? []
-    : await stateWarnings(project?.directory ?? path, () => surroundingsIfUniform(project ?? request));
-  return { ...packaged, notices: [...packaged.notices, ...secretWarnings(request, packaged), ...warnings] };
+  const notices = [...packaged.notices, ...secretWarnings(request, packaged)];
+  if (isInPlace) return { ...packaged, notices };
+  const code = project?.directory ?? path;
+  const [state] = await stateWarnings(code, () => surroundingsIfUniform(project ?? request));
+  const affinity = packaged.kind === 'site' ? undefined : affinityHint(code);
+  return { ...packaged, notices, hints: { ...packaged.hints, state, affinity } };
 }
 
 function secretWarnings({ buildSecrets = [] }: PathRequest, { isBuilt, kind }: Packaged): readonly string[] {
@@ -142,7 +147,9 @@ async function packageProject(original: Project, request: PathRequest): Promise<
   }
   const notices = [...planned.notices, ...packaged.notices];
   if (!isInPlace) notices.push(...projectWarnings(project, plan, packaged.kind));
-  return { ...packaged, notices, passedWish: planned.passedWish };
+  const migration = packaged.kind === 'site' ? undefined : migrationHint(project, plan);
+  const hints = { build: buildAtStartHint(project, plan), migration };
+  return { ...packaged, notices, hints, passedWish: planned.passedWish };
 }
 
 function isBuildable(project: Project): boolean {
@@ -155,7 +162,12 @@ export async function planOf(request: PathRequest): Promise<ShownPlan> {
   if (project !== undefined) {
     const planned = await planWithInterpreters(project);
     const shown = await shownPlan(planned);
-    return { ...shown, reasons: [...shown.reasons, ...planned.notices] };
+    const warning = buildAtStartHint(project, planned.plan);
+    return {
+      ...shown,
+      reasons: [...shown.reasons, ...planned.notices],
+      ...(warning !== undefined && { warning }),
+    };
   }
   const start = fileStart(request.path, request.command, request.formatKeys);
   return {
@@ -186,6 +198,7 @@ export function planLines({
   start,
   commands = {},
   unused,
+  warning,
 }: ShownPlan): string[] {
   const rows = [
     ...(platform === undefined ? [] : [['for', platform]]),
@@ -202,6 +215,7 @@ export function planLines({
   return [
     `${kind}: ${reasons.join('; ')}`,
     ...rows.map(([label = '', text]) => `  ${label.padEnd(8)} ${text}`),
+    ...(warning === undefined ? [] : [`  ${warning}`]),
   ];
 }
 
@@ -261,7 +275,13 @@ async function packageResult(
   const { kind, start } = await resultOf(plan, built, copy);
   const hasWeb = start.kind !== 'program' || start.command.length > 0;
   const commands = commandsOf(project, plan);
-  const tasks = { ...project.tasks, commands, web: hasWeb && request.tasks?.web };
+  const inBash = project.tasks.fromProcfile.filter((name) => mayNeedBash(commands[name] ?? ''));
+  const tasks = {
+    ...project.tasks,
+    commands,
+    ...(inBash.length > 0 && { inBash }),
+    web: hasWeb && request.tasks?.web,
+  };
   if (start.kind === 'image') {
     demandNoFormatKeys(request.formatKeys);
     const { platform } = (await project.surroundings()).workers;

@@ -7,6 +7,7 @@ import type { PackagedFunction } from './package-function.ts';
 import type { PackagedTasks } from './tasks/commands.ts';
 import { wholeArtifact, type Artifact } from './artifact/parts.ts';
 import type { Plan, Sources } from './artifact/plan.ts';
+import type { Hints } from './kinds/hints.ts';
 
 export interface Packaged extends Artifact {
   /** What follows from it in the function's document. */
@@ -45,6 +46,7 @@ export interface Packaged extends Artifact {
   readonly origin: string;
   /** What the user should know about it, one line each. */
   readonly notices: readonly string[];
+  readonly hints?: Hints;
 }
 
 export function packagedCode(packaged: PackagedFunction, origin: string): Packaged {

@@ -28,7 +28,10 @@ interface Described {
 
 /** Only a slow pull prints its progress. */
 const withoutProgress = (stderr: string): string =>
-  stderr.replaceAll(/^(?:\S+: (?:pulling|a cold start takes)|cluster|deployed in) .*\n/gm, '');
+  stderr.replaceAll(
+    /^(?:\S+: (?:pulling|a cold start takes|it stops when idle,|on some machines)|cluster|deployed in) .*\n/gm,
+    '',
+  );
 
 describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   const cluster = new TestCluster();

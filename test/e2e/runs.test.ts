@@ -216,3 +216,20 @@ it('the first release command is in the logs of its function, and is not listed 
   await deploy(name, {});
   expect(await cluster.json('runs', name)).toEqual({ rows: [] });
 });
+
+it('a Procfile runs in bash, and its tasks do not repeat', async () => {
+  const NAME = 'runs-procfile';
+  const lines = [
+    'release: [[ a == a ]] && echo migrate{d,}',
+    'seed: echo seed{ed,}',
+    'import: echo imported',
+  ];
+  folder.write({ [`${NAME}/Procfile`]: lines.join('\n') });
+  const { code, stderr } = await deploy(NAME, {});
+  expect(code, stderr).toBe(0);
+  expect(stderr).toContain('migrated');
+  expect(stderr).toContain('process import: exit 0; not restarted');
+  await cluster.json('restart', NAME);
+  expect((await run(NAME, 'seed')).stdout).toBe('seeded seed\n');
+  expect((await logged(NAME, 'imported')).match(/imported|seeded/g)).toEqual(['imported']);
+});

@@ -11,7 +11,6 @@ import type { Context } from '../context.ts';
 import { printable } from '../terminal.ts';
 
 const MAX_KEYS = 8;
-const SLOW_START_MS = 300;
 
 /** `hello, generation 4` or `hello, unchanged`, then a line about the revision. */
 export function versionText(reply: PutFunctionReply): string {
@@ -81,31 +80,6 @@ export function tellTrial(context: Context, { name, trialSkipped, notCloned }: P
       printable(`${name}: not cloned, so each sandbox boots: ${notCloned} (docs/functions/clones.md)`),
     );
   if (trialSkipped !== '') context.progress(`${name}: registered without a trial start: ${trialSkipped}`);
-}
-
-/** Any value of the key, 0 included, shows that the user has decided. */
-export function suggestPausing(
-  context: Pick<Context, 'progress'>,
-  { name, trialStartMs = 0, notCloned }: Pick<PutFunctionReply, 'name' | 'trialStartMs' | 'notCloned'>,
-  document: Readonly<Record<string, unknown>>,
-): void {
-  if (trialStartMs <= SLOW_START_MS || document['keepPausedMs'] !== undefined) return;
-  // The trial has waited for its template, and later starts do not.
-  if (String(document['clone']) === 'true' && notCloned === undefined) return;
-  context.progress(
-    `${name}: a cold start takes ${trialStartMs} ms; keepPaused pauses idle sandboxes, which then resume in milliseconds: --set keepPaused=1h (docs/functions/scaling.md)`,
-  );
-}
-
-/** A worker reports `isClonable` only for a function without the key. */
-export function suggestClones(
-  context: Pick<Context, 'progress'>,
-  { name, trialStartMs = 0, isClonable }: Pick<PutFunctionReply, 'name' | 'trialStartMs' | 'isClonable'>,
-): void {
-  if (trialStartMs <= SLOW_START_MS || isClonable !== true) return;
-  context.progress(
-    `${name}: each sandbox boots for ${trialStartMs} ms; clones of a loaded process start in milliseconds: --set clone=true (docs/functions/clones.md)`,
-  );
 }
 
 export function warnLaggards(context: Context, name: string, laggards: readonly string[]): void {

@@ -18,6 +18,7 @@ import {
 import { prepareAll, putFunctions } from './put-functions.ts';
 import { certificateLines } from './https.ts';
 import { triggerLines } from './trigger.ts';
+import { tellHints } from '../hints.ts';
 
 interface ApplyFlags {
   readonly file: readonly string[];
@@ -60,6 +61,11 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
     warnOfTriggers(context, reply);
     warnLaggards(context, reply.name, reply.laggards);
   }
+  const withCode = deployed.filter((one) => one.described.packaged !== undefined);
+  tellHints(
+    context,
+    withCode.map((one) => ({ ...one.described, reply: one.reply })),
+  );
   context.value(replies.map(outcomeOf), () =>
     replies
       .flatMap((reply) => [

@@ -8,6 +8,7 @@ import { recall } from '../remembered.ts';
 import type { Change } from '../settings.ts';
 import { localSurroundings } from '../surroundings.ts';
 import { printable } from '../terminal.ts';
+import { functionName } from '../../lib/ids.ts';
 
 /** The last two parameters are those of `clusterSurroundings`. */
 export async function printPlans(
@@ -19,6 +20,7 @@ export async function printPlans(
   const { planLines, planOf } = await import('../../packaging/package-path.ts');
   const rows = [];
   for (const given of functions) {
+    functionName(given.document.name ?? '', `${given.where}name`);
     const described = await recall(context, given, { changes, isPlan: true });
     const { document, path } = described;
     const name = String(document.name);

@@ -13,8 +13,7 @@ import { canaryText } from '../figures.ts';
 import { formatKeysOf, isFormatChange } from '../format-keys.ts';
 import type { Described } from '../functions-file.ts';
 import { hostUrl, inPrintedOrder } from '../host-url.ts';
-import { djangoWarnings, missingHostWarnings } from '../host-warnings.ts';
-import { commandText } from '../../packaging/builds/step.ts';
+import { redeploy, djangoWarnings, missingHostWarnings } from '../host-warnings.ts';
 import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
@@ -30,8 +29,6 @@ import {
   keysText,
   noteKeptSettings,
   outcomeOf,
-  suggestClones,
-  suggestPausing,
   tellNotices,
   tellTrial,
   versionText,
@@ -45,6 +42,8 @@ import { putCode, type Wanted } from './put-code.ts';
 import { prepareAll, putFunctions, type Deployed, type PutFlags } from './put-functions.ts';
 import { certificateLines } from './https.ts';
 import { triggerLines } from './trigger.ts';
+import { tellHints } from '../hints.ts';
+import type { Hints } from '../../packaging/kinds/hints.ts';
 
 interface DeployFlags extends SettingFlags, PutFlags, PreviewFlags, BuildFlags {
   readonly plan?: boolean;
@@ -159,15 +158,17 @@ async function deploy(
   const source = flags.image === undefined ? [path ?? []].flat() : ['--image', flags.image];
   for (const { reply, described } of deployed) {
     tell(context, reply, described, flags);
-    tellNotices(context, reply.name, [
-      ...(flags.preview === undefined
-        ? missingHostWarnings(reply, redeploy(source, reply.name, command))
-        : []),
-      ...djangoWarnings(described.packaged?.hostSettings, reply),
-    ]);
+    tellNotices(context, reply.name, djangoWarnings(described.packaged?.hostSettings, reply));
   }
-  for (const [file, names] of untakenVariables(deployed.map(({ described }) => described)))
-    context.progress(`variables in ${file} are not set: ${keysText(names)}; --env-file ${file} sets them`);
+  const untaken = untakenVariables(deployed.map(({ described }) => described));
+  tellHints(
+    context,
+    deployed.map(({ reply, described }, i) => {
+      const [host] =
+        flags.preview === undefined ? missingHostWarnings(reply, redeploy(source, reply.name, command)) : [];
+      return { ...described, reply, hints: { host, ...(i === 0 && variableHints(untaken)) } };
+    }),
+  );
   await printOutcome(context, deployed, flags);
   context.progress(summaryLine(context, performance.now()));
 }
@@ -198,13 +199,14 @@ async function printOutcome(
   demandCompleted(ended);
 }
 
-function redeploy(
-  source: readonly string[],
-  name: string,
-  command: readonly string[],
-): (flags: string) => string {
-  const end = command.length === 0 ? '' : ` -- ${commandText(command)}`;
-  return (flags) => `baton deploy ${commandText([...source, '--name', name])} ${flags}${end}`;
+/** A new variable makes it a new hint. */
+function variableHints(untaken: ReturnType<typeof untakenVariables>): Hints {
+  return Object.fromEntries(
+    [...untaken].map(([file, names]) => [
+      `variables ${names.join(' ')}`,
+      `variables in ${file} are not set: ${keysText(names)}; --env-file ${file} sets them`,
+    ]),
+  );
 }
 
 /** After a cancellation, `traffic` stays that of the deployment. */
@@ -354,8 +356,6 @@ function tell(
   tellTrial(context, reply);
   noteKeptSettings(context, reply);
   warnOfTriggers(context, reply);
-  suggestPausing(context, reply, document);
-  suggestClones(context, reply);
   warnLaggards(context, name, laggards);
   if (canary !== undefined && reply.canary === undefined)
     context.progress(`${name}: no canary, because there is no other revision to compare it with`);

@@ -61,7 +61,10 @@ function failureOf({
   if (state === 'failing')
     return new BatonError('trial-failed', `${subject} keeps exiting: ${reason}`, {
       fields: { process, log },
-      hint: `deploy a fix${revision > 1 ? `, or run baton rollback ${name}` : ''}`,
+      hint:
+        reason === 'exit 0'
+          ? `if it is a one-off task, deploy with --scale ${process}=0`
+          : `deploy a fix${revision > 1 ? `, or run baton rollback ${name}` : ''}`,
     });
   return new BatonError(
     state === 'waiting' ? 'no-capacity' : 'timeout',

@@ -102,6 +102,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
         canary: flags.canary,
         stepMs: flags.step,
         waits: flags.wait !== false,
+        hints: packaged.hints,
         ...authorship,
       };
       const reply = await deploying(context, client, { name, packaged }, () =>

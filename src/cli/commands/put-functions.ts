@@ -157,7 +157,7 @@ async function put(
     stepMs: step,
     waits: wait !== false,
     ...authorship,
-    ...(packaged && { origin: packaged.origin }),
+    ...(packaged && { origin: packaged.origin, hints: packaged.hints }),
   };
   const sent = await withUsableDefaults(context, client, document, wsgi);
   return putDocument(context, client, sent, options);

@@ -1,6 +1,13 @@
 /** Sends a deployment. Its release command runs first, with its output here, and its processes are waited for afterwards. */
 import { systemClock } from '../../adapters/system/clock.ts';
-import type { ApiClient, PutFunctionReply, PutOptions, ReadRunReply, Run } from '../../api/client/client.ts';
+import type {
+  ApiClient,
+  ProcessState,
+  PutFunctionReply,
+  PutOptions,
+  ReadRunReply,
+  Run,
+} from '../../api/client/client.ts';
 import { readToEnd } from '../../api/client/run-streams.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -11,6 +18,9 @@ import { counted } from '../quantities.ts';
 import { printable } from '../terminal.ts';
 import { demandRunningProcesses } from './processes.ts';
 import { withPulls } from './pulls.ts';
+import { withObservedPort } from './observed-port.ts';
+import { tellCauses } from '../hints.ts';
+import type { Hints } from '../../packaging/kinds/hints.ts';
 
 const WAIT_EVERY_MS = 500;
 
@@ -27,16 +37,18 @@ export async function putDocument(
   context: Context,
   client: ApiClient,
   document: Document,
-  given: PutOptions & { readonly waits: boolean },
+  given: PutOptions & { readonly waits: boolean; readonly hints?: Hints | undefined },
   deployment: Deployment = {},
 ): Promise<PutFunctionReply> {
-  const { waits, ...rest } = given;
+  const { waits, hints, ...rest } = given;
   const hasRelease = document['release'] !== undefined;
   if (hasRelease) deployment.releaseId ??= await client.newRequestId();
   const options = { ...rest, releaseId: deployment.releaseId };
   const reply = await withPulls(context, client, document, async () => {
     if (hasRelease) await release(context, client, document, options, deployment);
-    return client.putFunction(document, options).catch((error: unknown) => {
+    const put = (sent: Document): Promise<PutFunctionReply> => client.putFunction(sent, options);
+    return withObservedPort(context, client, document, put).catch((error: unknown) => {
+      tellCauses(context, String(document['name']), hints, error);
       if (!isBatonError(error) || error.fields['release'] !== (deployment.shown ?? '')) throw error;
       const { log: _printed, ...fields } = error.fields;
       throw new BatonError(error.code, error.message, {
@@ -47,10 +59,16 @@ export async function putDocument(
   });
   if (waits && document['processes'] !== undefined) {
     const processes = await demandRunningProcesses(context, client, reply.name, reply.revision);
-    for (const { name, running } of processes)
-      context.progress(`${reply.name}: process ${name}: ${counted(running, 'instance')} running`);
+    for (const process of processes)
+      context.progress(`${reply.name}: process ${process.name}: ${stateText(process)}`);
   }
   return reply;
+}
+
+function stateText({ function: owner, name, count, running, reason }: ProcessState): string {
+  if (count > 0) return `${counted(running, 'instance')} running`;
+  if (reason === '') return `0 instances running; baton run ${owner} ${name} runs it once`;
+  return `${reason}; it runs again with the next revision or leader, unless you add --scale ${name}=0`;
 }
 
 /** The deployment then gets the outcome from the leader, whatever was seen here. */

@@ -9,11 +9,12 @@ import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { inShell, shortened } from '../../lib/text.ts';
+import { shortened } from '../../lib/text.ts';
 import { until } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { startOnce, untilReconciled, type Claimer } from './claims.ts';
 import { exchange } from './exchange.ts';
+import { argvOf } from '../../core/model/procfile.ts';
 
 const WAIT_EVERY_MS = 250;
 /** Besides its timeout: the wait for `begin`, its grace period, and a margin for the clocks of two leaders. */
@@ -173,5 +174,10 @@ function taskPlan(
 ): TaskPlan {
   const command = shortened(line, limits.taskCommandChars);
   const task = { kind: 'release', name: 'release', function: name, uid, number, command } as const;
-  return { task: { ...task, graceMs: limits.runGraceMs, request }, spec, generation, argv: inShell(line) };
+  return {
+    task: { ...task, graceMs: limits.runGraceMs, request },
+    spec,
+    generation,
+    argv: argvOf(spec.scaling, 'release', line),
+  };
 }

@@ -4,7 +4,7 @@ import type { RunRequest, RunsBackend, StartedRun } from '../../api/server/runs-
 import type { TaskPlan } from '../../core/leader/tasks/tasks.ts';
 import type { RunRow } from '../../core/leader/types.ts';
 import { canonical } from '../../core/metadata/canonical.ts';
-import { mainRevision } from '../../core/model/function.ts';
+import { type ScalingSpec, mainRevision } from '../../core/model/function.ts';
 import { stampOf, withSecretsStamp } from '../../core/model/secret.ts';
 import { SHELL, type TaskReply, type TaskRequest } from '../../core/model/task.ts';
 import { reaches, type ApiToken } from '../../core/model/token.ts';
@@ -19,6 +19,7 @@ import { remainingOutdated } from '../secrets/rollout.ts';
 import { inTurn, startOnce, untilReconciled } from './claims.ts';
 import { exchange } from './exchange.ts';
 import type { Releases } from './releases.ts';
+import { argvOf } from '../../core/model/procfile.ts';
 
 /** An interactive shell ignores SIGTERM. */
 const TERMINAL_GRACE_MS = 2_000;
@@ -98,6 +99,14 @@ function textOf(command: readonly string[]): string {
   return (program === '/bin/sh' && flag === '-c' ? line : command).join(' ') || 'sh';
 }
 
+/** As on Heroku, the name of a process stands for its command. With arguments it is a program, which may have the same name. */
+function argvOfRun(scaling: ScalingSpec, command: readonly string[]): readonly string[] {
+  const [name] = command;
+  if (name === undefined) return SHELL;
+  const line = command.length === 1 ? scaling.processes?.[name]?.command : undefined;
+  return line === undefined ? command : argvOf(scaling, name, line);
+}
+
 function planOf(term: Leadership, request: RunRequest, key: string, by: ApiToken): TaskPlan {
   const { name, command, timeoutMs, isAttached, terminal } = request;
   const { state } = term.raft;
@@ -128,7 +137,7 @@ function planOf(term: Leadership, request: RunRequest, key: string, by: ApiToken
     },
     spec: withSecretsStamp(revision.spec, stampOf(state.tables.secrets.of(name).live)),
     generation: revision.generation,
-    argv: command.length === 0 ? SHELL : command,
+    argv: argvOfRun(revision.spec.scaling, command),
     env: terminal === undefined ? [] : [{ name: 'TERM', value: request.term }],
   };
 }

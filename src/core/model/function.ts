@@ -190,7 +190,7 @@ export interface ScalingSpec {
   readonly placement: PlacementStrategy | 'default';
   /** Sorted by name. A worker must have all of these labels. */
   readonly selector: readonly Label[];
-  /** The kind and the build keys of its deployment, for the command line. It is in this part because no other process needs it. */
+  /** The kind and the build keys of its deployment, for the command line. The leader reads only the facts of procfile.ts. */
   readonly packaging?: string | undefined;
   /** A line for the shell, which runs before the trial. */
   readonly release?: string | undefined;

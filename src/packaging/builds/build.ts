@@ -15,6 +15,7 @@ import { runCommand } from './run-command.ts';
 import { runStep } from './run-step.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 import { withTool } from './tools.ts';
+import { readSourceText } from '../../config/text.ts';
 
 const PROGRESS_CHARS = 100;
 /** An installation of another format is repeated. */
@@ -188,7 +189,7 @@ function pathsOutside(directory: string, root: string, others: readonly string[]
 /** Whether it is a file of variables that sets one of the function's secrets. */
 function hasSecret(path: string, { secrets }: Surroundings): boolean {
   if (!/^\.env|\.env$|^\.dev\.vars/.test(basename(path)) || statOf(path)?.isFile() !== true) return false;
-  const names = readFileSync(path, 'utf8').matchAll(/^\s*(?:export\s+)?(\w+)\s*=/gm);
+  const names = readSourceText(path).matchAll(/^\s*(?:export\s+)?(\w+)\s*=/gm);
   return [...names].some(([, name = '']) => secrets.includes(name));
 }
 

@@ -1,7 +1,7 @@
 /** Builds a Dockerfile on this machine, and saves the image as an archive. */
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { isOnPath } from '../../os/machine.ts';
@@ -9,6 +9,7 @@ import { toolMissing } from '../../sandbox/images/skopeo.ts';
 import { invalidPath } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
 import { commandText, type ImageStep, type WorkCopy } from './step.ts';
+import { readSourceText } from '../../config/text.ts';
 
 const BUILDERS = ['docker', 'podman', 'buildah'];
 const PROBE_MS = 5_000;
@@ -20,7 +21,7 @@ const SNAP_HINT =
 export async function imageStep(project: Project, file: string): Promise<ImageStep> {
   const { workers, variables, secrets } = await project.surroundings();
   const { platform } = workers;
-  const declared = readFileSync(join(project.directory, file), 'utf8').match(/(?<=^ *ARG +)\w+/gim) ?? [];
+  const declared = readSourceText(join(project.directory, file)).match(/(?<=^ *ARG +)\w+/gim) ?? [];
   // Without a value, the builder reads the variable.
   const args = [...new Set(declared)].filter(
     (name) => Object.hasOwn(variables, name) && !secrets.includes(name),
@@ -98,7 +99,7 @@ function defaultRegistry(scratch: string): Readonly<Record<string, string>> {
     '/etc/containers/registries.conf',
   ];
   const file = files.find((one) => one !== undefined && existsSync(one));
-  const text = file === undefined ? '' : readFileSync(file, 'utf8');
+  const text = file === undefined ? '' : readSourceText(file);
   // The second form is that of the file's first version, which cannot be mixed with the key.
   if (/^\s*(?:unqualified-search-registries|\[registries\b)/m.test(text)) return {};
   const completed = join(scratch, 'registries.conf');

@@ -1,5 +1,5 @@
 /** Decides whether a project runs as it is, or needs an installation and a build first. */
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import { build, type BuildFailure } from 'esbuild';
 import type { Project } from '../kinds/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
@@ -10,9 +10,12 @@ import { declaredDependencies, hasNodePackages, nodeSteps } from './node-steps.t
 import { pythonSteps, pythonToolSteps } from './python-steps.ts';
 import { staleOutput } from './stale-output.ts';
 import { commandStep, hasSteps, joinedSteps, NO_STEPS, withReason, type Steps } from './step.ts';
+import { callsIn, type Call } from '../programs/shell-line.ts';
+import { followsAnyServer, withoutUtilities } from '../kinds/declared.ts';
+import { headOf, statOf } from '../files/source.ts';
 
-const RUNS_FILE = /^(?:\w+=\S* +)*node +(?:--\S+ +)*([\w./-]+)(?: [^;&|]*)?$/;
-const NAMES_OUTPUT = /^[^;&|]* (?:\.\/)?(dist|build|out|\.output)(?:[/ ][^;&|]*)?$/;
+const OUTPUTS = ['dist', 'build', 'out', '.output'];
+const SCRIPT_BYTES = 8_192;
 const RUNS_NODE = /\b(?:node|npm|npx|yarn|pnpm|tsx)\b/;
 const RUNS_PYTHON = /\b(?:python3?|mkdocs|sphinx-build|pelican)\b/;
 
@@ -35,15 +38,25 @@ export async function stepsIfUnprepared(project: Project, ...entries: readonly s
 
 /** The same for a line of the shell. It needs a build if it names a module or a build's output that does not exist. */
 export function stepsForLine(project: Project, line: string): Promise<Steps> {
-  const name = RUNS_FILE.exec(line)?.[1];
+  const calls = withoutUtilities(callsIn(line));
+  // An earlier command may create the files of a later one.
+  const only = calls.length === 1 ? calls[0] : undefined;
+  const name = only && moduleOf(only);
   const entry = name === undefined ? undefined : findModule(join(project.directory, name));
-  const output = name ?? NAMES_OUTPUT.exec(line)?.[1];
+  const output =
+    name ?? OUTPUTS.find((at) => only?.words.slice(1).some((word) => join(word).split('/')[0] === at));
   const isMissing =
     output !== undefined && entry === undefined && (name !== undefined || !project.has(output));
   const isUnbuilt = isMissing && project.script('build') !== undefined;
   return isUnbuilt && project.mayBuild
     ? nodeSteps(project)
     : stepsIfUnprepared(project, ...(entry === undefined ? modulesRunBy(project, line) : [entry]));
+}
+
+/** The FILE of `node FILE`. */
+function moduleOf({ words: [program, ...args], directory }: Call): string | undefined {
+  const file = args.find((word) => !word.startsWith('--')) ?? '-';
+  return program !== 'node' || file.startsWith('-') || file.includes('$') ? undefined : join(directory, file);
 }
 
 /** Empty unless each command of the line is `node` with a module that exists, and the project has nothing but tools to install. */
@@ -55,23 +68,40 @@ function modulesRunBy(project: Project, line: string): readonly string[] {
     Object.keys(scripts).some((name) => /build$|install$/.test(name))
   )
     return [];
-  const modules = line.split(/&&|;/).map((command) => {
-    const name = RUNS_FILE.exec(command.trim().replace(/^exec /, ''))?.[1];
+  const modules = withoutUtilities(callsIn(line)).map((call) => {
+    const name = moduleOf(call);
     return name === undefined ? undefined : findModule(join(directory, name));
   });
   return modules.every((module) => module !== undefined) ? modules : [];
 }
 
-/** A command that runs a file of the project, such as ./serve, needs no packages unless a build is asked for. */
+/** A command that runs a compiled program, such as ./serve, needs no packages unless a build is asked for. */
 export async function stepsForCommand(project: Project, line: string): Promise<Steps> {
   if (RUNS_NODE.test(line)) return stepsForLine(project, line);
-  if (!project.isBuildAsked && /^\S*\/\S*(?<!\.sh|\.py)(?: |$)/.test(line)) return NO_STEPS;
+  const [first] = withoutUtilities(callsIn(line));
+  if (!project.isBuildAsked && first !== undefined && needsNoPackages(project, first)) return NO_STEPS;
   const python = await pythonSteps(project, { line });
   if (hasSteps(python)) return python;
   const isOfPython = project.has('requirements.txt') || project.has('pyproject.toml');
-  const needsNothing = isOfPython || isRunnable(project.directory, line);
+  const startsNode = first !== undefined && RUNS_NODE.test(scriptOf(project, first));
+  const needsNothing = isOfPython || (isRunnable(project.directory, line) && !startsNode);
   const isInstalled = project.has('node_modules') && !isOfPython;
   return needsNothing && !isInstalled && !project.isBuildAsked ? NO_STEPS : stepsForLine(project, line);
+}
+
+/** Whether it runs a compiled program by its path. */
+function needsNoPackages(project: Project, call: Call): boolean {
+  const [program = ''] = call.words;
+  return (
+    program.includes('/') && !['.sh', '.py'].includes(extname(program)) && scriptOf(project, call) === ''
+  );
+}
+
+/** The beginning of the project's script that the call runs. Empty for any other program. */
+function scriptOf(project: Project, { words: [program = ''], directory }: Call): string {
+  const file = join(project.directory, directory, program);
+  const head = statOf(file)?.isFile() === true ? headOf(file, SCRIPT_BYTES) : '';
+  return head.startsWith('#!') && followsAnyServer(project) ? head : '';
 }
 
 /**

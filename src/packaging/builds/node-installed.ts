@@ -1,5 +1,5 @@
 /** Checks the packages that a Node project has installed against its pins and the workers' platform. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import semver from 'semver';
 import { OWN_PLATFORM } from '../../os/machine.ts';
@@ -11,6 +11,7 @@ import { surroundingsIfUniform, type Project } from '../kinds/project.ts';
 import { findPackage, locatePackage, manifestOf, packageOf } from '../node/installed-packages.ts';
 import { isNative, runsOn, withDependencies } from './native-packages.ts';
 import { managerOf } from './package-manager.ts';
+import { readSourceText } from '../../config/text.ts';
 
 /** Each finds the name and the version of all packages. npm's file is JSON, whose entries have the version before any other table. */
 const NPM_ENTRY = /node_modules\/((?:@[^/"]+\/)?[^/"]+)":\s*\{[^{}]*?"version":\s*"([^"]+)"/g;
@@ -57,7 +58,7 @@ async function lockMismatch(directory: string, installed: readonly string[]): Pr
   const pattern = LOCK_ENTRIES[lock];
   if (pattern === undefined) return undefined;
   const locked = new Map<string, readonly string[]>();
-  for (const [, name = '', version = ''] of readFileSync(join(root, lock), 'utf8').matchAll(pattern))
+  for (const [, name = '', version = ''] of readSourceText(join(root, lock)).matchAll(pattern))
     locked.set(name, [...(locked.get(name) ?? []), version]);
   for (const path of installed) {
     const { version } = manifestOf(path);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { detect } from 'package-manager-detector/detect';
 import semver from 'semver';
 import { manifestOf } from '../node/installed-packages.ts';
-import { headOf, statOf } from '../files/source.ts';
+import { headTextOf, statOf } from '../files/source.ts';
 import type { ProductionQuery, Tool } from './step.ts';
 
 interface Row {
@@ -102,12 +102,13 @@ export const NODE_LOCKS: readonly string[] = [
 ];
 
 export async function managerOf(root: string): Promise<Manager> {
-  const detected = ROWS[(await detect({ cwd: root, stopDir: root }))?.agent ?? ''];
+  const packageJsonParser = (): object => manifestOf(root);
+  const detected = ROWS[(await detect({ cwd: root, stopDir: root, packageJsonParser }))?.agent ?? ''];
   const { program, locks } = detected ?? NPM;
   const lock = locks.find((name) => statOf(join(root, name))?.isFile());
   if (detected === undefined)
     return lock === undefined ? NPM : { ...NPM, lock, install: ['ci', ...NPM_FLAGS] };
-  const head = lock === undefined ? '' : headOf(join(root, lock));
+  const head = lock === undefined ? '' : headTextOf(join(root, lock), 512);
   const row = program === 'yarn' && head.includes('__metadata') ? BERRY : detected;
   const declared = declaredVersions(root, program);
   const ofLock = row.versionsOf?.(head);

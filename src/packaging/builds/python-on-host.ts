@@ -8,6 +8,7 @@ import { isForDevelopment, isPython } from '../files/references.ts';
 import { PythonModules } from '../python/probe.ts';
 import { scriptSource } from '../python/scripts.ts';
 import { namesOf, type Requirements } from './python-requirements.ts';
+import { programsIn } from '../programs/shell-line.ts';
 
 /** A fresh clone lacks a module in its first files, so the others need not be parsed. */
 const FILES_PER_PROBE = 50;
@@ -32,11 +33,13 @@ export function runsOnHost(
   const { packages, lacksImport } = missing;
   if (lacksImport)
     return packages.length === 0 && listed.every(({ name, path }) => name !== '' && path === undefined);
-  const words = new Set([/\W+/, /\s+/].flatMap((between) => line.toLowerCase().split(between)));
-  const program = line.split(/\s+/).find((word) => !word.includes('=')) ?? '';
+  const calls = programsIn(line.toLowerCase());
+  const words = new Set(calls.flatMap((call) => call.words).flatMap((word) => [word, ...word.split(/\W+/)]));
+  const [program = 'python'] = calls[0]?.words ?? [];
   // A shell script may start any of them, and Django imports packages by their names in its settings.
   const isOpaque =
-    /\.sh\b/.test(line) || (/^[\w-]+$/.test(program) && !program.startsWith('python') && !isOnPath(program));
+    [...words].some((word) => word.endsWith('.sh')) ||
+    (!program.includes('/') && !program.includes('.') && !program.startsWith('python') && !isOnPath(program));
   const isUsed = (name: string): boolean =>
     isOpaque || words.has(name) || (project.has('manage.py') && name !== 'gunicorn');
   return !packages.some(isUsed);

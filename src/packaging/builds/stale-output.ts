@@ -3,7 +3,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { GitIgnore } from '../files/git-ignore.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { ownFiles } from '../files/own-files.ts';
-import { headOf, statOf } from '../files/source.ts';
+import { headTextOf, headOf, statOf } from '../files/source.ts';
 import { manifestOf, packageOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { withDependencies } from './native-packages.ts';
@@ -112,7 +112,7 @@ function isWritten(directory: string, path: string): boolean {
   );
   const run = lines.flatMap((line) => line.match(/(?<=\b(?:node|tsx|sh|bash) +)[\w./-]+/g) ?? []);
   const text = (name: string): string =>
-    statOf(join(directory, name))?.isFile() === true ? headOf(join(directory, name), READ_BYTES) : '';
+    statOf(join(directory, name))?.isFile() === true ? headTextOf(join(directory, name), READ_BYTES) : '';
   const outDir = /"outDir"\s*:\s*"(.*?)"/.exec(text('tsconfig.json'))?.[1] ?? '';
   const words = [...lines, ...run.map(text), outDir].flatMap((one) => one.split(/[^\w.-]+/));
   return basename(path) !== 'src' && words.includes(basename(path));

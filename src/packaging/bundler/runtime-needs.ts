@@ -1,10 +1,11 @@
 /** What a bundled module needs at run time that is not in the bundle. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { BuildResult } from 'esbuild';
 import { looksBeside, looksFromOthers } from './beside.ts';
 import { hasAddon, packageOf, type InstalledPackages } from '../node/installed-packages.ts';
 import { namedPackages, packagesInTexts } from './runtime-names.ts';
+import { readSourceText } from '../../config/text.ts';
 
 /** Node's modules by which code reads a file. */
 const FILE_MODULES = /^(?:node:)?(?:fs|fs\/promises|child_process|worker_threads|cluster|sqlite|wasi)$/;
@@ -59,7 +60,7 @@ export function runtimeNeeds(output: Output, root: string, packages: InstalledPa
     if (looksBeside(file) || (!seen.has(directory) && hasAddon(directory))) needed.add(directory);
     seen.add(directory);
   }
-  const code = own.map((file) => readFileSync(file, 'utf8')).join('\n');
+  const code = own.map((file) => readSourceText(file)).join('\n');
   const named = namedPackages(output.warnings, root, code, packages);
   const loader = STARTS_MODULES.test(code) ? 'own' : named.loader;
   const isOwnReader = loader === 'own' || READS_FILES.test(code);

@@ -1,5 +1,5 @@
 /** The file or directory that a user named, and the text of modules. */
-import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
+import { closeSync, openSync, readSync, statSync, type Stats } from 'node:fs';
 import { resolve } from 'node:path';
 import { decodeLeniently, readSourceText } from '../../config/text.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -40,7 +40,7 @@ export function statOf(path: string): Stats | undefined {
 /** Without lines that are comments, whose examples would be taken for code. Empty for a file in one of Yarn's zip archives. */
 export function codeOf(file: string): string {
   if (statOf(file) === undefined) return '';
-  return readFileSync(file, 'utf8').replaceAll(/^[ \t]*(?:\*|\/\/|\/\*).*$/gm, '');
+  return readSourceText(file).replaceAll(/^[ \t]*(?:\*|\/\/|\/\*).*$/gm, '');
 }
 
 /** The beginning of a file that may be text, in the encodings that editors save. */

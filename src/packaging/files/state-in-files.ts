@@ -1,11 +1,11 @@
-/** Warns of a project that keeps state in files. Each sandbox has its own files, and they end with it. */
+/** Warns of a project that keeps state in files. Each sandbox has its own files, and they end with it. Jails also report the files that they discard. */
 import { basename, join, relative } from 'node:path';
 import { listed } from './file-choice.ts';
 import type { Surroundings } from '../kinds/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { ownFiles } from './own-files.ts';
 import { isForDevelopment, referencesIn } from './references.ts';
-import { headOf, statOf } from './source.ts';
+import { headOf, headTextOf, statOf } from './source.ts';
 
 const MAX_READ_FILES = 300;
 /** Packages and modules of Node and Python. */
@@ -57,7 +57,7 @@ function signsOfState(path: string): readonly string[] {
       ...code.flatMap(({ imports }) => imports),
     ].filter((name) => STORES.has(name)),
     ...(own.includes(goModule)
-      ? (headOf(goModule, 65_536)
+      ? (headTextOf(goModule, 65_536)
           .replaceAll(/.*\/\/ indirect/g, '')
           .match(GO_STORES) ?? [])
       : []),
@@ -66,7 +66,7 @@ function signsOfState(path: string): readonly string[] {
       .map((file) => basename(file)),
     ...code
       .flatMap(({ paths }) => paths.flatMap(({ parts }) => parts))
-      .filter((part) => DATABASE_PATH.test(part) || /^(?:\.\/)?uploads\/?$/.test(part))
+      .filter((part) => DATABASE_PATH.test(part))
       .map((part) => part.replace(/^(?:\.\.?\/)+/, '')),
     ...directories.map((directory) => `${relative(path, directory)}/`).filter((name) => UPLOADS.test(name)),
   ]);

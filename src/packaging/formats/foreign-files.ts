@@ -1,5 +1,5 @@
 /** Recognizes the deployment files of SAM, the Serverless Framework, OpenFaaS and Knative. baton does not import them, but derives the commands that replace them. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import type { BatonError } from '../../lib/errors.ts';
@@ -8,6 +8,7 @@ import { isMap } from '../../lib/objects.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { invalidPath, shellWord, statOf } from '../files/source.ts';
+import { readSourceText } from '../../config/text.ts';
 
 const SERVERLESS_FILES = ['serverless.yml', 'serverless.yaml'];
 const FILES = ['template', 'stack', 'service'].flatMap((name) => [`${name}.yaml`, `${name}.yml`]);
@@ -63,7 +64,7 @@ export function serverlessFunctionsIn(
   shown: string,
 ): { readonly file: string; readonly functions: readonly ForeignFunction[] } | undefined {
   const [file] = filesIn(shown, SERVERLESS_FILES);
-  const functions = file === undefined ? undefined : parse(shown, readFileSync(file, 'utf8'))?.functions;
+  const functions = file === undefined ? undefined : parse(shown, readSourceText(file))?.functions;
   return functions && { file: basename(file ?? ''), functions };
 }
 
@@ -72,7 +73,7 @@ export function foreignProjectError(shown: string): BatonError | undefined {
   return (
     openFaasError(shown, 'handler.py') ??
     filesIn(shown, [...FILES, ...SERVERLESS_FILES])
-      .map((file) => foreignFileError(file, readFileSync(file, 'utf8')))
+      .map((file) => foreignFileError(file, readSourceText(file)))
       .find((error) => error !== undefined)
   );
 }
@@ -110,7 +111,7 @@ function filesIn(directory: string, names: readonly string[]): readonly string[]
 function describedAbove(directory: string): readonly ForeignFunction[] {
   return [directory, join(directory, '..')]
     .flatMap((one) => filesIn(one, FILES))
-    .flatMap((file) => parse(dirname(file), readFileSync(file, 'utf8'))?.functions ?? [])
+    .flatMap((file) => parse(dirname(file), readSourceText(file))?.functions ?? [])
     .filter((one) => one.directory !== undefined && resolve(one.directory) === resolve(directory));
 }
 

@@ -1,6 +1,6 @@
 /** Warns about the APIs of Cloudflare that a Worker's own code uses, and that baton lacks. Packages usually test for an API before they use it. */
-import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { readSourceText } from '../../config/text.ts';
 
 const CODE = /\.[cm]?[jt]sx?$/;
 const COMMENT_LINE = /^\s*(?:\/\/|\/?\*).*$/gm;
@@ -29,7 +29,7 @@ const APIS: readonly (readonly [string, RegExp, string])[] = [
 export function missingApiWarnings(files: readonly string[]): readonly string[] {
   const sources = files
     .filter((file) => CODE.test(file))
-    .map((file) => ({ file, text: readFileSync(file, 'utf8').replaceAll(COMMENT_LINE, '') }));
+    .map((file) => ({ file, text: readSourceText(file).replaceAll(COMMENT_LINE, '') }));
   return APIS.flatMap(([name, use, advice]) => {
     const imported = new RegExp(`\\bimport\\b[^;'"]*\\b${name}\\b`);
     const user = sources.find(({ text }) => use.test(text) && !imported.test(text));

@@ -1,11 +1,14 @@
 /** Projects whose start command is given: on the command line, or in a Procfile. */
 import { stepsForCommand, stepsForLine } from '../builds/needed-steps.ts';
 import { commandText, hasSteps } from '../builds/step.ts';
-import { procfileLine, withoutPythonManager } from '../programs/start-command.ts';
+import { withoutPythonManager } from '../programs/start-command.ts';
 import { pythonEnvironment } from '../python/python.ts';
 import type { Finding, Recipe, Row } from './kind.ts';
 import { otherLanguageSteps } from './other-languages.ts';
 import type { Project } from './project.ts';
+import { procfileLine } from '../programs/procfile.ts';
+import { withoutNodeManager } from '../tasks/lines.ts';
+import { followsAnyServer } from './declared.ts';
 
 export const givenCommand: Row = {
   kinds: ['program'],
@@ -41,7 +44,15 @@ export async function procfileRecipe(project: Project, written: string): Promise
     ? (otherLanguageSteps(project, written) ?? stepsForCommand(project, command))
     : stepsForLine(project, script));
   const hasEnvironment = hasSteps(steps) || pythonEnvironment(project.directory) !== undefined;
-  const line = (hasSteps(steps) ? script : undefined) ?? (hasEnvironment ? command : written);
+  const own = hasEnvironment ? command : written;
+  const forWorkers = followsAnyServer(project) ? withoutNodeManager(project, own) : own;
+  const line = hasSteps(steps) ? (script ?? forWorkers) : own;
   const uses = ['process web', `script ${name}`];
-  return { name: 'program', steps, output: { type: 'shell', line }, start: line, uses };
+  return {
+    name: 'program',
+    steps,
+    output: { type: 'shell', line, isOfProcfile: script === undefined },
+    start: line,
+    uses,
+  };
 }

@@ -5,12 +5,16 @@ import { isOlderThanGoSources } from '../builds/stale-output.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { invalidPath } from '../files/source.ts';
-import { onlyProgram, procfileLine } from '../programs/start-command.ts';
+import { onlyProgram } from '../programs/start-command.ts';
 import type { Finding, Row } from './kind.ts';
 import type { Project } from './project.ts';
+import { procfileLine } from '../programs/procfile.ts';
+import { callsIn, rewritten } from '../programs/shell-line.ts';
+import { lastingCalls } from './declared.ts';
 
 /** Among several commands, one of these is the server. */
 const SERVERS = ['server', 'api', 'web', 'app'];
+const INTERPRETERS = new Set(['go', 'sh', 'bash', 'node', 'npm', 'python', 'python3']);
 
 export const executable: Row<Finding & { readonly file: string }> = {
   kinds: ['program', 'go'],
@@ -34,7 +38,7 @@ export const goModule: Row<Finding & { readonly sources: readonly string[] }> = 
   detect(project) {
     const { directory, request } = project;
     if (!project.has('go.mod') || !project.mayBuild || typeof request.build === 'string') return undefined;
-    const [named = ''] = procfileLine(directory)?.split(' ') ?? [];
+    const named = programOf(procfileLine(directory) ?? '');
     const isAsked = project.isBuildAsked || request.kind === 'go';
     if (!isAsked && runsAsItIs(project, named)) return undefined;
     const sources = mainPackages(project, basename(named));
@@ -50,20 +54,31 @@ export const goModule: Row<Finding & { readonly sources: readonly string[] }> = 
         `name the server in a Procfile, as in "web: ${basename(source)}"`,
       );
     const line = procfileLine(project.directory) ?? '';
-    const [named = ''] = line.split(' ');
+    const named = programOf(line);
     const isNamed = isProgramName(named);
     const file = isNamed && named.includes('/') ? named : `bin/${isNamed ? named : 'server'}`;
     const { platform } = (await project.surroundings()).workers;
     const steps = { ...NO_STEPS, build: [goStep(project.directory, source, file, platform)] };
     if (!isNamed)
       return { name: 'Go', steps, output: { type: 'command', command: [`./${file}`] }, start: file };
-    const start = `${file}${line.slice(named.length)}`;
-    return { name: 'Go', steps, output: { type: 'shell', line: start }, start, uses: ['process web'] };
+    const start = rewritten(line, ([program]) => (program === named ? { count: 1, text: file } : undefined));
+    return {
+      name: 'Go',
+      steps,
+      output: { type: 'shell', line: start, isOfProcfile: true },
+      start,
+      uses: ['process web'],
+    };
   },
 };
 
-/** Whether the first word of a Procfile's command may be the compiled program. */
-function isProgramName(word: string): boolean {
+function programOf(line: string): string {
+  const { words: [program = ''] = [], directory = '.' } = lastingCalls(callsIn(line))[0] ?? {};
+  return directory !== '.' && program.includes('/') ? join(directory, program) : program;
+}
+
+/** Whether the program of a Procfile's command may be the compiled program. */
+export function isProgramName(word: string): boolean {
   return /^(?:\.\/)?(?:bin\/)?[\w-]+$/.test(word) && word !== 'go';
 }
 
@@ -73,7 +88,7 @@ function runsAsItIs(project: Project, named: string): boolean {
   const compiled = named === '' ? onlyProgram(directory) : named;
   if (compiled !== undefined && isProgramName(compiled) && isOlderThanGoSources(directory, compiled))
     return false;
-  if (named !== '') return project.has(named) || /^(?:go|sh|bash|env|node|npm|python3?)$|=/.test(named);
+  if (named !== '') return project.has(named) || INTERPRETERS.has(named);
   return (
     compiled !== undefined || project.script('start') !== undefined || project.python.entry !== undefined
   );

@@ -1,5 +1,5 @@
 /** Frameworks with a build of their own. Vercel's list recognizes them; the layouts here say what their builds leave. */
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Framework, FrameworkDetectionItem } from '@vercel/frameworks';
 import { assert } from '../../lib/assert.ts';
@@ -11,8 +11,11 @@ import { isPython, isScript } from '../files/references.ts';
 import { invalidPath, shellWord, statOf } from '../files/source.ts';
 import { program, type Finding, type Row, type Start } from './kind.ts';
 import type { Project } from './project.ts';
-import { declaredLine, hasHandler, hasOtherLanguage, hasServer, runsOwnProgram } from './servers.ts';
+import { hasHandler, hasOtherLanguage, hasServer } from './servers.ts';
 import { builtSite, FILE_SERVER } from './site.ts';
+import { declaredLine, declaredServers, expandedCalls, runsNode } from './declared.ts';
+import type { Call } from '../programs/shell-line.ts';
+import { readSourceText } from '../../config/text.ts';
 
 interface Layout extends Pick<NodeBuild, 'env'> {
   readonly hint?: string;
@@ -168,9 +171,7 @@ async function listedFramework(project: Project): Promise<Framework | undefined>
     if (statOf(file)?.isFile() !== true) return false;
     if (matchContent === undefined) return true;
     // The list also searches sources, for server frameworks that need no row here.
-    return (
-      !isScript(path) && !isPython(path) && new RegExp(matchContent, 'm').test(readFileSync(file, 'utf8'))
-    );
+    return !isScript(path) && !isPython(path) && new RegExp(matchContent, 'm').test(readSourceText(file));
   };
   const all = frameworkList.filter(
     ({ detectors }) =>
@@ -188,19 +189,34 @@ async function hasOwnServer(project: Project, layout: Layout): Promise<boolean> 
   const isPrepared = !project.isBuildAsked && project.has(layout.finished) && hasNodePackages(project);
   const isRunnable = isPrepared || isOnlyOutput(project, layout);
   if (isRunnable && (line !== undefined || project.has('server.js'))) return true;
-  if (runsOwnProgram(project, line ?? '')) return true;
-  const script = /\b(?:node|tsx|ts-node|nodemon) +(?:--?\S+ +)*(?!\.?\/?(?:build|dist|\.\w))([\w./-]+)/.exec(
-    line ?? '',
-  )?.[1];
-  if (script !== undefined && findModule(join(project.directory, script)) !== undefined) return true;
-  return hasHandler(project);
+  const runsModule = (call: Call): boolean =>
+    runsNode(call) && pathsOf(call).some((path) => findModule(join(project.directory, path)) !== undefined);
+  const calls = [...declaredServers(project), ...expandedCalls(project).filter(runsModule)];
+  const startsFramework = (call: Call): boolean =>
+    pathsOf(call).some((path) => isOfFramework(project, layout, path));
+  return !calls.every(startsFramework) || hasHandler(project);
+}
+
+function pathsOf({ words, directory }: Call): readonly string[] {
+  return words.filter((word) => !word.startsWith('-')).map((word) => join(directory, word, '.'));
+}
+
+/** Whether the path is the framework's tool, or the server that its build writes. */
+function isOfFramework(project: Project, { finished }: Layout, path: string): boolean {
+  return (
+    [path, `${path}.js`, `${path}/index.js`].includes(finished) ||
+    ['.next/', '.output/', 'node_modules/.bin/next', 'node_modules/next/', 'node_modules/nuxt/'].some(
+      (start) => path.startsWith(start),
+    ) ||
+    (path === 'server.js' && !project.has(path))
+  );
 }
 
 /** The standalone output lacks the static files: https://nextjs.org/docs/app/api-reference/config/next-config-js/output */
 function nextServer({ directory }: Project, isCopy: boolean): Start | undefined {
   const standalone = join(directory, '.next/standalone');
   if (!existsSync(standalone)) return undefined;
-  const facts = readFileSync(join(directory, '.next/required-server-files.json'), 'utf8');
+  const facts = readSourceText(join(directory, '.next/required-server-files.json'));
   const { relativeAppDir: inner = '' } = JSON.parse(facts) as { readonly relativeAppDir?: string };
   for (const path of isCopy ? ['.next/static', 'public'] : [])
     if (existsSync(join(directory, path)))

@@ -33,7 +33,8 @@ export type Output =
   | { readonly type: 'built-site' }
   | { readonly type: 'framework'; readonly slug: string }
   | { readonly type: 'command' | 'given-command'; readonly command: readonly string[] }
-  | { readonly type: 'shell' | 'start-script'; readonly line: string }
+  | { readonly type: 'shell'; readonly line: string; readonly isOfProcfile?: boolean }
+  | { readonly type: 'start-script'; readonly line: string }
   | { readonly type: 'python'; readonly isDjango: boolean }
   | { readonly type: 'functions-framework' }
   | { readonly type: 'image' }

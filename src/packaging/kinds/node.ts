@@ -12,11 +12,12 @@ import { moduleHandler } from '../formats/lambda-handler.ts';
 import { findPackage, manifestOf } from '../node/installed-packages.ts';
 import { LISTEN_ON_PORT, selfListening } from '../node/listening-module.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
-import { fileCommand, isModuleFile, isRunnable, procfileLine } from '../programs/start-command.ts';
+import { fileCommand, isModuleFile, isRunnable } from '../programs/start-command.ts';
 import { procfileRecipe } from './commands.ts';
 import type { Finding, Recipe, Row } from './kind.ts';
 import type { Project } from './project.ts';
 import { firstModuleOf, hasPage, serverModuleOf } from './servers.ts';
+import { procfileLine } from '../programs/procfile.ts';
 
 const PREVIEW_SERVERS = ['browser-sync', 'live-server', 'lite-server'];
 

@@ -1,10 +1,10 @@
 /** Languages for which baton installs nothing, each with the flags or the Dockerfile that deploy its projects. */
-import { readFileSync } from 'node:fs';
 import { dirname, extname, join } from 'node:path';
 import { staleCompiled } from '../builds/stale-output.ts';
 import { commandStep, NO_STEPS, withReason, type Steps } from '../builds/step.ts';
 import { entriesOf } from '../files/own-files.ts';
 import type { Project } from './project.ts';
+import { readSourceText } from '../../config/text.ts';
 
 interface Language {
   readonly files: readonly string[];
@@ -80,7 +80,7 @@ const LANGUAGES: readonly Language[] = [
 ];
 
 const textOf = (project: Project, file: string): string =>
-  project.has(file) ? readFileSync(join(project.directory, file), 'utf8') : '';
+  project.has(file) ? readSourceText(join(project.directory, file)) : '';
 
 function rubyVersion(project: Project): string {
   return /\d+\.\d+(?:\.\d+)?/.exec(textOf(project, '.ruby-version'))?.[0] ?? '3';

@@ -83,11 +83,11 @@ function startOf(
       return program(isCopy ? withInstalledPrograms(directory, command) : command);
     }
     case 'shell':
-      return program(shell(directory, output.line));
+      return program(shell(directory, output.line, output.isOfProcfile));
     case 'start-script': {
       const { line } = output;
       // With its extension, a module that has a fixed port gets $PORT.
-      const isShort = isCopy && /^node [\w/-]+$/.test(line) && built.has(`${line.slice('node '.length)}.js`);
+      const isShort = isCopy && line.startsWith('node ') && built.has(`${line.slice('node '.length)}.js`);
       return program(shell(directory, isShort ? `${line}.js` : line));
     }
     case 'python': {

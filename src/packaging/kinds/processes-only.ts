@@ -3,12 +3,13 @@ import { basename } from 'node:path';
 import { NO_STEPS } from '../builds/step.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { codeOf } from '../files/source.ts';
-import { procfileLine } from '../programs/start-command.ts';
 import { processLines } from '../tasks/commands.ts';
 import { withScripts } from '../tasks/lines.ts';
 import type { Finding, Row } from './kind.ts';
 import type { Project } from './project.ts';
 import { hasHandler, hasPage } from './servers.ts';
+import { procfileLine } from '../programs/procfile.ts';
+import { callsIn } from '../programs/shell-line.ts';
 
 const SOURCE = /\.(?:[cm]?[jt]sx?|py|go)$/;
 /** Gin reads PORT by itself. */
@@ -51,5 +52,7 @@ function isOnlyProcess(project: Project, kind: Finding['kind']): boolean {
   if (kind === undefined) return NAMES_OUTPUT.test(lines);
   const { entry } = project.python;
   if (kind !== 'python' || entry?.type !== 'script') return false;
-  return lines.split(/[\s/]+/).some((word) => basename(word, '.py') === basename(entry.file, '.py'));
+  return callsIn(lines)
+    .flatMap(({ words }) => words)
+    .some((word) => basename(word, '.py') === basename(entry.file, '.py'));
 }

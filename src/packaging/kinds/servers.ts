@@ -4,20 +4,18 @@ import { hasNodePackages } from '../builds/node-steps.ts';
 import { statOf } from '../files/source.ts';
 import { pagesDirectory } from '../formats/site-directory.ts';
 import { listeningModule } from '../node/listening-module.ts';
-import { exportOf, findModule, mainOf, MODULE_EXTENSIONS } from '../node/manifest.ts';
+import { exportOf, mainOf, MODULE_EXTENSIONS } from '../node/manifest.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
-import { isRunnable, onlyProgram, procfileLine } from '../programs/start-command.ts';
+import { isRunnable, onlyProgram } from '../programs/start-command.ts';
 import type { Project } from './project.ts';
+import { declaredLine, declaredServers, expandedCalls, runsNode, toolOf } from './declared.ts';
 
 /** Modules that a directory may begin with, in order of preference. */
 const FIRST_MODULES = ['index', 'main', 'handler', 'src/index', 'src/main'];
 /** Modules that mostly listen by themselves. */
 const SERVERS = ['server', 'app', 'src/server', 'src/app'];
-const RUNS_NODE = /\b(?:node|tsx|ts-node|nodemon) /;
-const RUNS_PYTHON =
-  /\b(?:gunicorn|uvicorn|hypercorn|daphne|waitress-serve|flask|python[\d.]* -m (?!http\.server))/;
-const STATIC_SERVER = /\bPORT\b|^(?:npx )?(?:serve|http-server|sirv)\b/;
-const RUNS_SCRIPT = /\b(?:yarn|pnpm|bun|npm)(?: run)? ([\w:-]+)/g;
+/** File servers that read $PORT. */
+const BUILD_SERVERS = new Set(['serve', 'http-server', 'sirv']);
 
 /** The file that package.json or a usual name makes the directory's first. */
 export function firstFileOf(project: Project): string | undefined {
@@ -63,28 +61,6 @@ export async function hasHandler(project: Project): Promise<boolean> {
   return first !== undefined && (await ModuleSyntax.of(first))?.mayExportHandler === true;
 }
 
-/** The Procfile's web process, or else the start script, with the scripts that it runs in their places. */
-export function declaredLine(project: Project): string | undefined {
-  const line = procfileLine(project.directory) ?? project.script('start');
-  return line?.replaceAll(RUNS_SCRIPT, (written, name: string) => project.script(name) ?? written);
-}
-
-/** Whether the line runs a program or script of the project, or a Python server, and not just an installed tool such as `vite preview`. */
-export function runsOwnProgram(project: Project, line: string): boolean {
-  const isOwn = (word: string): boolean => {
-    const stat = word.includes('node_modules') ? undefined : statOf(join(project.directory, word));
-    return stat?.isFile() === true && (/\.(?:py|sh|rb|jar)$/.test(word) || (stat.mode & 0o111) !== 0);
-  };
-  const commands = line.split(/[;&|]+/).map((command) => command.trim().split(/\s+/));
-  // Earlier commands prepare the last, and later words are its arguments.
-  const words = commands.at(-1)?.filter((word) => !/^(?:-|\w+=|exec$)/.test(word)) ?? [];
-  const [program = '', argument = ''] = words;
-  const isInterpreter = /^(?:.*\/)?(?:python[\d.]*|sh|bash|ruby|java)$/.test(program);
-  const runsModule =
-    /^(?:bun|deno)$/.test(program) && words.some((word) => findModule(join(project.directory, word)));
-  return RUNS_PYTHON.test(line) || isOwn(isInterpreter ? argument : program) || runsModule;
-}
-
 /** Whether a bundler may only make the assets of a project in another language. */
 export function hasOtherLanguage(project: Project): boolean {
   return (
@@ -98,17 +74,20 @@ export async function hasServer(project: Project, hasBuiltSite = false): Promise
   if (project.request.kind === 'site') return false;
   const { directory } = project;
   const line = declaredLine(project) ?? '';
+  const calls = expandedCalls(project);
   const servesBuild =
     hasBuiltSite &&
-    STATIC_SERVER.test(line) &&
+    calls.some(
+      (call) => BUILD_SERVERS.has(toolOf(call)) || call.words.some((word) => word.includes('PORT')),
+    ) &&
     !project.isBuildAsked &&
     hasNodePackages(project) &&
     isRunnable(directory, line) &&
     firstFileOf(project) === undefined;
   return (
     servesBuild ||
-    RUNS_NODE.test(line) ||
-    runsOwnProgram(project, line) ||
+    calls.some(runsNode) ||
+    declaredServers(project).length > 0 ||
     (project.python.entry?.type ?? 'script') !== 'script' ||
     onlyProgram(directory) !== undefined ||
     hasListeningModule(project) ||

@@ -8,11 +8,13 @@ import { ownFiles } from '../files/own-files.ts';
 import { invalidPath } from '../files/source.ts';
 import type { Finding, Recipe, Row, Start } from './kind.ts';
 import type { Project } from './project.ts';
-import { declaredLine, hasOtherLanguage, hasPage, hasServer, pageScriptOf } from './servers.ts';
+import { hasOtherLanguage, hasPage, hasServer, pageScriptOf } from './servers.ts';
+import { expandedCalls } from './declared.ts';
 
 /** Where builds usually write a site. */
 const OUTPUTS = ['dist', 'build', 'out', '_site', '.output/public'];
 const BUNDLERS = ['webpack', 'rollup', '@rspack/core', '@rsbuild/core'];
+const OF_BUNDLER = /webpack|rollup|rspack|rsbuild|\bserve\b|\bdev\b/;
 export const FILE_SERVER = 'baton’s server for static files';
 
 type Site = Start & { readonly kind: 'site' };
@@ -102,9 +104,8 @@ export const bundledSite: Row = {
       project.script('build') === undefined
     )
       return undefined;
-    const isOwnLine = /webpack|rollup|rspack|rsbuild|\bserve\b|\bdev\b/.test(
-      declaredLine(project) ?? bundler,
-    );
+    const calls = expandedCalls(project);
+    const isOwnLine = calls.length === 0 || calls.some(({ words }) => OF_BUNDLER.test(words.join(' ')));
     if (
       !isOwnLine ||
       hasOtherLanguage(project) ||

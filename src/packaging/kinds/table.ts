@@ -1,7 +1,8 @@
 /** The table of project kinds. A directory gets the plan of the first row that detects it. */
+import { join, relative } from 'node:path';
 import { stepsForBuildCommand } from '../builds/needed-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
-import { invalidPath } from '../files/source.ts';
+import { shellWord, invalidPath } from '../files/source.ts';
 import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
 import { withTaskSteps } from '../tasks/steps.ts';
@@ -12,7 +13,7 @@ import { askedDockerfile, dockerfile } from './dockerfile.ts';
 import { FOREIGN, needsFramework } from './foreign.ts';
 import { framework } from './frameworks.ts';
 import { functionsFramework } from './functions-framework.ts';
-import type { Finding, ProjectPlan, Row } from './kind.ts';
+import type { Finding, ProjectPlan, Recipe, Row } from './kind.ts';
 import { namedLambda, pythonLambda } from './lambda.ts';
 import { KINDS } from './names.ts';
 import {
@@ -25,10 +26,16 @@ import {
 } from './node.ts';
 import { otherLanguageHint } from './other-languages.ts';
 import { keepsFinding, processesOnly } from './processes-only.ts';
-import type { Project } from './project.ts';
+import { Project } from './project.ts';
 import { bareApplication, pythonApplication } from './python-application.ts';
 import { bundledSite, pageWithScript, staticSite } from './site.ts';
 import { cloudflareWorker } from './worker.ts';
+import { isOneOff, procfileEntries } from '../programs/procfile.ts';
+import { syntaxProblem } from '../programs/shell-line.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { listed } from '../files/file-choice.ts';
+import { isForDevelopment } from '../files/references.ts';
+import { PYTHON_MANIFESTS } from '../builds/python-requirements.ts';
 
 /** Flags and the keys of baton.yaml. */
 const GIVEN: readonly Row[] = [askedDockerfile, givenCommand, namedLambda];
@@ -70,6 +77,19 @@ const customBuild: Row = {
   }),
 };
 
+const PROJECT_FILES = [
+  ...PYTHON_MANIFESTS,
+  'package.json',
+  'go.mod',
+  'Procfile',
+  'Dockerfile',
+  'manage.py',
+  'main.py',
+  'app.py',
+  'server.js',
+  'index.html',
+];
+
 interface Choice {
   readonly row: Row;
   readonly found: Finding;
@@ -78,11 +98,12 @@ interface Choice {
 /** @throws BatonError `invalid-argument`: nothing to run, or the project cannot be deployed as it is; `conflict`: a guess would change its kind */
 export async function projectPlan(project: Project): Promise<ProjectPlan> {
   const choice = await choose(project);
-  if (choice === undefined) throw nothingToRun(project);
+  if (choice === undefined) throw await nothingToRun(project);
   const { row, found } = choice;
   const { kind, reason, isDeclared = false } = found;
   if (!GIVEN.includes(row) && row !== processesOnly) demandSameKind(project, found);
   const recipe = await withTaskSteps(project, (one) => row.plan(one, found));
+  demandValidLines(project, recipe);
   const plan = { ...recipe, kind, reason, isDeclared };
   const { build } = project.request;
   if (build === false) return { ...plan, steps: NO_STEPS };
@@ -129,7 +150,40 @@ async function firstOf(rows: readonly Row[], project: Project): Promise<Choice |
   return undefined;
 }
 
-function nothingToRun(project: Project): Error {
+/** Checks only the Procfile's lines that will start. */
+function demandValidLines({ directory, shown, tasks }: Project, { uses = [] }: Recipe): void {
+  for (const { number, name, command, problem } of procfileEntries(directory)) {
+    const isUsed = uses.includes(`process ${name}`) || (tasks.fromProcfile.includes(name) && !isOneOff(name));
+    const fault = isUsed && problem === undefined ? syntaxProblem(command) : undefined;
+    if (fault !== undefined)
+      throw invalidPath(
+        `${join(shown, 'Procfile')}, line ${number}: ${fault}`,
+        'write it as a command for bash, with plain spaces',
+      );
+  }
+}
+
+/** Names the projects in the two levels below a directory, as at the root of a repository. */
+async function subdirectoryHint({ directory, shown, request }: Project): Promise<string | undefined> {
+  const paths = ownFiles(directory).directories.map((at) => relative(directory, at));
+  const near = paths.filter(
+    (path) => path !== '' && path.split('/').length <= 2 && !isForDevelopment(`${path}/`),
+  );
+  const found: string[] = [];
+  for (const path of near.sort()) {
+    const inner = new Project(join(shown, path), join(directory, path), {
+      command: [],
+      surroundings: request.surroundings,
+    });
+    if (found.some((outer) => path.startsWith(`${outer}/`)) || !PROJECT_FILES.some((name) => inner.has(name)))
+      continue;
+    if ((await findingOf(inner).catch(() => undefined)) !== undefined) found.push(path);
+  }
+  if (found.length === 0) return undefined;
+  return `give the directory of one application: ${listed(found.map((path) => shellWord(join(shown, path))))}`;
+}
+
+async function nothingToRun(project: Project): Promise<Error> {
   const { shown, manifest, request } = project;
   if (request.kind !== undefined)
     return invalidPath(
@@ -149,6 +203,12 @@ function nothingToRun(project: Project): Error {
       `${shown}: "main" in package.json names ${JSON.stringify(manifest.main)}, which does not exist`,
       'correct it, or add an index.js',
     );
+  const broken = procfileEntries(project.directory).find(({ problem }) => problem !== undefined);
+  if (broken?.problem !== undefined)
+    return invalidPath(
+      `${shown}: nothing to run, and line ${broken.number} of the Procfile is not used`,
+      broken.problem,
+    );
   const hints = [
     ['Dockerfile', 'its Dockerfile needs a build; remove --no-build or the key build'],
     ['go.mod', 'build it first, in that directory: go build'],
@@ -161,6 +221,7 @@ function nothingToRun(project: Project): Error {
     hints.find(([file]) => project.has(file))?.[1] ??
       workspaceHint(project) ??
       otherLanguageHint(project) ??
+      (await subdirectoryHint(project)) ??
       'add an index.ts, index.js or main.py, a "start" script, a Procfile or a Dockerfile, or give the start command after "--"',
   );
 }

@@ -1,5 +1,5 @@
 /** Lists the scripts, processes and platform files that a project declares, and that its plan does not use. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
 import { isProcessName } from '../../lib/ids.ts';
@@ -7,10 +7,12 @@ import { isMap } from '../../lib/objects.ts';
 import { commandsOf, serverlessFunctionsIn } from '../formats/foreign-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
 import { pythonWish } from '../interpreters/wishes.ts';
-import { procfileLines } from '../programs/start-command.ts';
 import type { ProjectPlan } from './kind.ts';
 import { uninstalledManifest } from './other-languages.ts';
 import type { Project } from './project.ts';
+import { procfileEntries } from '../programs/procfile.ts';
+import { callsIn } from '../programs/shell-line.ts';
+import { NODE_MANAGERS, SCRIPT_RUNNERS, scriptsMatching } from './declared.ts';
 
 /** The files of other platforms, each with the kind that reads it, if there is one. */
 const PLATFORM_FILES: Readonly<Record<string, string | undefined>> = {
@@ -58,12 +60,11 @@ const PYTHON_SCRIPTS = [
   ['Pipfile', 'scripts'],
 ] as const;
 const RUN_BY_INSTALL = ['preinstall', 'install', 'postinstall', 'prepare'];
-const RUNS_SCRIPT = /\b(?:npm|pnpm|yarn|bun)\b[^;&|]*|\b(?:run-[sp]|npm-run-all|concurrently) [^;&|]*/g;
 /** Scripts that other platforms run. The others, such as `test`, are for development. */
 const DEPLOYMENT_SCRIPT = /^(?:(?:pre|post)?start|(?:\w+-(?:post|pre)?)?build)$/;
 
 export interface Unused {
-  readonly type: 'script' | 'process' | 'file';
+  readonly type: 'script' | 'process' | 'line' | 'file';
   readonly name: string;
   /** The file that declares it. */
   readonly file: string;
@@ -109,26 +110,30 @@ export function isNotable({ type, name, file }: Unused): boolean {
 
 function processes(project: Project): readonly Unused[] {
   if (!project.has('Procfile')) return [];
-  const names = [...procfileLines(project.directory).keys()];
-  if (names.length === 0)
+  const entries = procfileEntries(project.directory);
+  if (entries.every(({ name }) => name === ''))
     return [{ type: 'file', name: 'Procfile', file: 'Procfile', hint: 'write its line as "web: COMMAND"' }];
   const hintOf = (name: string): string => {
     if (name === 'web') return '--kind procfile runs it';
     return name === 'release' || isProcessName(name) ? '--procfile runs it' : 'give it another name';
   };
-  return names
-    .filter((name) => !Object.hasOwn(project.tasks.commands, name))
-    .map((name) => ({ type: 'process', name, file: 'Procfile', hint: hintOf(name) }));
+  return entries.flatMap(({ number, name, problem }): Unused | [] => {
+    if (problem !== undefined) return { type: 'line', name: String(number), file: 'Procfile', hint: problem };
+    if (project.tasks.fromProcfile.includes(name)) return [];
+    const hint = Object.hasOwn(project.tasks.commands, name) ? 'a key or a flag replaces it' : hintOf(name);
+    return { type: 'process', name, file: 'Procfile', hint };
+  });
 }
 
 function nodeScripts(project: Project, plan: ProjectPlan): readonly Unused[] {
   const { steps, start, uses = [] } = plan;
   const names = Object.keys(project.manifest.scripts ?? {}).filter((name) => project.script(name));
-  const isInstalled = steps.install.some(({ shown }) => /\b(?:npm|pnpm|yarn|bun)\b/.test(shown));
+  const isInstalled = steps.install.some(({ shown }) =>
+    shown.split(' ').some((word) => NODE_MANAGERS.has(word)),
+  );
   const used = new Set(isInstalled ? RUN_BY_INSTALL : []);
   const addRunBy = (line: string): void => {
-    const words = new Set((line.match(RUNS_SCRIPT) ?? []).flatMap((call) => call.split(/[\s"']+/)));
-    for (const name of names.filter((one) => words.has(one) || words.has(`npm:${one}`)))
+    for (const name of scriptsNamedIn(project, line))
       for (const hook of ['pre', '', 'post']) used.add(hook + name);
   };
   for (const line of [
@@ -153,12 +158,21 @@ function nodeScripts(project: Project, plan: ProjectPlan): readonly Unused[] {
     });
 }
 
+function scriptsNamedIn(project: Project, line: string): readonly string[] {
+  return callsIn(line).flatMap(({ words }) => {
+    const runner = words.findIndex((word) => NODE_MANAGERS.has(word) || SCRIPT_RUNNERS.has(word));
+    const operands = runner < 0 ? [] : words.slice(runner + 1).flatMap((word) => word.split(' '));
+    return operands.filter((word) => !word.startsWith('*')).flatMap((word) => scriptsMatching(project, word));
+  });
+}
+
 function pythonScripts(project: Project, { start }: ProjectPlan): readonly Unused[] {
-  const words = [start, ...Object.values(project.tasks.commands)].join(' ').split(/[\s/]+/);
+  const calls = [start, ...Object.values(project.tasks.commands)].flatMap((line) => callsIn(line));
+  const words = new Set(calls.flatMap((call) => call.words.map((word) => basename(word))));
   return PYTHON_SCRIPTS.filter(([file]) => project.has(file)).flatMap(([file, ...path]) => {
     const table = path.reduce((at: unknown, key) => (isMap(at) ? at[key] : undefined), tomlOf(project, file));
     return Object.keys(isMap(table) ? table : {})
-      .filter((name) => !words.includes(name))
+      .filter((name) => !words.has(name))
       .map((name): Unused => ({ type: 'script', name, file }));
   });
 }
@@ -190,6 +204,8 @@ function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
   return Object.entries(PLATFORM_FILES)
     .filter(([name]) => project.has(name) && name !== versionFile)
     .map(([name, kind]) => {
+      if (name === 'netlify.toml' && plan.kind === 'site')
+        return { type: 'file', name, file: name, hint: 'only its rules that hide files apply' };
       const isAlternative = kind !== undefined && kind !== plan.kind;
       const hint = isAlternative ? `--kind ${kind} uses it` : serverlessHint(project, plan, name);
       return { type: 'file', name, file: name, ...(hint !== undefined && { hint }) };

@@ -1,12 +1,12 @@
 /** Warns of a deployment that passes its trial, although a part of the project does not run. */
 import { isProcessName } from '../../lib/ids.ts';
-import { procfileLine } from '../programs/start-command.ts';
 import { withScripts } from '../tasks/lines.ts';
 import type { ProjectPlan } from './kind.ts';
 import type { KindName } from './names.ts';
 import { workspaceHint } from './node.ts';
 import type { Project } from './project.ts';
 import { unusedBy } from './unused.ts';
+import { procfileLine } from '../programs/procfile.ts';
 
 const MIGRATES = /^(?:\w+:)?migrat(?:e|ions?)(?::(?:deploy|latest|run|up))?$/;
 const PYTHON_COMMANDS = [
@@ -23,7 +23,7 @@ export function projectWarnings(
   return [
     ...procfileWarnings(project, plan),
     ...doubleWarnings(project, plan),
-    ...(kind === 'site' ? workspaceWarnings(project, plan) : migrationWarnings(project, plan)),
+    ...(kind === 'site' ? workspaceWarnings(project, plan) : []),
   ];
 }
 
@@ -33,7 +33,8 @@ function procfileWarnings(project: Project, plan: ProjectPlan): readonly string[
   if (procfile !== undefined || tasks?.isProcfileOptIn !== true) return [];
   const names = unusedBy(project, plan)
     .filter(({ type, name }) => type === 'process' && (name === 'release' || isProcessName(name)))
-    .map(({ name }) => name);
+    .map(({ name }) => name)
+    .filter((name) => !Object.hasOwn(project.tasks.commands, name));
   if (names.length === 0) return [];
   return [
     `warning: the Procfile’s ${names.join(', ')} will not run; turn that on with --procfile, or confirm it with --no-procfile`,
@@ -66,14 +67,14 @@ function workspaceWarnings(project: Project, { output }: ProjectPlan): readonly 
 }
 
 /** Only for a new function. A Procfile's author has chosen the commands that run. */
-function migrationWarnings(project: Project, plan: ProjectPlan): readonly string[] {
+export function migrationHint(project: Project, plan: ProjectPlan): string | undefined {
   const hasRelease = project.tasks.commands['release'] !== undefined;
-  if (project.request.deployed !== undefined || project.has('Procfile') || hasRelease) return [];
+  if (project.request.deployed !== undefined || project.has('Procfile') || hasRelease) return undefined;
   const command = migrationCommand(project, plan);
-  if (command === undefined) return [];
-  return [
-    `warning: nothing migrates the database; to do that at each deployment, add --release '${command}'`,
-  ];
+  return (
+    command &&
+    `warning: nothing migrates the database; to do that at each deployment, add --release '${command}'`
+  );
 }
 
 function migrationCommand(project: Project, plan: ProjectPlan): string | undefined {

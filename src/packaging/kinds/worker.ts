@@ -18,6 +18,7 @@ import { invalidPath, statOf } from '../files/source.ts';
 import type { Finding, Row, Start } from './kind.ts';
 import type { Project } from './project.ts';
 import { hasServer } from './servers.ts';
+import { expandedCalls, runsNode } from './declared.ts';
 
 /** Their own rows build them for Node, whatever wrangler's file says. */
 const FRAMEWORKS = ['next', 'nuxt', 'astro', '@sveltejs/kit'];
@@ -61,7 +62,7 @@ export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
 
 /** A project may keep wrangler's file beside a server for Node. */
 function hasOtherStart(project: Project): boolean {
-  const isForNode = /\b(?:node|tsx|ts-node|nodemon)\s/.test(project.script('start') ?? '');
+  const isForNode = expandedCalls(project).some(runsNode);
   return isForNode || project.has('Procfile') || FRAMEWORKS.some((name) => project.packages.has(name));
 }
 

@@ -2,11 +2,12 @@
  * Installed packages that are copied beside the bundle, because they need their own files: those with native addons, those that read files next
  * to themselves, and those that are loaded by a name made at run time. Node finds them there as it did in the project.
  */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { mayHoldSecrets } from '../files/secrets.ts';
 import type { Filter, Tree } from '../artifact/tree.ts';
+import { readSourceText } from '../../config/text.ts';
 
 /** The last `node_modules/NAME` or `node_modules/@SCOPE/NAME` of a path. */
 const PACKAGE = /^.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
@@ -56,8 +57,8 @@ export function packageOf(file: string): Package | undefined {
 
 export function manifestOf(directory: string): Manifest {
   try {
-    const text = readFileSync(join(directory, 'package.json'), 'utf8');
-    return (JSON.parse(text.replace(/^\uFEFF/, '')) as Manifest | null) ?? {};
+    const text = readSourceText(join(directory, 'package.json'));
+    return (JSON.parse(text) as Manifest | null) ?? {};
   } catch {
     return {};
   }

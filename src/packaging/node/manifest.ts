@@ -1,7 +1,8 @@
 /** The first module of a directory, by Node's rules for package.json: https://nodejs.org/api/modules.html#all-together */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { invalidPath, statOf } from '../files/source.ts';
+import { readSourceText } from '../../config/text.ts';
 
 export const MODULE_EXTENSIONS: readonly string[] = ['.ts', '.mts', '.tsx', '.js', '.mjs', '.cjs', '.jsx'];
 const CONDITIONS = ['node', 'import', 'require', 'default'];
@@ -18,7 +19,7 @@ export function readManifest(shown: string, directory: string): ProjectManifest 
   const file = join(directory, 'package.json');
   if (!existsSync(file)) return {};
   try {
-    const content = JSON.parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, '')) as ProjectManifest | null;
+    const content = JSON.parse(readSourceText(file)) as ProjectManifest | null;
     return content ?? {};
   } catch (error) {
     throw invalidPath(

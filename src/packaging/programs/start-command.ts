@@ -1,41 +1,19 @@
 /** The commands that projects name themselves: a Procfile, and the start script of package.json. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, extname, join, resolve } from 'node:path';
-import { readTextFile } from '../../config/text.ts';
 import { LISTEN_ON_PORT, listeningModule } from '../node/listening-module.ts';
 import { MODULE_EXTENSIONS } from '../node/manifest.ts';
 import { workspaceOf } from '../files/project-root.ts';
 import { pythonEnvironment } from '../python/python.ts';
-import { headOf, invalidPath } from '../files/source.ts';
+import { shellWord, headOf, invalidPath } from '../files/source.ts';
+import { isSingleProgram, mayNeedBash, programsIn, rewritten } from './shell-line.ts';
+import { preferringBash } from '../../lib/text.ts';
 
 /** Programs that workers have. */
 const SYSTEM = new Set(['node', 'npm', 'npx', 'sh', 'bash', 'env', 'python', 'python3']);
-/** A pattern for the start of each command in a line of the shell, after its variables. */
-export const COMMAND_START: string = String.raw`(?<=(?:^|&&|;)\s*(?:exec\s+|\w+=\S*\s+)*)`;
-const PROGRAM = new RegExp(String.raw`${COMMAND_START}[\w./-]+(?=\s|$)`, 'g');
-const SINGLE_COMMAND = /^(?!exec\s|\w+=)[\w./](?:'[^']*'|[^;&|\n'])*$/;
 /** pip writes the second form where the path is long or has a space. */
 const PYTHON_SCRIPT = /^#!(?:.*python|\/bin\/sh\n'''exec')/;
 const BYTE_ORDER_MARK = '\u00EF\u00BB\u00BF';
-
-/** Heroku's format: https://devcenter.heroku.com/articles/procfile#procfile-format */
-export function procfileLines(directory: string): ReadonlyMap<string, string> {
-  const file = join(directory, 'Procfile');
-  const text = existsSync(file) ? readTextFile(file) : '';
-  const lines = new Map<string, string>();
-  for (const [, name = '', line = ''] of text.matchAll(/^[ \t]*([\w-]+)[ \t]*:[ \t]*(.*\S)/gm))
-    if (!lines.has(name)) lines.set(name, line);
-  return lines;
-}
-
-export function procfileLine(directory: string): string | undefined {
-  return procfileLines(directory).get('web');
-}
-
-/** The first word of each command in a line. */
-export function programsOf(line: string): readonly string[] {
-  return line.match(PROGRAM) ?? [];
-}
 
 /** The programs of a packaged environment are on the PATH, and workers have none of these tools. */
 export function withoutPythonManager(line: string): string {
@@ -46,10 +24,11 @@ export function withoutPythonManager(line: string): string {
 
 /** False if the line's program is neither on workers nor in the directory, as in a build without development tools. */
 export function isRunnable(directory: string, line: string): boolean {
-  const program = line.split(/\s+/).find((word) => !word.includes('=')) ?? '';
+  const [program = ''] = programsIn(line)[0]?.words ?? [];
   const places = [directory, workspaceOf(directory) ?? directory];
   return (
     SYSTEM.has(program) ||
+    SYSTEM.has(line.split(' ')[0] ?? '') ||
     program.includes('/') ||
     places.some((at) => existsSync(join(at, 'node_modules/.bin', program)))
   );
@@ -74,22 +53,32 @@ export function withInstalledPrograms(directory: string, command: readonly strin
   return ['sh', '-c', `${searchPath(directory)}; exec "$@"`, 'sh', ...command];
 }
 
-/** The command for a line of a Procfile or a script. */
-export function shell(directory: string, line: string): readonly string[] {
-  const path = searchPath(directory);
-  const run =
-    onPort(directory, line) ??
-    line.replace(PROGRAM, (program) => inEnvironment(directory, [program]).join(' '));
+/** The command for a line of a script or of a Procfile. Heroku runs the latter in bash. */
+export function shell(directory: string, line: string, isOfProcfile = false): readonly string[] {
+  const run = rewritten(line, (words) => {
+    const [program = ''] = words;
+    const start = hasFixedPort(directory, line, words)
+      ? [program, ...LISTEN_ON_PORT]
+      : inEnvironment(directory, [program]);
+    const quoted = start.map((word) => (word.startsWith('-') ? `'${word}'` : shellWord(word)));
+    return start.length === 1 ? undefined : { count: 1, text: quoted.join(' ') };
+  });
   // A single command takes the shell's place, so that the sandbox ends when it does, and not at a signal to the shell.
-  return ['sh', '-c', `${path}; ${SINGLE_COMMAND.test(run) ? 'exec ' : ''}${run}`];
+  const whole = isSingleProgram(run) ? `exec ${run}` : run;
+  return [
+    'sh',
+    '-c',
+    `${searchPath(directory)}; ${isOfProcfile && mayNeedBash(line) ? preferringBash(whole) : whole}`,
+  ];
 }
 
-/** @returns undefined unless the line is `node FILE`, and that module listens without reading $PORT */
-function onPort(directory: string, line: string): string | undefined {
-  const name = /^node +([\w./-]+\.[cm]?js)$/.exec(line)?.[1];
-  if (name === undefined || !existsSync(join(directory, name))) return undefined;
-  if (listeningModule(join(directory, name))?.readsPort !== false) return undefined;
-  return `node ${LISTEN_ON_PORT.map((word) => `'${word}'`).join(' ')} ${name}`;
+/** Whether the line is only `node FILE`, and that module listens without reading $PORT. */
+function hasFixedPort(directory: string, line: string, [, name = '']: readonly string[]): boolean {
+  const file = join(directory, name);
+  if (!['.js', '.cjs', '.mjs'].includes(extname(name)) || !existsSync(file)) return false;
+  return (
+    line.split(' ').filter(Boolean).join(' ') === `node ${name}` && listeningModule(file)?.readsPort === false
+  );
 }
 
 /** A script of a Python environment names the place where it was installed in its first line, so the environment's Python is put before it. */

@@ -1,6 +1,6 @@
 /** The release command and the background processes of a function: its own keys, and the lines of its Procfile. */
 import { isProcessName } from '../../lib/ids.ts';
-import { procfileLines } from '../programs/start-command.ts';
+import { procfileLines } from '../programs/procfile.ts';
 
 /** Lines for the shell: that of `release`, and those of the processes by their names. */
 export type Commands = Readonly<Record<string, string>>;
@@ -15,6 +15,8 @@ export interface TaskRequest {
   readonly web?: boolean | undefined;
   /** The lines of the Procfile that a flag has removed. */
   readonly omitted?: readonly string[];
+  /** The processes to which the user has given a count. Undefined: the function's document shows them. */
+  readonly counted?: readonly string[];
   /** The Procfile applies only if the key `procfile` is true. */
   readonly isProcfileOptIn?: boolean;
 }
@@ -28,6 +30,8 @@ export interface Tasks {
 export interface PackagedTasks extends Tasks {
   /** The key `web`: as requested, or false if nothing serves requests. */
   readonly web: boolean | undefined;
+  /** The names of the Procfile's commands that may need bash. */
+  readonly inBash?: readonly string[];
 }
 
 export function tasksOf(

@@ -2,12 +2,8 @@
 import { basename, dirname, join } from 'node:path';
 import { linesOf } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
-import { COMMAND_START } from '../programs/start-command.ts';
-
-const PROGRAM = new RegExp(
-  String.raw`${COMMAND_START}(?:go run +([\w.][\w./-]*)(?! +\S+\.go\b)|((?:\./)?(?:bin/)?[\w-]+))(?=[\s;&|]|$)`,
-  'g',
-);
+import { rewritten } from '../programs/shell-line.ts';
+import { isProgramName } from '../kinds/compiled.ts';
 
 export interface GoProgram {
   /** Its main package or file. */
@@ -22,10 +18,18 @@ export function withGoPrograms(
 ): { readonly line: string; readonly programs: readonly GoProgram[] } {
   const programs: GoProgram[] = [];
   if (!project.has('go.mod') || !project.mayBuild) return { line: written, programs };
-  const line = written.replaceAll(PROGRAM, (text, run: string | undefined, named: string) => {
-    const program = run === undefined ? namedProgram(project, named) : runProgram(run);
-    if (program !== undefined) programs.push(program);
-    return program?.file ?? text;
+  const line = rewritten(written, ([named = '', verb, source = '-', next = '']) => {
+    const isRun =
+      named === 'go' &&
+      verb === 'run' &&
+      !source.startsWith('-') &&
+      !source.includes('@') &&
+      !next.endsWith('.go');
+    const program = isRun ? runProgram(source) : namedProgram(project, named);
+    if (program === undefined) return undefined;
+    // Commands are rewritten from the last to the first.
+    programs.unshift(program);
+    return { count: isRun ? 3 : 1, text: program.file };
   });
   return { line, programs };
 }
@@ -37,6 +41,7 @@ function runProgram(source: string): GoProgram {
 
 /** `go install ./...` names a program after its directory, and that of the root after the module. */
 function namedProgram(project: Project, named: string): GoProgram | undefined {
+  if (!isProgramName(named)) return undefined;
   const name = basename(named);
   const file = named.includes('/') ? named : `bin/${name}`;
   const directory = [`cmd/${name}`, name].find(

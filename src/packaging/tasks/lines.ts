@@ -1,23 +1,42 @@
 /** Rewrites the release command and the processes for workers, which have npm, but no other package manager and no compiler. */
 import { delimiter, join } from 'node:path';
-import { statOf } from '../files/source.ts';
+import { shellWord, statOf } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
 import { ancestorsOf } from '../files/left-out.ts';
-import { COMMAND_START, programsOf, withoutPythonManager } from '../programs/start-command.ts';
+import { withoutPythonManager } from '../programs/start-command.ts';
 import { pythonEnvironment } from '../python/python.ts';
 import { taskLabel, type Commands } from './commands.ts';
 import { withGoPrograms } from './go-programs.ts';
+import { callsIn, programsIn, rewritten } from '../programs/shell-line.ts';
+import { NODE_MANAGERS } from '../kinds/declared.ts';
 
-const NODE_MANAGER = new RegExp(
-  String.raw`${COMMAND_START}(npm|yarn|pnpm|bun)(?: +(run|exec|dlx|x))? +(\w[\w:.@/-]*|@\S+)([^;&|]*)`,
-  'g',
-);
 const NAMES_MANAGER = /\b(?:yarn|pnpm|bun)\b/;
+const VERBS = new Set(['run', 'exec', 'dlx', 'x']);
 /** Commands of the managers themselves. */
-const OWN_COMMAND = /^(?:install|add|workspaces?|recursive)$/;
-const BUILD_TOOL = /^(?:yarn|pnpm|uv|poetry|pipenv|pdm|hatch|go|cargo|mvn|gradle)$/;
-const SHELL_WORD =
-  /^(?:\.|cd|exec|exit|export|set|source|trap|ulimit|umask|unset|wait|if|then|else|elif|fi|for|while|until|do|done|case|esac)$/;
+const OWN_COMMANDS = new Set(['install', 'add', 'workspace', 'workspaces', 'recursive']);
+const BUILD_TOOLS = new Set([
+  'yarn',
+  'pnpm',
+  'uv',
+  'poetry',
+  'pipenv',
+  'pdm',
+  'hatch',
+  'go',
+  'cargo',
+  'mvn',
+  'gradle',
+]);
+
+interface ManagerCall {
+  readonly manager: string;
+  /** Empty: it is omitted. */
+  readonly verb: string;
+  /** Of a script or a program. */
+  readonly name: string;
+  /** The number of words before the arguments. */
+  readonly count: number;
+}
 
 /** @param hasEnvironment the artifact has the project's Python packages */
 export function runnableCommands(project: Project, hasEnvironment: boolean): Commands {
@@ -28,35 +47,49 @@ export function runnableCommands(project: Project, hasEnvironment: boolean): Com
   return Object.fromEntries(entries);
 }
 
+function managerCall([manager = '', first = '-', second = '-']: readonly string[]): ManagerCall | undefined {
+  const call = VERBS.has(first)
+    ? { verb: first, name: second, count: 3 }
+    : { verb: '', name: first, count: 2 };
+  return NODE_MANAGERS.has(manager) && !call.name.startsWith('-') ? { manager, ...call } : undefined;
+}
+
 /** @param callers the scripts that have led to this line */
-function withoutNodeManager(project: Project, line: string, callers: readonly string[] = []): string {
-  const replace = (written: string, manager: string, verb = '', name = '', rest = ''): string => {
-    const isScript = (verb === '' || verb === 'run') && project.script(name) !== undefined;
+export function withoutNodeManager(project: Project, line: string, callers: readonly string[] = []): string {
+  const staysHere = callsIn(line).every(({ directory }) => directory === '.');
+  return rewritten(line, (words, written) => {
+    const call = managerCall(words);
+    if (call === undefined) return undefined;
+    const { manager, verb, name } = call;
+    const isScript =
+      (verb === '' || verb === 'run') && (project.script(name) !== undefined || name === 'start');
     if (!isScript) {
-      if (manager === 'npm' || manager === 'bun' || OWN_COMMAND.test(name)) return written;
-      return `${verb === 'dlx' ? 'npx --yes ' : ''}${name}${rest}`;
+      if (manager === 'npm' || manager === 'bun' || OWN_COMMANDS.has(name)) return undefined;
+      return { count: call.count, text: `${verb === 'dlx' ? 'npx --yes ' : ''}${name}` };
     }
-    const args = rest.replace(/^ +--(?= |$)/, '');
-    const scripts = ['pre', '', 'post'].flatMap((hook) => {
-      const script = project.script(hook + name);
-      return script === undefined ? [] : [hook === '' ? script + args : script];
-    });
-    if (!NAMES_MANAGER.test(withScripts(project, scripts.join(' '))) || callers.includes(name))
+    const count = call.count + (words[call.count] === '--' ? 1 : 0);
+    const args = written.slice(count);
+    const scripts = ['pre', '', 'post']
+      .flatMap((hook) => {
+        const script = project.script(hook + name);
+        return script === undefined ? [] : [hook === '' ? [script, ...args].join(' ') : script];
+      })
+      .join(' && ');
+    if (!NAMES_MANAGER.test(withScripts(project, scripts)) || callers.includes(name) || !staysHere)
       return manager === 'npm'
-        ? written
-        : `npm run ${name}${/^\s*(?:$|\d*[<>])/.test(args) ? '' : ' --'}${args}`;
+        ? undefined
+        : { count, text: `npm run ${name}${args.length === 0 ? '' : ' --'}` };
     // npm could not run this script, so its text takes its place.
-    const text = withoutNodeManager(project, scripts.join(' && '), [...callers, name]);
-    return written === line ? text : `eval '${text.replaceAll("'", String.raw`'\''`)}' `;
-  };
-  return line.replaceAll(NODE_MANAGER, replace);
+    const text = withoutNodeManager(project, scripts, [...callers, name]);
+    return { count: words.length, text: written.join(' ') === line ? text : `sh -c ${shellWord(text)}` };
+  });
 }
 
 /** The line, followed by the scripts of package.json that it runs, at any depth. */
 export function withScripts(project: Project, line: string): string {
   const texts = new Set([line]);
   for (const text of texts)
-    for (const [, , , name = ''] of text.matchAll(NODE_MANAGER))
+    for (const { name } of callsIn(text).flatMap(({ words }) => managerCall(words) ?? []))
       for (const hook of ['pre', '', 'post']) texts.add(project.script(hook + name) ?? line);
   return [...texts].join(' && ');
 }
@@ -72,15 +105,14 @@ export function missingProgramWarnings(built: Project, commands: Commands): read
     ...(process.env['PATH'] ?? '').split(delimiter),
   ];
   const problemOf = (program: string): string | undefined => {
-    if (BUILD_TOOL.test(program))
+    if (BUILD_TOOLS.has(program))
       return `runs ${program}, which workers usually lack; name the program that ${program} would start`;
-    if (SHELL_WORD.test(program) || /^(?:eval|python)$|\//.test(program)) return undefined;
+    if (program === 'python' || program.includes('/') || program.includes('$')) return undefined;
     if (places.some((at) => statOf(join(at, program)) !== undefined)) return undefined;
     return `runs ${program}, which the project does not install; add its package to the dependencies`;
   };
   return Object.entries(commands).flatMap(([name, line]) => {
-    const unquoted = line.replaceAll(/'[^']*'|"[^"]*"/g, 'text');
-    const [problem] = programsOf(unquoted).flatMap((program) => problemOf(program) ?? []);
+    const [problem] = programsIn(line).flatMap(({ words: [program = ''] }) => problemOf(program) ?? []);
     return problem === undefined ? [] : [`warning: ${taskLabel(name)} ${problem}`];
   });
 }

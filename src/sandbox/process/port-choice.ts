@@ -50,6 +50,16 @@ export function portWarning(
   return `${exposes}: requests go to $PORT or one of these, whichever opens first; ${fix}`;
 }
 
+/**
+ * The only port that a late program has opened, from the worker's reason (start-timeout.ts). Only jails suggest --port. A port on loopback
+ * does not count, since it may be a debugger's.
+ */
+export function observedPort(reason: string): number | undefined {
+  const [, places = ''] = /listens on (.+?), but did not listen on \$PORT .*\(--port\b/.exec(reason) ?? [];
+  const ports = new Set(places.split(', ').map((place) => place.replace(/^(?:0\.0\.0\.0|\[::\]):/, '')));
+  return ports.size === 1 ? portNumber([...ports][0]) : undefined;
+}
+
 /** @param exposed `ExposedPorts` of an image's configuration */
 export function tcpPorts(exposed: Readonly<Record<string, unknown>> | null | undefined): readonly number[] {
   return Object.keys(exposed ?? {})

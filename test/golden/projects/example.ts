@@ -99,7 +99,8 @@ export function resultOf(packaging: typeof Packaging, path: string, example: Exa
     const shown = await packaging.planOf(request);
     const plan = packaging.planLines(shown);
     if (shown.install.length + shown.build.length > 0 && example.isBuilt !== true) return { plan };
-    const { keys: start, content, notices: all } = await packaging.packagePath(request);
+    const { keys: start, content, hints = {}, ...packaged } = await packaging.packagePath(request);
+    const all = [...packaged.notices, ...Object.values(hints).filter((hint) => hint !== undefined)];
     // Bytecode depends on this machine's version of Python.
     const notices = all.filter((line) => !line.includes('bytecode'));
     return { plan, ...artifactOf(start, content?.subarray(0, content.length)), notices };

@@ -95,3 +95,15 @@ it.each([
 ])('refuses %j', async (flags, message) => {
   await expect(deploy(ALL, flags)).rejects.toThrow(message);
 });
+
+it('starts no one-off line, and remembers which lines have no count or need bash', async () => {
+  const procfile = `${WEB}seed: node seed.js\njobs: source env && node jobs.js`;
+  expect(await deploy(procfile)).toHaveProperty('processes.seed.count', 0);
+  // As the cluster stores it.
+  inForce = { processes: { jobs: { command: 'node jobs.js', count: 1 } } };
+  await deploy(procfile);
+  expect(stored).toMatchObject({ uncounted: ['jobs'], inBash: ['jobs'] });
+  await deploy(procfile, { scale: ['jobs=1'] });
+  await deploy(procfile);
+  expect(stored.uncounted).toBeUndefined();
+});

@@ -54,6 +54,9 @@ function specOf(name: string): FunctionSpec {
 const ONE = 'path: api.py\nmin: 1\nenv: { GREETING: hi }\n';
 const TWO = 'name: api\npath: api.py\n---\nname: web\npath: web\ncommand: ./serve\n';
 
+const IDLE =
+  'api: it stops when idle, and so do its timers; --min 1 keeps it running, and --set ready=/PATH holds requests until it has loaded\n';
+
 describe('the variables of a project', () => {
   const variablesOf = (name: string): string[] =>
     specOf(name).sandbox.env.map((variable) => `${variable.name}=${variable.value}`);
@@ -103,7 +106,8 @@ describe('the variables of a project', () => {
   it('keep a placeholder as written, with a warning that hides the rest of the value', async () => {
     write('baton.yaml', 'path: api.py\nenv:\n  URL: db://secret@${DB_HOST:-x}/a\n  PRICE: $5\n');
     expect((await baton('deploy')).err).toBe(
-      'api: warning: env.URL: ${DB_HOST} is not expanded; set the value with the key envFile, --env-file or --env URL=VALUE\n',
+      'api: warning: env.URL: ${DB_HOST} is not expanded; set the value with the key envFile, --env-file or --env URL=VALUE\n' +
+        IDLE,
     );
     expect(variablesOf('api')).toContain('URL=db://secret@${DB_HOST:-x}/a');
     expect((await baton('deploy', '--env', 'URL=db://a')).err).toBe('');
@@ -234,11 +238,11 @@ it('a short key sets and restores the same setting as the long one', async () =>
 });
 
 describe('a .env beside a function', () => {
-  const NOTE = 'variables in .env are not set: SECRET; --env-file .env sets them\n';
+  const NOTE = 'api: variables in .env are not set: SECRET; --env-file .env sets them\n';
 
   it('is not deployed, but told; --env-file takes it', async () => {
     write('.env', 'SECRET=s\n');
-    expect((await baton('deploy', 'api.py')).err).toBe(NOTE);
+    expect((await baton('deploy', 'api.py')).err).toBe(IDLE + NOTE);
     expect(specOf('api').sandbox.env).toEqual([]);
     expect((await baton('deploy', 'api.py', '--env-file', '.env', '--env', 'B=1')).err).toBe('');
     expect(specOf('api').sandbox.env).toEqual([

@@ -279,5 +279,7 @@ describe('traffic', () => {
 it('a first version has all the traffic, and says so to who asked for less; a tag has an address', async () => {
   const { out, err } = await deploy('--traffic', '10', '--tag', 'next');
   expect(out).toMatch(/http:\/\/dp\/function\/hello\/\n {2}http:\/\/dp\/function\/hello--next\n$/);
-  expect(err).toBe('hello: this revision gets all traffic, because it is the only one\n');
+  expect(err).toMatch(
+    /^hello: this revision gets all traffic, because it is the only one\nhello: it stops when idle.*\n$/,
+  );
 });

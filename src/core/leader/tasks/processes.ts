@@ -6,11 +6,12 @@
  *   BP3  outdated instances are stopped while half of the count keeps running. A replacement counts as running only after a few seconds, so a
  *        broken revision does not stop them all;
  *   BP4  an instance on a drained worker is stopped only if another worker has room;
- *   BP5  early exits are restarted with a growing pause, on another worker if possible. Exits that come together count as one.
+ *   BP5  early exits are restarted with a growing pause, on another worker if possible. Exits that come together count as one;
+ *   BP6  a Procfile's line without a count is finished after an early exit with status 0: this leader does not start it again for that revision.
  */
 import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
-import { inShell, shortened } from '../../../lib/text.ts';
+import { shortened } from '../../../lib/text.ts';
 import { mainRevision, type FunctionRecord, type ProcessSpec } from '../../model/function.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
 import type { PlacedTask, RevisionNode } from '../nodes.ts';
@@ -22,6 +23,7 @@ import { tasksOf } from './agenda.ts';
 import { edit } from './edit.ts';
 import type { ProcessRecord, TaskNode } from './task-node.ts';
 import { EVICTION_MS, startTask, stopTask, workerFor, type TaskPlan } from './tasks.ts';
+import { argvOf, isUncounted } from '../../model/procfile.ts';
 
 const FIRST_BACKOFF_MS = 250;
 /** BP3. */
@@ -30,6 +32,7 @@ const SETTLED_MS = 3_000;
 const RETRY_MS = 250;
 /** This many early exits in a row are a crash loop. */
 const LOOP_FAILURES = 2;
+const FINISHED = 'exit 0; not restarted, because it has no count';
 
 /** Call this for each function at the start of a term, and when it is changed or deleted. */
 export function noteFunction(s: LeaderState, record: FunctionRecord): void {
@@ -69,12 +72,18 @@ const keyOf = (target: RevisionNode | undefined): string =>
 const wantedBy = (target: RevisionNode | undefined): ReadonlyMap<string, ProcessSpec> =>
   new Map(Object.entries(target?.spec.scaling.processes ?? {}));
 
+/** BP6. */
+function countOf(node: TaskNode, target: RevisionNode, name: string): number {
+  return node.finished.get(name) === target.id ? 0 : (target.spec.scaling.processes?.[name]?.count ?? 0);
+}
+
 /** @returns false: it must be looked at again, even if nothing is reported */
 function supervise(s: LeaderState, node: TaskNode): boolean {
   const target = targetOf(s, node);
   const wanted = wantedBy(target);
   if (keyOf(target) !== node.target) edit(node).processes.clear();
   edit(node).target = keyOf(target);
+  for (const name of node.finished.keys()) if (!wanted.has(name)) edit(node).finished.delete(name);
   let isSettled = true;
   for (const placed of node.placed) {
     const why = whyUnwanted(s, placed, wanted);
@@ -82,7 +91,8 @@ function supervise(s: LeaderState, node: TaskNode): boolean {
     if (why !== undefined && placed.state !== 'draining') isSettled = false;
   }
   for (const [name, spec] of wanted)
-    if (target !== undefined && !keep(s, node, planOf(target, name, spec), spec.count)) isSettled = false;
+    if (target !== undefined && !keep(s, node, planOf(target, name, spec), countOf(node, target, name)))
+      isSettled = false;
   if (wanted.size > 0 || node.placed.size > 0) return isSettled;
   const isEvicting = s.nowMs - node.evictedMs < EVICTION_MS;
   if (!isEvicting) edit(s.tasks).byFunction.delete(node.name);
@@ -110,7 +120,7 @@ function planOf({ record, revision, spec }: RevisionNode, name: string, process:
     command: shortened(command, limits.taskCommandChars),
     graceMs,
   } as const;
-  return { task, spec, generation, argv: inShell(command) };
+  return { task, spec, generation, argv: argvOf(spec.scaling, name, command) };
 }
 
 function instancesOf({ placed }: TaskNode, name: string): PlacedTask[] {
@@ -203,6 +213,11 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
     target && spec && whyOutdated(node, placed, planOf(target, task.name, spec)) === undefined;
   const record = recordOf(node, task.name);
   if (isCurrent === true && upMs(s, placed) < limits.processProvenMs) {
+    if (reason === 'exit 0' && target !== undefined && isUncounted(target.spec.scaling, task.name)) {
+      edit(node).finished.set(task.name, target.id);
+      edit(record).failures = 0;
+      return s.sandboxEvent('process-exited', placed, FINISHED);
+    }
     Object.assign(edit(record), { reason, log: status?.log ?? '', avoided: placed.worker });
     if (s.nowMs >= record.backoffUntilMs) {
       const pauseMs = Math.min(limits.startBackoffMs, FIRST_BACKOFF_MS * 2 ** edit(record).failures++);
@@ -246,20 +261,21 @@ export function processRows(s: LeaderState, node: TaskNode | undefined): Process
       (one) => one.state === 'ready' && whyOutdated(node, one, plan) === undefined,
     );
     const { failures = 0, reason = '', log = '', lack = '' } = (isKnown && node.processes.get(name)) || {};
-    const isShort = running.length < spec.count;
+    const count = countOf(node, target, name);
+    const isShort = running.length < count;
     const state =
       failures >= LOOP_FAILURES ? 'failing' : !isShort ? 'ok' : lack === '' ? 'starting' : 'waiting';
     return {
       function: node.name,
       name,
       revision: plan.task.number,
-      count: spec.count,
+      count,
       running: running.length,
       hosts: new Set(running.map(({ worker }) => worker.host)).size,
       upMs: running.length === 0 ? 0 : Math.floor(Math.min(...running.map((one) => upMs(s, one)))),
       failures,
       state,
-      reason: failures > 0 && state !== 'waiting' ? reason : lack,
+      reason: count < spec.count ? FINISHED : failures > 0 && state !== 'waiting' ? reason : lack,
       log: failures > 0 ? log : '',
     };
   });

@@ -1,0 +1,111 @@
+/** Advice after a deployment. A hint may not apply, so it is printed once. A known fault is a notice, and is printed each time. */
+import { isBatonError } from '../lib/errors.ts';
+import type { PutFunctionReply } from '../api/client/client.ts';
+import type { Hints } from '../packaging/kinds/hints.ts';
+import type { Packaged } from '../packaging/packaged.ts';
+import type { Context } from './context.ts';
+import { recordHints, shownHints } from './shown-hints.ts';
+import { printable } from './terminal.ts';
+
+const MAX_HINTS = 3;
+const SLOW_START_MS = 300;
+
+type Document = Readonly<Record<string, unknown>>;
+type Reply = Pick<
+  PutFunctionReply,
+  | 'name'
+  | 'generation'
+  | 'unchanged'
+  | 'urls'
+  | 'applicationUrl'
+  | 'trialStartMs'
+  | 'notCloned'
+  | 'isClonable'
+>;
+
+export interface Advised {
+  readonly reply: Reply;
+  readonly document: Document;
+  readonly packaged?: Pick<Packaged, 'hints' | 'kind'> | undefined;
+  /** Those of the command. */
+  readonly hints?: Hints;
+}
+
+/** Hints over the limit wait for the next deployment. */
+export function tellHints({ progress }: Pick<Context, 'progress'>, functions: readonly Advised[]): void {
+  let room = MAX_HINTS;
+  for (const advised of functions) {
+    const { name, generation, unchanged, urls } = advised.reply;
+    const hints = Object.entries(hintsOf(advised)).filter(([, text]) => text !== undefined);
+    const key = urls.toSorted()[0] ?? name;
+    // Without a record, as in CI, the earlier deployments are taken to have printed them. Changed code may have a new warning.
+    const presumed = hints
+      .filter(([, text]) => unchanged || !text?.startsWith('warning:'))
+      .map(([topic]) => topic);
+    const shown = generation === 1 && !unchanged ? [] : (shownHints(key) ?? presumed);
+    const fresh = hints.filter(([topic]) => !shown.includes(topic)).slice(0, room);
+    room -= fresh.length;
+    for (const [, text] of fresh) progress(printable(`${name}: ${text}`));
+    recordHints(key, [...shown, ...fresh.map(([topic]) => topic)]);
+  }
+}
+
+/** A missing migration or a build in the start command may be the cause of a failed trial. */
+export function tellCauses(
+  { progress }: Pick<Context, 'progress'>,
+  name: string,
+  hints: Hints | undefined,
+  error: unknown,
+): void {
+  if (!isBatonError(error, 'trial-failed')) return;
+  for (const text of [hints?.['build'], hints?.['migration']])
+    if (text !== undefined) progress(printable(`${name}: ${text}`));
+}
+
+/** The most important first. */
+function hintsOf({ reply, document, packaged, hints }: Advised): Hints {
+  const { affinity, ...ofCode } = packaged?.hints ?? {};
+  if (document['web'] === false) return { ...ofCode, ...hints };
+  return {
+    idle: idleHint(document),
+    affinity:
+      document['affinityHeader'] === undefined && Number(document['max']) !== 1 ? affinity : undefined,
+    ...ofCode,
+    ...hints,
+    resolver: packaged?.kind === 'site' ? undefined : resolverHint(reply),
+    pausing: pausingHint(reply, document),
+    clones: clonesHint(reply),
+  };
+}
+
+function idleHint({ runtime, min = 0, ready }: Document): string | undefined {
+  if (runtime === 'javascript' || Number(min) > 0) return undefined;
+  const loading = ready === undefined ? ', and --set ready=/PATH holds requests until it has loaded' : '';
+  return `it stops when idle, and so do its timers; --min 1 keeps it running${loading}`;
+}
+
+function resolverHint({ applicationUrl, urls: [byPath] }: Reply): string | undefined {
+  const host = applicationUrl && new URL(applicationUrl).hostname;
+  if (host?.endsWith('.localhost') !== true || byPath === undefined) return undefined;
+  return `on some machines only browsers and curl resolve ${host}; give other clients the URL with /function/`;
+}
+
+/** Any value of the key, 0 included, shows that the user has decided. */
+function pausingHint({ trialStartMs = 0, notCloned }: Reply, document: Document): string | undefined {
+  if (trialStartMs <= SLOW_START_MS || document['keepPausedMs'] !== undefined) return undefined;
+  // The trial has waited for its template, and later starts do not.
+  if (String(document['clone']) === 'true' && notCloned === undefined) return undefined;
+  // gunicorn takes a pause for a hung worker, and kills it. A script or an image may start it unseen.
+  const command = ((document['command'] ?? []) as readonly string[]).join(' ');
+  const hasNoTimeout = /(?:--timeout|-t)[ =]0\b/.test(command);
+  if (command.includes('gunicorn') && !hasNoTimeout) return undefined;
+  const isSafe = hasNoTimeout || document['runtime'] === 'javascript' || command.split(' ').includes('node');
+  const caveat = isSafe ? '' : 'gunicorn then needs --timeout 0; ';
+  return `a cold start takes ${trialStartMs} ms; keepPaused pauses idle sandboxes, which then resume in milliseconds: --set keepPaused=1h (${caveat}docs/functions/scaling.md)`;
+}
+
+/** A worker reports `isClonable` only for a function without the key. */
+function clonesHint({ trialStartMs = 0, isClonable }: Reply): string | undefined {
+  if (trialStartMs <= SLOW_START_MS || isClonable !== true) return undefined;
+  return `each sandbox boots for ${trialStartMs} ms; clones of a loaded process start in milliseconds: --set clone=true (docs/functions/clones.md)`;
+}

@@ -1,0 +1,160 @@
+/** Finds the programs that a project's declared command starts, through scripts and launchers. */
+import { basename, join } from 'node:path';
+import { statOf, shellWord } from '../files/source.ts';
+import { procfileLine } from '../programs/procfile.ts';
+import {
+  callsIn,
+  callsWithin,
+  isBuiltin,
+  programIndex,
+  type Call,
+  type Wrappers,
+} from '../programs/shell-line.ts';
+import type { Project } from './project.ts';
+import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
+
+const names = (...lines: readonly string[]): ReadonlySet<string> => new Set(lines.join(' ').split(' '));
+
+export const NODE_MANAGERS: ReadonlySet<string> = names('npm yarn pnpm bun');
+const NODES = names('node tsx ts-node nodemon');
+export const SCRIPT_RUNNERS: ReadonlySet<string> = names('npm-run-all run-p run-s concurrently');
+const LAUNCHERS: Wrappers = new Map([
+  ['npx', ['-p', '--package']],
+  ['bunx', []],
+  ['cross-env', []],
+  ['dotenv', ['-e', '-c', '-v']],
+  ['env-cmd', ['-f', '-e']],
+  ['dumb-init', []],
+  ['tini', []],
+]);
+const UTILITIES = names('awk cat cp grep logger mkdir mv open rm sed sleep tail tee touch xdg-open');
+const FILE_SERVERS = names(
+  'angular-http-server browser-sync five-server http-server httpster lite-server live-server local-web-server pushstate-server',
+  'serve servor sirv sirv-cli static static-server superstatic wds web-dev-server ws',
+);
+/** Heroku's buildpacks for static sites add these. */
+const BUILDPACK_SERVERS = names('bin/boot bin/start-nginx-solo bin/start-nginx-static');
+/** They compile pages and assets, or serve a framework's own build. */
+const FRONT_END_TOOLS = names(
+  'astro babel brunch craco docusaurus dojo eleventy ember esbuild expo gatsby gridsome grunt gulp hexo ionic netlify next ng nitro',
+  'node-sass nuxi nuxt nx onchange parcel polymer postcss preact quasar react-app-rewired react-scripts rescripts rollup rsbuild rspack',
+  'saber sanity sass scully snowpack stencil svelte-kit tailwindcss tsc umi vercel vinxi vite vitepress vue-cli-service vuepress',
+  'webpack webpack-cli webpack-dev-server wrangler docusaurus-start electron opener rimraf wait-on',
+);
+
+/** The Procfile's web process, or else the start script. */
+export function declaredLine(project: Project): string | undefined {
+  return procfileLine(project.directory) ?? project.script('start');
+}
+
+/** The calls of a line, with those of the scripts of package.json in the places of their callers. */
+export function expandedCalls(project: Project, line: string = declaredLine(project) ?? ''): readonly Call[] {
+  return callsIn(line).flatMap((call) => expanded(project, call, []));
+}
+
+/** @param callers the lines that have led to this call */
+function expanded(project: Project, call: Call, callers: readonly string[]): readonly Call[] {
+  const lines = linesRunBy(project, call);
+  if (lines.length === 0 || lines.some((line) => callers.includes(line))) return [call];
+  const isParallel = call.isParallel || (lines.length > 1 && !isSequence(call));
+  return lines.flatMap((line) =>
+    callsWithin({ ...call, isParallel }, line).flatMap((inner) =>
+      expanded(project, inner, [...callers, line]),
+    ),
+  );
+}
+
+function isSequence({ words }: Call): boolean {
+  return !['run-p', 'concurrently', '-p', '--parallel'].some((word) => words.includes(word));
+}
+
+function linesRunBy(project: Project, { words, directory }: Call): readonly string[] {
+  const from = (at: number): readonly string[] => [words.slice(at).map(shellWord).join(' ')];
+  const launched = programIndex(words, LAUNCHERS);
+  if (launched > 0) return from(launched);
+  const [program = '', ...operands] = words.filter((word) => !word.startsWith('-'));
+  if (SCRIPT_RUNNERS.has(program))
+    return operands.flatMap((operand) => {
+      const scripts = scriptsMatching(project, operand).flatMap((name) => project.script(name) ?? []);
+      // Other single words are the values of options.
+      return scripts.length === 0 && (operand.includes(' ') || project.has(operand)) ? [operand] : scripts;
+    });
+  const isElsewhere =
+    directory !== '.' ||
+    words.some((word) => /^(?:-[wCF]$|--(?:workspace|prefix|filter|cwd|dir))/.test(word));
+  if (!NODE_MANAGERS.has(program) || isElsewhere) return [];
+  const [verb = '', next = ''] = operands;
+  if (['exec', 'dlx', 'x'].includes(verb)) return from(words.indexOf(next));
+  const name = verb === 'run' || verb === 'run-script' ? next : verb;
+  const script = project.script(name);
+  if (script !== undefined) return [script];
+  return program === 'npm' || name === '' ? [] : from(words.indexOf(name));
+}
+
+/** @param pattern a name such as `css`, `watch:*` or `npm:css` */
+export function scriptsMatching(project: Project, pattern: string): readonly string[] {
+  const [manager = ''] = pattern.split(':');
+  const [start = '', wildcard] = pattern
+    .slice(NODE_MANAGERS.has(manager) ? manager.length + 1 : 0)
+    .split('*');
+  return Object.keys(project.manifest.scripts ?? {}).filter((name) =>
+    wildcard === undefined ? name === start : name.startsWith(start),
+  );
+}
+
+export function withoutUtilities(calls: readonly Call[]): readonly Call[] {
+  return calls.filter(({ words: [program = '', file = ''] }) =>
+    program === '.' || program === 'source'
+      ? file.endsWith('.sh')
+      : !isBuiltin(program) && !UTILITIES.has(program),
+  );
+}
+
+/** The calls that may keep running: the last program, and those beside it. */
+export function lastingCalls(calls: readonly Call[]): readonly Call[] {
+  const programs = withoutUtilities(calls);
+  return programs.filter((call) => call.isParallel || call === programs.at(-1));
+}
+
+/** The lasting calls of the declared command, without known file servers and the tools of frameworks. */
+export function declaredServers(project: Project): readonly Call[] {
+  const servers = lastingCalls(expandedCalls(project)).filter((call) => {
+    const [program = '', verb] = call.words;
+    const isOfBuildpack = BUILDPACK_SERVERS.has(program) && !project.has(program);
+    const isMissingScript =
+      program === 'npm' && verb === 'start' && call.words.length === 2 && call.directory === '.';
+    return !isFileServer(call) && !FRONT_END_TOOLS.has(toolOf(call)) && !isOfBuildpack && !isMissingScript;
+  });
+  if (followsAnyServer(project)) return servers;
+  // A deployed site stays one, and a deployed framework yields only to the project's own files.
+  const { kind, runtime } = project.request.deployed ?? {};
+  if (kind === 'site' || (kind === undefined && runtime === 'adapter')) return [];
+  const namesOwnFile = ({ words }: Call): boolean =>
+    words.some((word) => statOf(join(project.directory, word))?.isFile());
+  return kind === 'node' ? servers.filter(namesOwnFile) : servers;
+}
+
+export function followsAnyServer({ request }: Project): boolean {
+  return hasDefault(request.defaults?.release ?? LATEST_DEFAULTS, 'declaredServers');
+}
+
+function isFileServer(call: Call): boolean {
+  const tool = toolOf(call);
+  const [, first, second] = call.words;
+  return (
+    FILE_SERVERS.has(tool) ||
+    (tool.startsWith('python') && first === '-m' && second === 'http.server') ||
+    (tool === 'pm2' && first === 'serve')
+  );
+}
+
+export function runsNode({ words: [program = ''] }: Call): boolean {
+  return NODES.has(basename(program));
+}
+
+/** The name of an installed program, without its path, scope and version. A file of the project, such as ./serve, keeps its path. */
+export function toolOf({ words: [program = ''] }: Call): string {
+  const isInstalled =
+    program.includes('node_modules/') || program.startsWith('@') || program.startsWith('/usr/');
+  return (isInstalled ? basename(program, '.js') : program).split('@')[0] ?? '';
+}

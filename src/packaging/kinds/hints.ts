@@ -1,0 +1,64 @@
+/** Advice about a project that may need a flag. A deployment prints each piece once (src/cli/hints.ts). */
+import { basename, relative } from 'node:path';
+import { PYTHON_MANIFESTS } from '../builds/python-requirements.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { isForDevelopment, isPython, isScript } from '../files/references.ts';
+import { headTextOf, shellWord, statOf } from '../files/source.ts';
+import { callsIn, programsIn, stepsOf } from '../programs/shell-line.ts';
+import { expandedCalls, NODE_MANAGERS, toolOf } from './declared.ts';
+import type { ProjectPlan } from './kind.ts';
+import type { Project } from './project.ts';
+import { withoutNodeManager } from '../tasks/lines.ts';
+
+/** The texts by topic. */
+export type Hints = Readonly<Record<string, string | undefined>>;
+
+const COMPILERS = new Set(['tsc', 'webpack', 'rollup', 'esbuild', 'babel']);
+/** To these, `build` is a directory. */
+const FILE_USERS = new Set(['cd', 'cp', 'echo', 'ls', 'mkdir', 'mv', 'node', 'rimraf']);
+const MAX_READ_FILES = 50;
+const READ_BYTES = 65_536;
+const SIGN_OF_MCP =
+  /mcp-session-id|@modelcontextprotocol\/(?:sdk\/)?server|\bfastmcp\b|\bmcp\.server\b|\/mcp-go\b|modelcontextprotocol\/go-sdk/i;
+
+/** For a start command of the form `BUILD && SERVER`. */
+export function buildAtStartHint(project: Project, { output }: ProjectPlan): string | undefined {
+  if (output.type !== 'shell' && output.type !== 'start-script') return undefined;
+  const line =
+    output.line === 'npm start' || output.line === 'npm run start' ? startWithHook(project) : output.line;
+  const builds = (part: string): boolean =>
+    [...callsIn(part), ...expandedCalls(project, part)].some((call) => {
+      const tool = toolOf(call);
+      const names = NODE_MANAGERS.has(tool) ? call.words.slice(1) : call.words.slice(1, 2);
+      return (
+        COMPILERS.has(tool) || (!FILE_USERS.has(tool) && names.some((name) => name.split(':')[0] === 'build'))
+      );
+    });
+  const steps = stepsOf(line);
+  const early = steps.slice(0, -1).filter(builds);
+  if (early.length === 0) return undefined;
+  const fact = `warning: ${early.join(' && ')} will run at every start of a sandbox`;
+  // Both halves need the directory and the variables that the line sets.
+  const isSetup = (step: string): boolean => programsIn(step).length === 0;
+  const build = steps.slice(0, -1).filter((step) => early.includes(step) || isSetup(step));
+  const start = withoutNodeManager(project, steps.filter((step) => !early.includes(step)).join(' && '));
+  return `${fact}; to build once, add --build-command ${shellWord(build.join(' && '))} -- sh -c ${shellWord(start)}`;
+}
+
+function startWithHook(project: Project): string {
+  return ['prestart', 'start'].flatMap((name) => project.script(name) ?? []).join(' && ');
+}
+
+/** @param path a function's directory, or its only file */
+export function affinityHint(path: string): string | undefined {
+  const files = statOf(path)?.isDirectory() === true ? ownFiles(path).files : [path];
+  const manifests = new Set([...PYTHON_MANIFESTS, 'package.json', 'go.mod']);
+  const isMcp = files
+    .filter((file) => isScript(file) || isPython(file) || manifests.has(basename(file)))
+    .filter((file) => !isForDevelopment(relative(path, file)))
+    .toSorted((one, other) => one.length - other.length)
+    .slice(0, MAX_READ_FILES)
+    .some((file) => SIGN_OF_MCP.test(headTextOf(file, READ_BYTES)));
+  if (!isMcp) return undefined;
+  return 'if this MCP server keeps sessions, their requests must reach the same sandbox: --set affinityHeader=Mcp-Session-Id';
+}

@@ -1,0 +1,71 @@
+/** Reads a Procfile, and accounts for each of its lines: https://devcenter.heroku.com/articles/procfile#procfile-format */
+import { join } from 'node:path';
+import { readTextFile } from '../../config/text.ts';
+import { statOf } from '../files/source.ts';
+
+const ENTRY = /^([\w.-]+)\s*:\s*(.*)$/s;
+const ONE_OFF_WORDS = new Set(
+  'bash collectstatic console createdb createsuperuser fixtures init initdb loaddata migrate migration migrations postdeploy predeploy rake repl reset rollback seed seeds setup shell test upgrade'.split(
+    ' ',
+  ),
+);
+const NEUTRAL_WORDS = new Set(['data', 'database', 'db', 'run']);
+
+export interface ProcfileEntry {
+  /** Of its first line, from 1. */
+  readonly number: number;
+  /** Empty: the line has none. */
+  readonly name: string;
+  readonly command: string;
+  /** Why it is not used, as a hint. */
+  readonly problem: string | undefined;
+}
+
+/** All lines but comments. */
+export function procfileEntries(directory: string): readonly ProcfileEntry[] {
+  const file = join(directory, 'Procfile');
+  const lines = statOf(file)?.isFile() === true ? readTextFile(file).split('\n') : [];
+  const entries: ProcfileEntry[] = [];
+  for (let at = 0; at < lines.length; at++) {
+    const number = at + 1;
+    let line = lines[at]?.trim() ?? '';
+    if (line === '' || line.startsWith('#') || line.startsWith('//')) continue;
+    while (line.endsWith('\\') && !line.endsWith('\\\\')) {
+      const rest = startsEntry(lines[at + 1] ?? '') ? '' : (lines[++at] ?? '');
+      line = (line.slice(0, -1) + rest).trim();
+    }
+    const [, name = '', command = ''] = ENTRY.exec(line) ?? [];
+    entries.push({ number, name, command, problem: problemOf(name, command, entries) });
+  }
+  return entries;
+}
+
+/** An argument such as `app:server` has no space after its colon. */
+function startsEntry(line: string): boolean {
+  return line.startsWith(`${ENTRY.exec(line)?.[1]}: `);
+}
+
+function problemOf(name: string, command: string, earlier: readonly ProcfileEntry[]): string | undefined {
+  if (command === '') return `write it as "${name || 'NAME'}: COMMAND"`;
+  const lower = name.toLowerCase();
+  if (name !== lower && (lower === 'web' || lower === 'release')) return `write ${name} as ${lower}`;
+  const first = earlier.find((one) => one.name === name && one.problem === undefined);
+  return first && `line ${first.number} already defines ${name}; remove one, or join their commands with &&`;
+}
+
+/** The commands by name. */
+export function procfileLines(directory: string): ReadonlyMap<string, string> {
+  const usable = procfileEntries(directory).filter(({ problem }) => problem === undefined);
+  return new Map(usable.map(({ name, command }) => [name, command]));
+}
+
+export function procfileLine(directory: string): string | undefined {
+  return procfileLines(directory).get('web');
+}
+
+/** Whether the name is that of a task which people run by hand: `db-seed` is, and `migration-worker` is not. */
+export function isOneOff(name: string): boolean {
+  const words = name.toLowerCase().replaceAll('_', '-').split('-');
+  const telling = words.filter((word) => !NEUTRAL_WORDS.has(word));
+  return telling.length > 0 && telling.every((word) => ONE_OFF_WORDS.has(word));
+}

@@ -1,0 +1,111 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { tellHints, type Advised } from '../../../src/cli/hints.ts';
+import { redeploy } from '../../../src/cli/host-warnings.ts';
+import { observedPort } from '../../../src/sandbox/process/port-choice.ts';
+
+const PROGRAM = { runtime: 'program', command: ['node', 'server.js'] };
+
+beforeEach(() => {
+  const home = mkdtempSync(join(tmpdir(), 'baton-hints-'));
+  vi.stubEnv('XDG_CONFIG_HOME', home);
+  return () => {
+    vi.unstubAllEnvs();
+    rmSync(home, { recursive: true });
+  };
+});
+
+function linesFor(facts: Partial<Advised['reply']>, keys = {}, hints = {}): string[] {
+  const lines: string[] = [];
+  const reply = {
+    name: 'api',
+    generation: 1,
+    unchanged: false,
+    urls: ['http://127.0.0.1/function/api'],
+    ...facts,
+  };
+  const document = { runtime: 'javascript', ...keys };
+  tellHints({ progress: (line) => void lines.push(line) }, [{ reply, document, packaged: { hints } }]);
+  return lines;
+}
+
+test('the first deployment of a program explains the scaling to zero, unless it has a minimum', () => {
+  expect(linesFor({}, PROGRAM)).toEqual([expect.stringMatching(/stops when idle.*timers.*--min 1.*ready/)]);
+  expect(linesFor({}, { ...PROGRAM, min: 1 })).toEqual([]);
+});
+
+test('a deployment prints three hints, and later ones only the others', () => {
+  const hints = { a: 'a', b: 'b', c: 'c', d: 'd' };
+  expect(linesFor({}, {}, hints)).toEqual(['api: a', 'api: b', 'api: c']);
+  expect(linesFor({ unchanged: true }, {}, hints)).toEqual(['api: d']);
+  expect(linesFor({ generation: 2 }, {}, { ...hints, e: 'e' })).toEqual(['api: e']);
+  expect(linesFor({}, {}, hints), 'a new function of that name').toHaveLength(3);
+});
+
+test('a machine without a record repeats no hint', () => {
+  expect(linesFor({ generation: 7 }, PROGRAM)).toEqual([]);
+});
+
+test('only a name below localhost gets the hint about resolvers', () => {
+  expect(linesFor({ applicationUrl: 'http://api.localhost:1/' }).join()).toContain(
+    'curl resolve api.localhost',
+  );
+  expect(linesFor({ applicationUrl: 'https://api.example.com/' })).toEqual([]);
+});
+
+test('affinity is suggested only where it changes something', () => {
+  const counts = [{}, { max: 1 }, { affinityHeader: 'Id' }].map(
+    (keys) => linesFor({}, keys, { affinity: 'a' }).length,
+  );
+  expect(counts).toEqual([1, 0, 0]);
+});
+
+test('a deployment suggests keepPaused after a slow trial start', () => {
+  expect(linesFor({ trialStartMs: 301 })).toEqual([
+    expect.stringMatching(/^api: a cold start takes 301 ms; .*--set keepPaused=1h/),
+  ]);
+  expect(linesFor({ trialStartMs: 301 }, { runtime: 'image' }).join()).toContain(
+    'gunicorn then needs --timeout 0',
+  );
+});
+
+test.each([
+  ['after a fast start', 300, {}],
+  ['without a trial', undefined, {}],
+  ['if the key is set', 5_000, { keepPausedMs: 60_000 }],
+  ['if its sandboxes are clones', 5_000, { clone: true }],
+  ['if the key is 0', 5_000, { keepPausedMs: 0 }],
+  ['if gunicorn would kill its worker', 5_000, { runtime: 'program', command: ['gunicorn', 'app:app'] }],
+])('it does not %s', (_, trialStartMs, document) => {
+  expect(linesFor({ trialStartMs }, document).join()).not.toContain('keepPaused');
+});
+
+test.each([
+  [1, 301, true],
+  [0, 300, true],
+  [0, 5_000, undefined],
+])(
+  'a deployment suggests clones %i times after %i ms with isClonable %s',
+  (times, trialStartMs, isClonable) => {
+    const lines = linesFor({ trialStartMs, isClonable });
+    expect(lines.filter((line) => line.includes('--set clone=true'))).toHaveLength(times);
+  },
+);
+
+test('a suggested command keeps the quotes of the start command', () => {
+  expect(redeploy(['.'], 'api', ['sh', '-c', 'a && b $PORT'])('--min 1')).toBe(
+    "baton deploy . --name api --min 1 -- sh -c 'a && b $PORT'",
+  );
+});
+
+test.each([
+  ['0.0.0.0:3000, [::]:3000', 3_000],
+  ['127.0.0.1:9229', undefined],
+  ['0.0.0.0:3000, 0.0.0.0:9100', undefined],
+])('a trial that listens on %s gives the port %s', (places, port) => {
+  expect(
+    observedPort(`listens on ${places}, but did not listen on $PORT (1) within 1 ms; set (--port)`),
+  ).toBe(port);
+});
