@@ -7,7 +7,7 @@ import type { Described } from './functions-file.ts';
 import { processesOf, commandsOf, removedCommands, withCommands } from './process-keys.ts';
 import { changedSettings, type Change } from './settings.ts';
 import { isOneOff, procfileLines } from '../packaging/programs/procfile.ts';
-import type { ProcfileFacts } from '../core/model/procfile.ts';
+import type { ProcfileFacts } from '../lib/formats.ts';
 
 type Document = Described['document'];
 

@@ -86,3 +86,11 @@ export interface AdapterConfig {
 
 /** The exit status of a sandbox that ends a call at its timeout, as that of timeout(1). The leader reads it, and `lambda.py` has a copy. */
 export const TIMEOUT_STATUS = 124;
+
+/** The part of the revision key `packaging` that the leader reads. */
+export interface ProcfileFacts {
+  /** The names of the commands that run in bash where there is one. */
+  readonly inBash?: readonly string[] | undefined;
+  /** The names of the processes to which the user has given no count. */
+  readonly uncounted?: readonly string[] | undefined;
+}

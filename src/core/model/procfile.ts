@@ -2,15 +2,9 @@
  * The two facts about a Procfile's lines that the leader reads from the revision key `packaging`. They are in that key because every
  * release with processes stores it, and because a revision without them must run as it did.
  */
+import type { ProcfileFacts } from '../../lib/formats.ts';
 import { inShell, preferringBash } from '../../lib/text.ts';
 import type { ScalingSpec } from './function.ts';
-
-export interface ProcfileFacts {
-  /** The names of the commands that run in bash where there is one. */
-  readonly inBash?: readonly string[] | undefined;
-  /** The names of the processes to which the user has given no count. */
-  readonly uncounted?: readonly string[] | undefined;
-}
 
 /** @param name of a process, or `release` */
 export function argvOf(scaling: ScalingSpec, name: string, line: string): readonly string[] {
