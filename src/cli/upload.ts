@@ -1,6 +1,7 @@
 /** Sends an artifact to a cluster, without the parts that the cluster has. */
 import type { ApiClient } from '../api/client/client.ts';
 import { isBatonError } from '../lib/errors.ts';
+import { limits } from '../lib/limits.ts';
 import type { Destination } from '../packaging/artifact/parts.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Context } from './context.ts';
@@ -33,7 +34,8 @@ export async function upload(
   }
   // An image in a registry has neither.
   if (parts === undefined) return 0;
-  const { missing } = await client.call('findMissingParts', { digests: parts.map(({ digest }) => digest) });
+  const request = { digests: parts.map(({ digest }) => digest) };
+  const { missing } = await client.call('findMissingParts', request);
   const queue = parts
     .filter(({ digest }) => missing.includes(digest))
     .sort((one, other) => other.bytes - one.bytes);
@@ -49,7 +51,13 @@ export async function upload(
       });
     }
   };
-  // After a failure, no further upload starts.
-  await Promise.all(Array.from({ length: UPLOADS_IN_FLIGHT }, sendQueued)).finally(() => queue.splice(0));
+  // Replicas reserve the parts that are not sent only for a while.
+  const renew = (): void => void client.call('findMissingParts', request).catch(() => undefined);
+  const renewal = setInterval(renew, limits.reservedPartsMs / 5);
+  await Promise.all(Array.from({ length: UPLOADS_IN_FLIGHT }, sendQueued)).finally(() => {
+    clearInterval(renewal);
+    // After a failure, no further upload starts.
+    queue.splice(0);
+  });
   return total;
 }
