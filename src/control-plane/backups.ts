@@ -118,7 +118,13 @@ export class Backups implements BackupBackend {
     if (this.#isThere(entry)) return;
     const after = entry.completes?.settings;
     await demandEffective(this.#replica.leading(), { name, before: undefined, after, prefix: '' });
-    await this.#artifacts.secureAll(partsOf(entry.revision.spec.sandbox));
+    const { sandbox } = entry.revision.spec;
+    await this.#artifacts.secureAll(partsOf(sandbox)).catch((error: unknown) => {
+      if (sandbox.parts === undefined || !isBatonError(error, 'not-found')) throw error;
+      throw new BatonError('not-found', `${name}: ${error.message}`, {
+        hint: 'run the restore again with baton 0.6 or later: earlier releases upload no parts',
+      });
+    });
     const outcome = await this.#replica.commit({ ...entry, epoch, id: undefined }, by);
     if (outcome.kind !== 'done' && outcome.kind !== 'put' && !this.#isThere(entry))
       throw refusal(outcome, name);

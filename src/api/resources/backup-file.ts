@@ -14,6 +14,7 @@ import { limits } from '../../lib/limits.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../wire/metadata-codec.ts';
 import { WireError } from '../../wire/wire-error.ts';
 import type { BackupPart } from '../server/backend.ts';
+import { withKeysStowed, withStowedKeysBack } from './backup-keys.ts';
 
 const MAGIC = 'baton backup ';
 const FIRST_LINE = Buffer.from(`${MAGIC}1\n`);
@@ -48,7 +49,7 @@ async function* frames(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Ar
       yield Buffer.concat([head(ARTIFACT, SHA_BYTES + part.bytes), Buffer.from(part.digest, 'hex')]);
       yield* part.content;
     } else {
-      const entry = encodeMetadataCommand(part);
+      const entry = encodeMetadataCommand(part.kind === 'restore-revision' ? withKeysStowed(part) : part);
       yield Buffer.concat([head(ENTRY, entry.length), entry]);
     }
   }
@@ -66,8 +67,8 @@ export function decodeEntry(bytes: Uint8Array): BackupEntry {
   // Only a leader adds a record to a command.
   if ('audit' in entry) throw new WireError('malformed', 'entry');
   if (entry.kind === 'add-audit' && entry.isRestored) return entry;
-  if (entry.kind === 'create-token' || entry.kind === 'restore-revision' || entry.kind === 'create-key')
-    return entry;
+  if (entry.kind === 'restore-revision') return withStowedKeysBack(entry);
+  if (entry.kind === 'create-token' || entry.kind === 'create-key') return entry;
   if (entry.kind === 'put-quota') return entry;
   if (entry.kind === 'put-data-keys' || entry.kind === 'restore-secrets' || entry.kind === 'edit-https')
     return entry;

@@ -5,6 +5,11 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { decodeEntry, encodeBackup, readBackup } from '../../../src/api/resources/backup-file.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
+import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
+import { versionOfRelease } from '../../../src/core/model/capabilities.ts';
+import type { BackupEntry } from '../../../src/core/model/metadata.ts';
+import { decodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
+import { functionSpec } from '../../fixtures/functions.ts';
 import { artifactOf, put } from '../../unit/metadata/commands.ts';
 
 const FILE = new URL('format-1.backup', import.meta.url);
@@ -29,3 +34,19 @@ it('is read as it was meant', async () => {
   expect(read.map((entry) => decodeEntry(entry.subarray()))).toEqual(entries);
   expect(artifacts.get(artifactOf(1))?.subarray().toString()).toBe('code');
 });
+
+it.each([{ defaults: '0.6' }, { parts: [artifactOf(1), artifactOf(2)] }])(
+  'stores %o in fields that 0.5 knows',
+  async (sandbox) => {
+    const newer = new MetadataState();
+    newer.apply(1, { ...put('shop'), spec: functionSpec({ sandbox }) });
+    const [entry] = newer.backup();
+    const file = await buffer(encodeBackup(Readable.from([entry])));
+    // Between the head of the only frame and the checksum.
+    const bytes = file.subarray('baton backup 1\n'.length + 5, -32);
+    const plain = decodeMetadataCommand(bytes) as BackupEntry;
+    expect(commandVersionOf(plain)).toBeLessThanOrEqual(versionOfRelease('0.5.0'));
+    expect(plain.requestId.nonce).toBe(JSON.stringify(sandbox));
+    expect(decodeEntry(bytes)).toEqual(entry);
+  },
+);

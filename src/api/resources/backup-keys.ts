@@ -1,0 +1,44 @@
+/**
+ * `baton backup` of release 0.5 reads its file back, and rejects an entry with an unknown field. So the keys that ordinary deployments have
+ * since 0.6 are stored as JSON in the entry's request id, which a restore replaces.
+ */
+import { z } from 'zod';
+import { NO_REQUEST } from '../../core/metadata/table.ts';
+import type { SandboxSpec } from '../../core/model/function.ts';
+import type { RestoreRevision } from '../../core/model/metadata.ts';
+import { digest } from '../../lib/ids.ts';
+import { WireError } from '../../wire/wire-error.ts';
+
+export function withKeysStowed(entry: RestoreRevision): RestoreRevision {
+  const { parts, defaults, ...sandbox } = entry.revision.spec.sandbox;
+  if (parts === undefined && defaults === undefined) return entry;
+  return rewritten(entry, sandbox, JSON.stringify({ parts, defaults }));
+}
+
+/** @throws WireError, also for a key of a later release */
+export function withStowedKeysBack(entry: RestoreRevision): RestoreRevision {
+  const { nonce } = entry.requestId;
+  if (!nonce.startsWith('{')) return entry;
+  const keys = z.strictObject({
+    parts: z.array(z.string().transform((part) => digest(part))).optional(),
+    defaults: z.string().optional(),
+  });
+  try {
+    return rewritten(
+      entry,
+      { ...entry.revision.spec.sandbox, ...keys.parse(JSON.parse(nonce)) },
+      NO_REQUEST.nonce,
+    );
+  } catch (error) {
+    throw new WireError('malformed', 'entry', error);
+  }
+}
+
+function rewritten(entry: RestoreRevision, sandbox: SandboxSpec, nonce: string): RestoreRevision {
+  const { requestId, revision } = entry;
+  return {
+    ...entry,
+    requestId: { ...requestId, nonce },
+    revision: { ...revision, spec: { ...revision.spec, sandbox } },
+  };
+}
