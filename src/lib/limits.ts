@@ -298,6 +298,8 @@ export const limits = {
   outlierPauseMs: 5_000,
   /** It is replaced if it still fails this long after its first ejection. */
   outlierRecoveryMs: 10_000,
+  /** For a program to load behind its open port. */
+  loadMs: 300_000,
   /** Retries after a lost sandbox. If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one. */
   crashRetries: 2,
   /** Suspect peers in one report of a data plane, and silent ones in one beacon. */

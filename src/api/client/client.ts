@@ -4,7 +4,6 @@
  */
 import { randomUUID } from 'node:crypto';
 import { systemClock } from '../../adapters/system/clock.ts';
-import { LOAD_MS } from '../../core/model/function.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { sleep } from '../../lib/waiting.ts';
@@ -199,7 +198,7 @@ export class ApiClient {
     }
     // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition.
     const fetchMs = (message.artifactBytes ?? 0) / SLOWEST_UNPACK_BYTES_PER_MS;
-    const startMs = Math.max(message.startTimeoutMs ?? 0, message.command.length > 0 ? LOAD_MS : 0);
+    const startMs = Math.max(message.startTimeoutMs ?? 0, message.command.length > 0 ? limits.loadMs : 0);
     const ownMs =
       message.runtime === 'image' ? this.#timeoutOf('putFunction') : this.#timeoutMs + startMs + fetchMs;
     const releaseMs = message.release === undefined ? 0 : (message.releaseTimeoutMs ?? limits.releaseMs);

@@ -6,11 +6,10 @@
  *   OL2  so sandboxes that fail alike are no outliers, and neither is the last one that serves;
  *   OL3  an abandoned request can eject a sandbox for a while, but only a failed one can have it replaced;
  *   OL4  if the siblings fail while it is ejected, the requests are the cause, and its failures are forgotten;
- *   OL5  one that has never worked may be loading, and is replaced only after {@link LOAD_MS}: if it returns 503, or if another such sandbox
+ *   OL5  one that has never worked may be loading, and is replaced only after `limits.loadMs`: if it returns 503, or if another such sandbox
  *        was replaced before it.
  */
 import { limits } from '../../lib/limits.ts';
-import { LOAD_MS } from '../model/function.ts';
 
 /** `failed`: a server error, a timeout or a broken connection. `unavailable`: status 503. `abandoned`: the caller left before the response. */
 export type Outcome = 'succeeded' | 'failed' | 'unavailable' | 'abandoned';
@@ -100,7 +99,8 @@ export class Outcomes {
     episode.firstEjectedMs ??= nowMs;
     const isRepeated = others.members.some((sibling) => (sibling.#failedStart ?? this) !== this);
     const mayBeLoading = !this.#hasWorked && (outcome === 'unavailable' || isRepeated);
-    const isOverdue = nowMs - episode.firstEjectedMs >= (mayBeLoading ? LOAD_MS : limits.outlierRecoveryMs);
+    const isOverdue =
+      nowMs - episode.firstEjectedMs >= (mayBeLoading ? limits.loadMs : limits.outlierRecoveryMs);
     if (!isOverdue || outcome === 'abandoned') return 'eject';
     if (!this.#hasWorked) for (const sibling of others.members) sibling.#failedStart ??= this;
     return 'replace';

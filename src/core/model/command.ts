@@ -59,6 +59,7 @@ export type WorkerCommand =
   | Prefetch
   /** The trial became the first sandbox of this revision. */
   | (SandboxIdentity & {
+      /** With the revision 0, it gives the output of a new function's release command to that function. */
       readonly kind: 'adopt';
       readonly sandbox: SandboxId;
       readonly owner: SandboxOwner | undefined;

@@ -154,8 +154,6 @@ export function needsIsolation({
 }
 
 export const MEMORY_LIMIT_MIB = 1_024;
-/** From a program's start to its first response, once its port is open. A longer `startTimeoutMs` replaces it. */
-export const LOAD_MS = 300_000;
 
 /**
  * The part that the leader needs for scaling and placement: the settings of Knative's KPA. Percentages are 0–100; `panicThresholdPct` may

@@ -1,5 +1,5 @@
 /** How long a program may load behind its open port. One whose workers crash and are restarted is not loading, and gets less time. */
-import { LOAD_MS } from '../../core/model/function.ts';
+import { limits } from '../../lib/limits.ts';
 import { childrenOf } from './proc.ts';
 
 const CRASHING_MS = 45_000;
@@ -13,7 +13,7 @@ export class LoadLimit {
 
   /** @param isStrict a crashing program gets no more than its start timeout */
   constructor(startTimeoutMs: number, isStrict: boolean) {
-    this.#loadingMs = Math.max(startTimeoutMs, LOAD_MS);
+    this.#loadingMs = Math.max(startTimeoutMs, limits.loadMs);
     this.#crashingMs = isStrict ? startTimeoutMs : Math.max(startTimeoutMs, CRASHING_MS);
   }
 

@@ -1,7 +1,6 @@
 /** Which sandboxes count as outliers. test/sim/sick-sandboxes.test.ts has the whole path from the ejection to the replacement. */
 import { expect, it } from 'vitest';
 import { Outcomes } from '../../../src/core/dispatch/outliers.ts';
-import { LOAD_MS } from '../../../src/core/model/function.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { prng } from '../../../src/lib/prng.ts';
 
@@ -78,7 +77,7 @@ it('abandoned requests eject a sandbox, and never have it replaced', () => {
 });
 
 it.each([
-  ['from its start has the time of a load', 0, LOAD_MS],
+  ['from its start has the time of a load', 0, limits.loadMs],
   ['after it has worked has the usual time', 2_000, limits.outlierRecoveryMs],
 ])('a sandbox that returns 503 %s', (_when, fromMs, patienceMs) => {
   const options = { outcome: 'unavailable', requests: 32_000 } as const;

@@ -213,6 +213,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Ejection of a sandbox that fails while its siblings succeed',
     'It gets requests again.',
   ],
+  loadMs: [
+    SANDBOXES,
+    'Time for a program to load behind its open port',
+    'Its trial fails, or it is replaced.',
+  ],
   outlierRecoveryMs: [SANDBOXES, 'Time for an ejected sandbox to recover', 'The sandbox is replaced.'],
   timeoutsInARow: [
     SANDBOXES,
