@@ -20,13 +20,17 @@ export interface Sample {
 }
 
 /** With no variables: some, as NODE_EXTRA_CA_CERTS, would slow it down. */
-export async function startByHand({ byHand }: Subject, restMs: number): Promise<Sample> {
+export async function startByHand({ byHand }: Pick<Subject, 'byHand'>, restMs: number): Promise<Sample> {
   const [port = 0] = await freePorts('127.0.0.1', 1);
   const [file = '', ...args] = byHand(port);
   await sleep(systemClock, restMs);
   const beganMs = performance.now();
-  const child = spawn(file, args, { env: {}, stdio: 'ignore' });
-  const kill = (): boolean => child.kill('SIGKILL');
+  const child = spawn(file, args, { env: {}, stdio: 'ignore', detached: true });
+  // The group includes the workers of a server such as gunicorn.
+  const kill = (): void => {
+    if (child.pid !== undefined && (child.exitCode ?? child.signalCode) === null)
+      process.kill(-child.pid, 'SIGKILL');
+  };
   process.once('exit', kill);
   const ended = once(child, 'exit');
   try {

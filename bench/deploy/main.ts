@@ -1,0 +1,117 @@
+/**
+ * `npm run bench:deploy [-- --projects node,django,site --site-files 1920 --rounds 3 --before DIR --alone --json FILE --svg FILE]`: a first deployment, one
+ * changed line and no change, in turns with release 0.5; then a program's cold starts on workers with and without its code. Each round has
+ * new clusters of three replicas and two workers, with TLS and jails.
+ *
+ * Release 0.5 is built from this repository's history. `--before` names another built checkout, and `--alone` compares with none.
+ * The projects need npm's registry and PyPI. Exit code 1: a target is missed, or this host has no jails.
+ *
+ * Not measured: the installation of packages, images, and a network slower than the loopback.
+ */
+import { existsSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { batonProgram } from '../../cluster/package-root.ts';
+import { previousProgram } from '../../cluster/testbed/previous-release.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { barsSvg } from '../lib/bars.ts';
+import { describeMachine, loadAverage } from '../lib/machine.ts';
+import { count, flagsOf, resultFiles, runBench, writeJson, type Bench } from '../lib/program.ts';
+import { Deployer, type Release } from './deployer.ts';
+import { createProject, PROJECT_NAMES, type Project, type ProjectName } from './projects.ts';
+import { panelsOf, rowsOf, tableOf, TASKS, type Samples } from './result.ts';
+import { measureStarts } from './starts.ts';
+
+function projectName(text: string): ProjectName {
+  const name = PROJECT_NAMES.find((one) => one === text);
+  if (name !== undefined) return name;
+  throw new BatonError('invalid-argument', `--projects: ${JSON.stringify(text)} is not a project`, {
+    hint: `use some of ${PROJECT_NAMES.join(',')}`,
+  });
+}
+
+function programIn(checkout: string): string {
+  const program = resolve(checkout, 'dist/src/bin/baton.js');
+  if (existsSync(program)) return program;
+  throw new BatonError('invalid-argument', `--before: ${checkout} is not a built checkout`, {
+    hint: 'run npm ci and npm run build there',
+  });
+}
+
+/** Fills the release's build cache. */
+async function install(bench: Bench, release: Release, programs: readonly Project[]): Promise<void> {
+  if (programs.length === 0) return;
+  const deployer = await Deployer.open(bench, release);
+  bench.say(`installing packages (${release.name})`);
+  for (const project of programs) await deployer.deploy(project, '--no-trial');
+  await deployer.close();
+}
+
+async function playRound(
+  bench: Bench,
+  releases: readonly Release[],
+  all: ReadonlyMap<Project, Samples>,
+): Promise<void> {
+  const deployers: Deployer[] = [];
+  for (const release of releases) deployers.push(await Deployer.open(bench, release));
+  for (const [project, { deployments, starts }] of all) {
+    for (const task of TASKS) {
+      const text = task === 'first' ? 'first' : 'second';
+      if (task !== 'no-change') project.edit(text);
+      for (const deployer of deployers) {
+        const release = deployer.release.name;
+        const deployment = await deployer.measure(project, text);
+        bench.say(`${project.name}, ${task} (${release}): ${Math.round(deployment.ms)} ms`);
+        deployments.push({ ...deployment, release, task });
+      }
+    }
+    for (const deployer of deployers) {
+      if (project.isProgram && deployer.release.name === 'now')
+        starts.push(await measureStarts(deployer, project));
+      await deployer.cluster.api.deleteFunction(project.name);
+    }
+  }
+  for (const deployer of deployers) await deployer.close();
+}
+
+await runBench('bench:deploy', async (bench) => {
+  const flags = flagsOf({
+    projects: { type: 'string', default: PROJECT_NAMES.join(',') },
+    'site-files': { type: 'string', default: '1920' },
+    rounds: { type: 'string', default: '3' },
+    before: { type: 'string' },
+    alone: { type: 'boolean', default: false },
+    json: { type: 'string' },
+    svg: { type: 'string' },
+  });
+  const names = new Set(flags.projects.split(',').map(projectName));
+  const rounds = count('rounds', flags.rounds);
+  const siteFiles = count('site-files', flags['site-files']);
+  const { json, svg } = resultFiles(flags);
+  if (flags.alone && flags.before !== undefined)
+    throw new BatonError('invalid-argument', '--alone: cannot be combined with --before', {
+      hint: 'remove one of them',
+    });
+  const before = flags.before === undefined ? undefined : programIn(flags.before);
+  const host = await examineHost({ runtime: 'crun' });
+  if (!host.canIsolate) throw notIsolated(host);
+  bench.say('preparing the releases and the projects');
+  const releases: Release[] = [{ name: 'now', program: batonProgram() }];
+  if (!flags.alone) releases.push({ name: 'before', program: before ?? previousProgram('0.5') });
+  const projects = [...names].map((name) => createProject(name, bench.directory, siteFiles));
+  const programs = projects.filter(({ isProgram }) => isProgram);
+  for (const release of releases) await install(bench, release, programs);
+  const samples = new Map<Project, Samples>(projects.map((one) => [one, { deployments: [], starts: [] }]));
+  for (let i = 0; i < rounds; i++) {
+    bench.say(`round ${i + 1} of ${rounds}`);
+    await playRound(bench, i % 2 === 0 ? releases : releases.toReversed(), samples);
+  }
+  const rows = [...samples].flatMap(([{ name }, own]) => rowsOf(name, own));
+  const machine = describeMachine(bench.directory);
+  const footnote = `${machine.cores} cores ${machine.cpu}, Node ${machine.node}; deployments without the project’s own build and boot`;
+  process.stdout.write(`${tableOf(rows)}\n  ${footnote}\n`);
+  const ok = rows.every((row) => row.ok);
+  writeJson(json, { ok, rows, rounds, siteFiles, loadAverage: loadAverage(), machine });
+  if (svg !== undefined) writeFileSync(svg, barsSvg('Deployments and cold starts', panelsOf(rows), footnote));
+  return ok;
+});
