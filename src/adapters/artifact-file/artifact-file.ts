@@ -19,6 +19,9 @@ import { nodeFiles } from '../system/node-files.ts';
 
 /** One fsync of a whole large artifact would delay those of Raft's log on the same disk. */
 const SYNC_EVERY_BYTES = 33_554_432;
+/** Each read and write is a round trip to another thread, and TLS delivers only 16 KiB at a time. */
+const PIECE_BYTES = 262_144;
+const MAX_PENDING = 64;
 
 export class FileArtifactStore implements ArtifactStore {
   readonly #directory: string;
@@ -80,7 +83,9 @@ export class FileArtifactStore implements ArtifactStore {
     const hash = createHash('sha256');
     // AF2: the last chunk is held back until the checksum is known.
     let held: Buffer | undefined;
-    for await (const chunk of createReadStream(path) as AsyncIterable<Buffer>) {
+    for await (const chunk of createReadStream(path, {
+      highWaterMark: PIECE_BYTES,
+    }) as AsyncIterable<Buffer>) {
       hash.update(chunk);
       if (held !== undefined) yield held;
       held = chunk;
@@ -134,6 +139,8 @@ async function writeDurably(
 ): Promise<StoredArtifact> {
   const hash = createHash('sha256');
   const file = await open(path, 'wx');
+  const pending: Uint8Array[] = [];
+  const flush = (): Promise<void> => file.writeFile(Buffer.concat(pending.splice(0)));
   let bytes = 0;
   try {
     for await (const chunk of content) {
@@ -145,9 +152,11 @@ async function writeDurably(
         });
       }
       hash.update(chunk);
-      await file.writeFile(chunk);
+      if (chunk.length > 0) pending.push(chunk);
+      if (bytes % PIECE_BYTES < chunk.length || pending.length >= MAX_PENDING) await flush();
       if (bytes % SYNC_EVERY_BYTES < chunk.length) await file.datasync();
     }
+    await flush();
     await file.sync();
   } finally {
     await file.close();

@@ -1,6 +1,6 @@
 /**
- * Artifacts from and to replicas over their internal HTTP routes. They are rare: a connection each, and no client that would take a
- * fifth of the time in which a process starts.
+ * Artifacts from and to replicas over their internal HTTP routes. It uses node:http, since a client library would take a fifth of the
+ * time in which a process starts.
  */
 import { Agent, request, type ClientRequest, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
@@ -24,6 +24,8 @@ const USUAL: Timeouts = { connectMs: 1_000, headMs: 5_000, stallMs: 5_000 };
 const FOR_LAST_REPLICA: Timeouts = { connectMs: 5_000, headMs: 30_000, stallMs: 30_000 };
 /** To one replica; what is beyond them waits. */
 const CONNECTIONS = 8;
+/** The parts of an artifact share connections, since a TLS handshake costs more than a small part. Servers close idle ones much later. */
+const IDLE_MS = 250;
 const MAX_REFUSAL = 10_000;
 
 export interface ArtifactHttp extends ArtifactPeers {
@@ -126,8 +128,9 @@ async function jsonOf<Value>(body: AsyncIterable<Uint8Array>): Promise<Value> {
 
 /** An agent refuses URLs of the other scheme, so the token is never sent in the clear by a process with TLS. */
 function agentOf(identity: Identity | undefined, maxSockets: number): Agent {
-  if (identity === undefined) return new Agent({ maxSockets });
-  return Object.assign(new TlsAgent({ maxSockets }), {
+  const options = { maxSockets, keepAlive: true, timeout: IDLE_MS };
+  if (identity === undefined) return new Agent(options);
+  return Object.assign(new TlsAgent(options), {
     createConnection: ({ host, port }: HostPort) => identity.secure(connect({ host, port }), host),
   });
 }
@@ -141,6 +144,7 @@ function answerTo(outgoing: ClientRequest, { connectMs, headMs }: Timeouts): Pro
     };
     // What waits for a connection waits for those that are bounded.
     outgoing.once('socket', (socket) => {
+      if (!socket.connecting) return limit(headMs);
       limit(connectMs);
       socket.once('connect', () => limit(headMs));
     });

@@ -1,6 +1,6 @@
 /** Replicas that fetch artifacts from one another, and ask one another to hold them. */
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { artifactHttp, type ArtifactHttp } from '../../../src/adapters/artifact-http/artifact-http.ts';
 import { digest } from '../../../src/lib/ids.ts';
@@ -53,6 +53,19 @@ it('shows its token, and passes on what the replica says of a refusal', async ()
   const refusal = { code: 'not-found', message: 'nothing for Bearer token', hint: 'deploy it' };
   await expect(fetched()).rejects.toMatchObject(refusal);
   await expect(peers.askToReplicate(base, ARTIFACT, base, 2_000)).rejects.toMatchObject(refusal);
+});
+
+it('fetches consecutive parts on one connection, and closes it when it is idle', async () => {
+  const sockets = new Set<Socket>();
+  replica.keepAliveTimeout = 0;
+  serve((request, response) => {
+    sockets.add(request.socket);
+    response.end('content');
+  });
+  for (let i = 0; i < 10; i++) await fetched();
+  // A request may start just before the last one has freed its connection.
+  expect(sockets.size).toBeLessThan(5);
+  await expect.poll(() => [...sockets].every(({ destroyed }) => destroyed)).toBe(true);
 });
 
 it('takes no part of an artifact for the whole', async () => {
