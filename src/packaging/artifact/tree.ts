@@ -155,7 +155,8 @@ export class Tree {
     if (!stat.isDirectory()) return;
     this.#set(place, DIRECTORY);
     for (const name of readdirSync(source)) {
-      const [from, to] = [join(source, name), join(place, name)];
+      const from = join(source, name);
+      const to = place === source ? from : join(place, name);
       const own = lstatSync(from);
       if ((!own.isFile() || name === '.git') && isLeftOut(from)) continue;
       if (walk.filter?.(to, own, from) === false) continue;

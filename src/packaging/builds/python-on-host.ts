@@ -13,6 +13,7 @@ import { programsIn } from '../programs/shell-line.ts';
 /** A fresh clone lacks a module in its first files, so the others need not be parsed. */
 const FILES_PER_PROBE = 50;
 
+type Missing = readonly [packages: readonly string[], lacksModule: boolean];
 type Imports = 'imports' | 'requiredImports';
 
 /**
@@ -28,7 +29,14 @@ export function runsOnHost(
 ): boolean {
   const { directory } = project;
   const listed = requirements.listed.filter(({ isConditional }) => !isConditional);
-  const missing = missingOnHost(directory, namesOf({ ...requirements, listed }), counted);
+  const names = namesOf({ ...requirements, listed });
+  // Django imports packages by their names in its settings, so its code need not be parsed.
+  if (
+    project.has('manage.py') &&
+    lookUp(directory, names, [])?.[0].some((name) => name !== 'gunicorn') === true
+  )
+    return false;
+  const missing = missingOnHost(directory, names, counted);
   if (missing === undefined) return false;
   const { packages, lacksImport } = missing;
   if (lacksImport)
@@ -36,13 +44,11 @@ export function runsOnHost(
   const calls = programsIn(line.toLowerCase());
   const words = new Set(calls.flatMap((call) => call.words).flatMap((word) => [word, ...word.split(/\W+/)]));
   const [program = 'python'] = calls[0]?.words ?? [];
-  // A shell script may start any of them, and Django imports packages by their names in its settings.
+  // A shell script may start any of them.
   const isOpaque =
     [...words].some((word) => word.endsWith('.sh')) ||
     (!program.includes('/') && !program.includes('.') && !program.startsWith('python') && !isOnPath(program));
-  const isUsed = (name: string): boolean =>
-    isOpaque || words.has(name) || (project.has('manage.py') && name !== 'gunicorn');
-  return !packages.some(isUsed);
+  return !packages.some((name) => isOpaque || words.has(name));
 }
 
 /** A file that cannot be parsed counts as a missing import. @returns undefined if this machine has no Python */
@@ -58,17 +64,31 @@ function missingOnHost(
     const probed = new PythonModules(directory, some);
     const modules = some.map((file) => probed.get(file));
     const names = modules.flatMap((one) => one?.[counted] ?? []).map((name) => name.replace(/\..*/, ''));
-    const { status, stdout } = spawnSync('python3', ['-c', scriptSource('missing.py'), directory], {
-      // In the project, a version manager would follow .python-version.
-      cwd: '/',
-      input: JSON.stringify([listed, names.filter((name) => !own.has(name))]),
-      encoding: 'utf8',
-    });
-    if (status !== 0) return undefined;
-    const [packages, lacksModule] = JSON.parse(stdout) as [readonly string[], boolean];
+    const missing = lookUp(
+      directory,
+      listed,
+      names.filter((name) => !own.has(name)),
+    );
+    if (missing === undefined) return undefined;
+    const [packages, lacksModule] = missing;
     const lacksImport = lacksModule || modules.includes(undefined);
     if (lacksImport || at + FILES_PER_PROBE >= files.length) return { packages, lacksImport };
   }
+}
+
+/** @returns undefined if this machine has no Python */
+function lookUp(
+  directory: string,
+  packages: readonly string[],
+  modules: readonly string[],
+): Missing | undefined {
+  const { status, stdout } = spawnSync('python3', ['-c', scriptSource('missing.py'), directory], {
+    // In the project, a version manager would follow .python-version.
+    cwd: '/',
+    input: JSON.stringify([packages, modules]),
+    encoding: 'utf8',
+  });
+  return status === 0 ? (JSON.parse(stdout) as Missing) : undefined;
 }
 
 /** The project's Python files without its tests, and the names by which its own modules may be imported. */
