@@ -19,6 +19,10 @@ export const DEFAULTS = {
     text: 'gunicorn and uvicorn see the scheme and the address of the caller',
   },
   workersNode: { release: '0.6', text: 'the node on the PATH is the one that the worker reports' },
+  machineCode: {
+    release: '0.6',
+    text: 'all machine code that the workers cannot run is refused, without a build too',
+  },
   plainTrialRequest: {
     release: '0.6',
     text: 'a program that the check of readiness ends must respond to GET / in its trial',

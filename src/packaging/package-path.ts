@@ -1,6 +1,7 @@
 /** Turns a file or directory into deployable code: makes a directory's plan, runs its steps, and packages the result. */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { LATEST_DEFAULTS } from '../lib/defaults.ts';
 import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
 import { packArtifact, type PackOptions } from './artifact/parts.ts';
 import { passedSecrets } from './builds/build-secrets.ts';
@@ -345,6 +346,8 @@ async function packageCode(
       shown: path,
       taskLines: own.chosen?.taskLines ?? [],
       isSite: own.chosen?.start.kind === 'site',
+      release: request.defaults?.release ?? LATEST_DEFAULTS,
+      isBuilt: own.chosen?.isBuilt === true,
       isBuildable: false,
       secrets: {},
       surroundings: () => surroundingsIfUniform(request),

@@ -4,7 +4,6 @@ import { closeSync, openSync, readSync, type Stats } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { Header, Pax } from 'tar';
-import { redateBytecode } from '../python/bytecode.ts';
 import { ArchiveFile, type Archive } from './archive-file.ts';
 import { factOf, type FileVersion } from '../files/file-facts.ts';
 import { invalidPath } from '../files/source.ts';
@@ -27,8 +26,6 @@ export interface FileContent {
   readonly source: string;
   readonly version: FileVersion;
   readonly isExecutable: boolean;
-  /** The Python module that it may be compiled from. */
-  readonly bytecodeOf?: FileContent;
 }
 
 /** `path` is that in the archive. */
@@ -89,16 +86,14 @@ export function tarBlocks(entries: readonly Entry[], onRead?: (bytes: number) =>
   return inPieces(tar(entries, onRead));
 }
 
-/** The SHA-256 of a file as an archive has it, in base64url. @throws BatonError `invalid-argument` if it cannot be read */
+/** The SHA-256 of a file, in base64url. @throws BatonError `invalid-argument` if it cannot be read */
 export function contentHash(file: FileContent): string {
-  const module = file.bytecodeOf?.version;
-  const question = module === undefined ? 'hash' : `hash for ${Math.floor(module.mtimeMs)} ${module.size}`;
   const read = (): string => {
     const hash = createHash('sha256');
     for (const piece of piecesOf(file)) hash.update(piece);
     return hash.digest('base64url');
   };
-  return factOf(question, file.source, read, file.version);
+  return factOf('hash', file.source, read, file.version);
 }
 
 function* tar(entries: readonly Entry[], onRead?: (bytes: number) => void): Generator<Buffer> {
@@ -143,7 +138,7 @@ function timeOf(entry: Entry): Date {
   return new Date((Buffer.from(contentHash(entry), 'base64url').readUInt32BE() >>> 2) * 1_000);
 }
 
-function* piecesOf({ source, version, bytecodeOf }: FileContent): Generator<Buffer> {
+function* piecesOf({ source, version }: FileContent): Generator<Buffer> {
   const bytes = version.size;
   let descriptor: number | undefined;
   try {
@@ -152,7 +147,6 @@ function* piecesOf({ source, version, bytecodeOf }: FileContent): Generator<Buff
       const buffer = Buffer.allocUnsafe(Math.min(PIECE_BYTES, bytes - at));
       const piece = buffer.subarray(0, readSync(descriptor, buffer));
       if (piece.length === 0) throw new Error('it became shorter');
-      if (at === 0 && bytecodeOf !== undefined) redateBytecode(piece, bytecodeOf.version);
       at += piece.length;
       yield piece;
     }

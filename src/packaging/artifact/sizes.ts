@@ -62,7 +62,7 @@ export function sizeNotices(
     .filter(([name]) => isOptional(name))
     .map(
       ([name, mebibytes]) =>
-        `${name} adds ${mebibytes} MiB to the artifact; to exclude it, add the line "/${name}/" to .batonignore`,
+        `${name} adds ${mebibytes} MiB to the artifact; if the function needs none of it, add the line "/${name}/" to .batonignore`,
     );
 }
 

@@ -9,7 +9,6 @@ import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync, type Stat
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { limits } from '../../lib/limits.ts';
 import { fileAt, type Content, type Entry, type FileContent } from './archive.ts';
-import { moduleOfBytecode } from '../python/bytecode.ts';
 import { contains, isLeftOut, isWithinLeftOut, pathFrom } from '../files/left-out.ts';
 import { demandWithinLimits } from './sizes.ts';
 import { invalidPath } from '../files/source.ts';
@@ -133,8 +132,6 @@ export class Tree {
     const path = pathFrom(this.#root, place);
     if (content.kind === 'link' && dirname(content.target) !== '/dev')
       return { ...content, path, target: relative(dirname(place), content.target) || '.' };
-    const module = this.#contents.get(moduleOfBytecode(place) ?? '');
-    if (content.kind === 'file' && module?.kind === 'file') return { path, bytecodeOf: module, ...content };
     return { path, ...content };
   }
 

@@ -1,9 +1,10 @@
 /** Decides whether a project runs as it is, or needs an installation and a build first. */
-import { extname, join } from 'node:path';
+import { extname, join, resolve } from 'node:path';
 import { build, type BuildFailure } from 'esbuild';
 import type { Project } from '../kinds/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
+import { commandWords } from '../node/workspace.ts';
 import { isRunnable } from '../programs/start-command.ts';
 import { lacksImportedPackage, packagesMismatch } from './node-installed.ts';
 import { declaredDependencies, hasNodePackages, nodeSteps } from './node-steps.ts';
@@ -120,7 +121,14 @@ export async function stepsForBuildCommand(
   const needsPython = !hasPython && (isOpen || RUNS_PYTHON.test(line));
   const node = needsNode ? await nodeSteps(project, { isStatic: true }) : NO_STEPS;
   const python = needsPython ? await pythonToolSteps(project) : NO_STEPS;
-  return { ...joinedSteps([own, node, python]), build: [commandStep(['sh', '-c', line])] };
+  // Such as a front end beside the server.
+  const outside = [...commandWords(project.directory, [line])]
+    .filter((word) => word.startsWith('../') && project.has(join(word, 'package.json')))
+    .map((word) => resolve(project.directory, word));
+  return {
+    ...joinedSteps([own, node, python, { ...NO_STEPS, outside }]),
+    build: [commandStep(['sh', '-c', line])],
+  };
 }
 
 /** The imports of a module that the bundler does not find. `isOpen`: it also computes the name of one. */

@@ -1,5 +1,6 @@
 /** Reads the needs of a compiled file from its headers. The names of fields and numbers are those of elf(5). */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { factOf, type FileVersion } from '../files/file-facts.ts';
 
 /** By `e_machine`. Other numbers, such as those of eBPF and of GPUs, are no programs of a host. */
 const PROCESSORS: Readonly<Record<number, string>> = {
@@ -23,6 +24,7 @@ const SHT_DYNAMIC = 6;
 const DT_NEEDED = 1;
 const DT_RPATH = 15;
 const DT_RUNPATH = 29;
+const TELLING_SYMBOL = /GLIBC_2\.\d+|node_register_module_v\d+|node_module_register|Py_Initialize/g;
 
 export interface Binary {
   /** `linux/amd64`, `darwin` or `windows`. */
@@ -31,14 +33,18 @@ export interface Binary {
   readonly needed?: readonly string[];
   /** It searches them also in absolute directories of its own choice. */
   readonly hasSearchPath?: boolean;
-  /** The names of its dynamic symbols and of their versions, between zero bytes. */
+  /** The dynamic symbols and their versions that tie it to glibc, Node or Python, with spaces between them. */
   readonly symbols?: string;
 }
 
 type Read = (at: number, bytes: number) => Buffer;
 
 /** @returns undefined for other content, and for a file that cannot be read */
-export function binaryOf(file: string): Binary | undefined {
+export function binaryOf(file: string, version?: FileVersion): Binary | undefined {
+  return factOf('binary', file, () => readBinary(file) ?? false, version) || undefined;
+}
+
+function readBinary(file: string): Binary | undefined {
   let descriptor: number;
   try {
     descriptor = openSync(file, 'r');
@@ -77,13 +83,14 @@ function dynamicSection(header: Buffer, read: Read): Omit<Binary, 'platform'> {
   if (dynamic === undefined || strings === undefined) return {};
   const contentOf = (section: Buffer): Buffer =>
     read(wordAt(section, SECTION.offset), wordAt(section, SECTION.size));
-  const symbols = contentOf(strings).toString('latin1');
+  const names = contentOf(strings).toString('latin1');
+  const symbols = [...new Set(names.match(TELLING_SYMBOL))].join(' ');
   const rows = rowsOf(contentOf(dynamic), DYNAMIC.bytes);
   const textsOf = (...tags: readonly number[]): readonly string[] =>
     rows
       .filter((row) => tags.includes(wordAt(row, 0)))
       .map((row) => wordAt(row, DYNAMIC.value))
-      .map((at) => symbols.slice(at, symbols.indexOf('\0', at)));
+      .map((at) => names.slice(at, names.indexOf('\0', at)));
   const searched = textsOf(DT_RPATH, DT_RUNPATH).flatMap((path) => path.split(':'));
   return { needed: textsOf(DT_NEEDED), hasSearchPath: searched.some((at) => at.startsWith('/')), symbols };
 }

@@ -1,18 +1,14 @@
 /** Compiles Python modules into the build cache, on all cores. An unchanged module is neither read nor compiled again. */
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
-import { fileAt, type Entry, type FileContent } from '../artifact/archive.ts';
+import { contentHash, fileAt, type Entry, type FileContent } from '../artifact/archive.ts';
 import { trimCache } from '../builds/cache-space.ts';
 import { cacheDirectory, CacheEntry, digestOf } from '../builds/cache.ts';
-import { isReadable } from '../files/file-choice.ts';
 import { scriptSource } from '../python/scripts.ts';
 
-/** File systems round times by up to 2 s, so a younger file may change again without a new time. */
-const SETTLED_MS = 2_000;
 const MODULES_PER_PROCESS = 50;
 
 export type Module = Entry & { readonly kind: 'file' };
@@ -22,13 +18,6 @@ export interface Compiler {
   readonly version: string;
   /** The first that has this version is used. */
   readonly programs: readonly string[];
-}
-
-interface Row {
-  /** Changes with each write to the module. Empty: the module must be read again. */
-  readonly stamp: string;
-  /** The name of its bytecode's file: a hash of the module's path and text. */
-  readonly name: string;
 }
 
 type Job = readonly [source: string, path: string, target: string];
@@ -47,7 +36,6 @@ export async function compileModules(
   const script = scriptSource('compile_modules.py');
   const entry = new CacheEntry('bytecode', digestOf([origin, script, compiler.version, variant]));
   const directory = join(entry.path, 'bytecode');
-  const index = join(entry.path, 'index.json');
   return entry.exclusively(async () => {
     // The files are not synced. An entry without an installation is emptied after a reboot.
     if (entry.state.boot === undefined) {
@@ -55,48 +43,20 @@ export async function compileModules(
       trimCache(cacheDirectory());
     }
     mkdirSync(directory, { recursive: true });
-    const earlier = readIndex(index);
     const unused = new Set(readdirSync(directory));
-    const jobs: Job[] = [];
-    const rows = new Map<string, Row>();
+    const all: Job[] = [];
+    const missing: Job[] = [];
     for (const module of modules) {
-      const row = rowOf(module, earlier.get(module.path));
-      if (row === undefined) continue;
-      const isCompiled = unused.delete(row.name);
-      if (!isCompiled) jobs.push([module.source, module.path, join(directory, row.name)]);
-      rows.set(module.path, isCompiled ? row : { stamp: row.stamp, name: row.name });
+      const name = digestOf([module.path, contentHash(module)]);
+      const job = [module.source, module.path, `${directory}/${name}`] as const;
+      all.push(job);
+      if (!unused.delete(name)) missing.push(job);
     }
-    if (jobs.length > 0) await compile(jobs, compiler, script);
+    if (missing.length > 0) await compile(missing, compiler, script);
     for (const name of unused) rmSync(join(directory, name), { force: true });
-    const files = new Map<string, FileContent>();
-    for (const [path, row] of rows) {
-      const source = join(directory, row.name);
-      const stat = statSync(source);
-      if (stat.size > 0) files.set(path, fileAt(source, stat));
-    }
-    writeFileSync(index, JSON.stringify([...rows]));
-    return files;
+    const files = all.map(([, path, target]) => [path, fileAt(target, statSync(target))] as const);
+    return new Map(files.filter(([, { version }]) => version.size > 0));
   });
-}
-
-function readIndex(file: string): ReadonlyMap<string, Row> {
-  try {
-    return new Map(JSON.parse(readFileSync(file, 'utf8')) as [string, Row][]);
-  } catch {
-    return new Map();
-  }
-}
-
-/** @returns undefined for an unreadable file, which the archiver reports */
-function rowOf({ source, path }: Module, earlier: Row | undefined): Row | undefined {
-  const { ino, size, mtimeMs, ctimeMs } = statSync(source);
-  const stamp = `${ino} ${size} ${mtimeMs} ${ctimeMs}`;
-  if (earlier?.stamp === stamp) return earlier;
-  if (!isReadable(source)) return undefined;
-  return {
-    stamp: Date.now() - ctimeMs > SETTLED_MS ? stamp : '',
-    name: createHash('sha256').update(`${path}\0`).update(readFileSync(source)).digest('hex'),
-  };
 }
 
 async function compile(jobs: readonly Job[], { version, programs }: Compiler, script: string): Promise<void> {

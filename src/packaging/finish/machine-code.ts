@@ -3,9 +3,11 @@
  * machine code. Many packages have files for several platforms, so a file that names its platform is judged with its alternatives.
  */
 import { basename, dirname } from 'node:path';
+import { hasDefault } from '../../lib/defaults.ts';
 import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
 import type { Entry } from '../artifact/archive.ts';
 import type { Plan } from '../artifact/plan.ts';
+import { factOf } from '../files/file-facts.ts';
 import { invalidPath } from '../files/source.ts';
 import type { Surroundings } from '../kinds/project.ts';
 import { manifestOf, packageOf } from '../node/installed-packages.ts';
@@ -25,6 +27,9 @@ export interface CodeCheck {
   readonly shown: string;
   /** The lines of the release command and the processes. */
   readonly taskLines: readonly string[];
+  /** Its release of defaults. Before `machineCode`, only the addons of a build are refused. */
+  readonly release: string;
+  readonly isBuilt: boolean;
   /** `--build` would install its packages. */
   readonly isBuildable: boolean;
   /** Called only if there is machine code. Undefined: the workers have several platforms. */
@@ -56,7 +61,8 @@ export async function checkMachineCode(
     if (use === 'unused') continue;
     const mayBuild = check.isBuildable && home !== '' && misfit.isOfLibrary !== true;
     const hint = mayBuild ? 'add --build, which installs the packages for the workers' : misfit.hint;
-    if (use === 'needed' && misfit.isUncertain !== true && process.env[OVERRIDE] !== '1')
+    const mayRefuse = hasDefault(check.release, 'machineCode') || (check.isBuilt && ADDON.test(path));
+    if (mayRefuse && use === 'needed' && misfit.isUncertain !== true && process.env[OVERRIDE] !== '1')
       throw invalidPath(
         `${check.shown}: ${path} ${misfit.reason}`,
         `${hint}; if the function runs without this file, set ${OVERRIDE}=1`,
@@ -72,7 +78,7 @@ async function compiledFiles(entries: readonly Entry[], check: CodeCheck): Promi
     const { path } = entry;
     if (entry.kind !== 'file') return [];
     const mayBeCode = LIBRARY.test(path) || (entry.isExecutable && !OTHER_TYPE.test(path));
-    const binary = mayBeCode ? binaryOf(entry.source) : undefined;
+    const binary = mayBeCode ? binaryOf(entry.source, entry.version) : undefined;
     return binary === undefined ? [] : [{ path, binary }];
   });
   const surroundings = binaries.length === 0 ? undefined : await check.surroundings();
@@ -95,6 +101,15 @@ function nameOf(home: string): string {
   return packageOf(`/${home}`)?.name ?? home;
 }
 
+function platformsIn(manifest: string): Record<'os' | 'cpu' | 'optional', readonly string[]> {
+  const { os, cpu, optionalDependencies } = manifestOf(dirname(manifest));
+  return {
+    os: [os ?? []].flat().map(String),
+    cpu: [cpu ?? []].flat(),
+    optional: Object.keys(optionalDependencies ?? {}),
+  };
+}
+
 /** Finds out whether a function needs a file that the workers cannot run. */
 class Judge {
   readonly #fitting: readonly Compiled[];
@@ -111,11 +126,16 @@ class Judge {
     this.#words = words;
     for (const entry of entries) {
       if (entry.kind !== 'file' || basename(entry.path) !== 'package.json') continue;
-      const { os, cpu, optionalDependencies } = manifestOf(dirname(entry.source));
+      const { os, cpu, optional } = factOf(
+        'platforms',
+        entry.source,
+        () => platformsIn(entry.source),
+        entry.version,
+      );
       const name = nameOf(dirname(entry.path));
-      if (cpu?.length === 1) this.#variants.add(name);
-      else if (os?.includes('linux') === false && !String(os).includes('!')) this.#ofOtherSystem.add(name);
-      const optional = Object.keys(optionalDependencies ?? {});
+      if (cpu.length === 1) this.#variants.add(name);
+      else if (os.length > 0 && os.every((one) => one !== 'linux' && !one.startsWith('!')))
+        this.#ofOtherSystem.add(name);
       for (const one of optional)
         this.#alternatives.set(one, [...(this.#alternatives.get(one) ?? []), name, ...optional]);
     }

@@ -88,7 +88,7 @@ function otherNode(
   const abi = /node_register_module_v(\d+)/.exec(symbols)?.[1];
   const builder = interpreters.find(({ wish }) => wish.language === 'Node')?.release ?? process.versions.node;
   const isCompiledHere =
-    path.includes('build/Release/') && (abi !== undefined || symbols.includes('\0node_module_register\0'));
+    path.includes('build/Release/') && (abi !== undefined || symbols.includes('node_module_register'));
   const isOther =
     abi !== undefined && major in NODE_ABIS
       ? Number(abi) !== NODE_ABIS[major]

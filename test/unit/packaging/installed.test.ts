@@ -260,6 +260,14 @@ describe('installed Python packages', () => {
 });
 
 describe('a build command', () => {
+  it('gets a package beside the project that it names', async () => {
+    folder.write({ 'app/serve': '#!/bin/sh', ...within('pages', { ...manifest({}), 'page.txt': '' }) });
+    const build = 'cd ../pages && cp page.txt ../app';
+    await expect(packagePath(request({ build, command: ['./serve'] }))).resolves.toMatchObject({
+      isBuilt: true,
+    });
+  });
+
   it.each<[Files, readonly RegExp[]]>([
     [{ 'requirements.txt': 'generator' }, [/^pip install -r requirements\.txt/]],
     [{ 'docs/requirements.txt': 'generator' }, [/^pip install -r docs\/requirements\.txt/]],

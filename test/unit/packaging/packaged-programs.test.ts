@@ -269,7 +269,7 @@ describe('.batonignore', () => {
     folder.write({ 'main.py': '', 'node_modules/big': '', '.batonignore': '' });
     truncateSync(folder.at('node_modules/big'), 21 * 1_048_576);
     expect((await packageFunction(folder.path)).notices).toEqual([
-      'node_modules adds 21 MiB to the artifact; to exclude it, add the line "/node_modules/" to .batonignore',
+      'node_modules adds 21 MiB to the artifact; if the function needs none of it, add the line "/node_modules/" to .batonignore',
     ]);
   });
 });

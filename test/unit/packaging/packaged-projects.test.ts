@@ -261,14 +261,6 @@ describe.skipIf(spawnSync('python3', ['-m', 'venv', '-h']).status !== 0)(
       expect((await deploy('api')).run()).toBe('mail');
     });
 
-    it('keeps its valid bytecode valid', async () => {
-      const check =
-        'import os; p = "__pycache__/" + os.listdir("__pycache__")[0]; b = open(p, "rb").read(); import words; print(b == open(p, "rb").read())';
-      folder.write({ 'words.py': 'WORD = 1', 'main.py': check });
-      execFileSync('python3', ['-m', 'py_compile', 'words.py'], { cwd: folder.path });
-      expect((await deploy('.')).run()).toBe('True');
-    });
-
     it('deployed as one script has the modules and files that it names', async () => {
       folder.write({
         'serve.py': 'import words; print(words.WORD)',
