@@ -112,7 +112,7 @@ it('uWSGI, which embeds Python, finds the packages and $VIRTUAL_ENV', async () =
     }),
   );
   const cwd = await finishedFiles(folder.at('embedded'), { build: true });
-  expect(spawnSync('.venv/bin/uwsgi', ['web.ini'], { cwd, encoding: 'utf8' }).output.join('')).toMatch(
+  expect(spawnSync(`${cwd}/.venv/bin/uwsgi`, ['web.ini'], { cwd, encoding: 'utf8' }).output.join('')).toMatch(
     /embedded-unpacked.*six\.py/,
   );
 });

@@ -46,12 +46,17 @@ ${isUsual ? '' : search}
 PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}$here/lib/python${version}/site-packages" exec "$python" "$@"
 `;
   for (const name of ['python', 'python3']) writeFileSync(join(bin, name), launcher, { mode: 0o755 });
-  // Python reads .pth files only in site directories. The project's own package is not installed, so its src/ is added.
+  // Python reads .pth files only in site directories.
   writeFileSync(
     join(site, 'sitecustomize.py'),
     `${isIsolated ? scriptSource('without_other_sites.py') : ''}import os, site\nsite.addsitedir(os.path.dirname(__file__))\n`,
   );
-  if (existsSync(join(directory, 'src'))) writeFileSync(join(site, 'project.pth'), '../../../../src\n');
+  // The project's own package is not installed. As after an editable installation, a script in any directory can import it.
+  const roots = [
+    ...(existsSync(join(directory, 'src')) ? ['../../../../src\n'] : []),
+    ...(existsSync(join(directory, 'pyproject.toml')) ? ['../../../..\n'] : []),
+  ];
+  if (roots.length > 0) writeFileSync(join(site, 'project.pth'), roots.join(''));
   writeFileSync(join(directory, '.venv/pyvenv.cfg'), `version = ${version}\n`);
 }
 
