@@ -72,8 +72,17 @@ export function readSiteRules(
   const isCloudflare = wranglerFile(home) !== undefined;
   apply([...linesIn(directory, '_redirects'), ...ofToml.redirects], ({ place, text }) => {
     const words = wordsOf(text);
-    if (needsRole(words)) hide(place, words[0] ?? '', 'Role');
-    const parse = (): RedirectRule => redirectOf(words, isCloudflare);
+    const [from = '', to = '', code, condition] = words;
+    if (needsRole(words)) hide(place, from, 'Role');
+    // The proxy may be a gate. A forced rewrite to a missing file hides the files at its path.
+    if (code === '200!' && condition === undefined && isProxy(to))
+      redirects.push({
+        ...demanded(place, () => sourceOf(from)),
+        to: '/.netlify/proxy',
+        status: 200,
+        isForced: true,
+      });
+    const parse = (): RedirectRule => redirectOf(words, isCloudflare && place.startsWith('_redirects'));
     redirects.push(denies(words) ? demanded(place, parse) : parse());
   });
   const more =
@@ -109,10 +118,9 @@ function protectingTomlLines(home: string): Readonly<Record<'headers' | 'redirec
     .flatMap((table) =>
       [String(table['for']), 'Basic-Auth'].map((text) => ({ place: 'a header in netlify.toml', text })),
     );
-  return {
-    headers,
-    redirects: redirects.filter(({ text }) => denies(wordsOf(text)) || needsRole(wordsOf(text))),
-  };
+  // An earlier rule may exempt a path from a forced one.
+  const last = redirects.findLastIndex(({ text }) => isForced(wordsOf(text)) || needsRole(wordsOf(text)));
+  return { headers, redirects: redirects.slice(0, last + 1) };
 }
 
 function wordsOf(line: string): readonly string[] {
@@ -124,8 +132,9 @@ function wordsOf(line: string): readonly string[] {
 const isUrl = (text: string): boolean => text.startsWith('http://') || text.startsWith('https://');
 const statusIn = (words: readonly string[]): number =>
   words.map((word) => Number.parseInt(word, 10)).find((number) => number >= 200) ?? 301;
-const denies = (words: readonly string[]): boolean =>
-  statusIn(words) >= 400 && words.some((word) => word.endsWith('!'));
+const isForced = (words: readonly string[]): boolean => words.some((word) => word.endsWith('!'));
+const isProxy = (to: string): boolean => isUrl(to) || to.startsWith('/.netlify/');
+const denies = (words: readonly string[]): boolean => statusIn(words) >= 400 && isForced(words);
 /** A redirect for a role only sends its users elsewhere. */
 const needsRole = (words: readonly string[]): boolean =>
   statusIn(words) === 200 && words.some((word) => word.toLowerCase().startsWith('role='));
@@ -165,7 +174,7 @@ function redirectOf(words: readonly string[], isCloudflare: boolean): RedirectRu
   const isRedirect = REDIRECTS.includes(status);
   if (!isRedirect && !REWRITES.includes(status))
     throw new NotApplied(`use one of the statuses ${[...REDIRECTS, ...REWRITES].join(', ')}`);
-  if (!isRedirect && (isRemote || to.startsWith('/.netlify/')))
+  if (!isRedirect && isProxy(to))
     throw new NotApplied('a site is no proxy; give the path to another function with a route');
   return {
     ...sourceOf(from),

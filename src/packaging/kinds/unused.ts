@@ -205,7 +205,7 @@ function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
     .filter(([name]) => project.has(name) && name !== versionFile)
     .map(([name, kind]) => {
       if (name === 'netlify.toml' && plan.kind === 'site')
-        return { type: 'file', name, file: name, hint: 'only its rules that hide files apply' };
+        return { type: 'file', name, file: name, hint: 'only its redirects up to the last forced one apply' };
       const isAlternative = kind !== undefined && kind !== plan.kind;
       const hint = isAlternative ? `--kind ${kind} uses it` : serverlessHint(project, plan, name);
       return { type: 'file', name, file: name, ...(hint !== undefined && { hint }) };

@@ -7,6 +7,11 @@ type Values = Readonly<Record<string, string | undefined>>;
 /** They describe the file at a path, and not an error or a redirect in its place. */
 const OF_FILE = /^(?:cache-control|expires|content-(?:type|encoding|disposition))$/;
 
+export interface MatchedRule extends RedirectRule {
+  /** Its target before the placeholders were filled. */
+  readonly template: string;
+}
+
 export class Rules {
   readonly #headers: readonly (readonly [RegExp, HeaderRule])[];
   readonly #redirects: readonly (readonly [RegExp, RedirectRule])[];
@@ -20,7 +25,7 @@ export class Rules {
    * The matching rules in their order, each with the values of its placeholders in `to`.
    * @param aliases other paths of the same file. A rule with placeholders matches them only if it denies.
    */
-  redirectsOf(request: SiteRequest, path: string, aliases: readonly string[] = []): readonly RedirectRule[] {
+  redirectsOf(request: SiteRequest, path: string, aliases: readonly string[] = []): readonly MatchedRule[] {
     return this.#redirects.flatMap(([pattern, rule]) => {
       const values =
         valuesOf(pattern, rule, request, path) ??
@@ -30,7 +35,7 @@ export class Rules {
       if (values === undefined) return [];
       // A value that begins with a slash must not turn a path into the name of another host.
       const to = filled(rule.to, values).replace(/^\/+/, '/');
-      return [{ ...rule, to }];
+      return [{ template: rule.to, ...rule, to }];
     });
   }
 

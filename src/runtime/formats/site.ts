@@ -3,7 +3,7 @@ import type { RedirectRule, SiteConfig } from '../../lib/formats.ts';
 import { hasHashedName } from '../../lib/hashed-name.ts';
 import { earlierScript } from './earlier-scripts.ts';
 import { FileResponses, type SiteRequest } from './file-responses.ts';
-import { Rules } from './site-rules.ts';
+import { Rules, type MatchedRule } from './site-rules.ts';
 
 const NOT_FOUND_PAGE = '404.html';
 
@@ -80,10 +80,7 @@ export class Site {
   ): Promise<Response> | Response | undefined {
     const file = this.#rules && this.#fileAt(path);
     if (file === undefined) return undefined;
-    const { base } = this.#config;
-    const own = new Set([file, file.replace(/\.html$/, ''), file.replace(/\/index\.html$/, '/')]);
-    const aliases = [...own].flatMap((one) => (base === undefined ? [one] : [one, base + one]));
-    const rules = this.#rules?.redirectsOf(request, asked, aliases) ?? [];
+    const rules = this.#rules?.redirectsOf(request, asked, this.#pathsOf(file)) ?? [];
     // An earlier rule that leads to the file exempts it. Other rules without `!` do not weaken one that denies.
     for (const rule of rules) {
       if (rule.status < 400 && this.#targetOf(rule) === file) {
@@ -94,6 +91,21 @@ export class Site {
         return this.#follow(request, rule) ?? this.#notFound(request, path);
     }
     return undefined;
+  }
+
+  #pathsOf(file: string): readonly string[] {
+    const { base } = this.#config;
+    const own = new Set([file, file.replace(/\.html$/, ''), file.replace(/\/index\.html$/, '/')]);
+    return [...own].flatMap((one) => (base === undefined ? [one] : [one, base + one]));
+  }
+
+  /** Whether a placeholder has led to a denied file. A target that is denied as it is written is meant to be served this way. */
+  #leaks(request: SiteRequest, { to, template }: MatchedRule, file: string): boolean {
+    if (to === template || this.#rules === undefined) return false;
+    const meant = new Set(this.#rules.redirectsOf(request, template).map(({ pattern }) => pattern));
+    return this.#rules
+      .redirectsOf(request, file, this.#pathsOf(file))
+      .some(({ isForced, status, pattern }) => isForced && status >= 400 && !meant.has(pattern));
   }
 
   #fileAt(path: string): string | undefined {
@@ -124,10 +136,11 @@ export class Site {
   }
 
   /** Undefined: the rule is a rewrite to a file that the site lacks. */
-  #follow(request: SiteRequest, rule: RedirectRule): Promise<Response> | Response | undefined {
+  #follow(request: SiteRequest, rule: MatchedRule): Promise<Response> | Response | undefined {
     const { to, status } = rule;
     if (isRedirect(rule)) return plain(status, 'Redirect', { location: locationOf(to, request) });
-    const file = this.#targetOf(rule);
+    const target = this.#targetOf(rule);
+    const file = target === undefined || this.#leaks(request, rule, target) ? undefined : target;
     if (status < 400) return file === undefined ? undefined : this.#file(request, file, status);
     const asked = this.#withoutBase(pathOf(request) ?? '/');
     if (file !== undefined && file !== this.#fileAt(asked)) return this.#file(request, file, status);

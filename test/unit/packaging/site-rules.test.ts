@@ -112,12 +112,19 @@ describe('a rule that hides a file', () => {
         .map((from) => `[[redirects]]\nfrom="${from}"\nto="/"\nstatus=404\nforce=true\n`)
         .join(''),
     },
+    { _redirects: '/docs/* /.netlify/functions/auth 200!\n/about https://example.com 200!' },
+    { _redirects: '/docs/* / 404!\n/about / 404!\n/open/* /:splat 200' },
+    {
+      'netlify.toml':
+        'redirects = [{from="/", to="/index.html", status=200}, {from="/*", to="/", status=302, force=true}]',
+    },
   ])('hides it under each path: %j', async (rules) => {
     const get = await site(rules);
     for (const path of [
       '/about',
       '/about.html',
       '/%61bout',
+      '/open/about.html',
       '/docs/',
       '/docs/index',
       '/docs/index.html',
@@ -130,6 +137,11 @@ describe('a rule that hides a file', () => {
   it('is not a redirect to another path of that file', async () => {
     const get = await site({ _redirects: '/about.html /about 301!\n/index.html https://shop.test/ 301!' });
     for (const path of ['/about', '/']) expect(await get(path)).toMatchObject({ status: 200 });
+  });
+
+  it('leaves a rewrite that names the hidden directory', async () => {
+    const get = await site({ _redirects: '/docs/* / 404!\n/manual/* /docs/:splat 200' });
+    expect(await get('/manual/')).toMatchObject({ text: 'docs' });
   });
 
   it('stops the deployment if it cannot be applied', async () => {
