@@ -65,8 +65,10 @@ export function withTasks(document: Document, tasks: PackagedTasks | undefined, 
       );
   if (tasks === undefined) return document;
   const oneOff = tasks.fromProcfile
-    .filter(isOneOff)
-    .map((name) => [name, { count: 0, ...before[name] }] as const);
+    .filter(
+      (name) => isOneOff(name) && !(tasks.counted?.includes(name) ?? before[name]?.['count'] !== undefined),
+    )
+    .map((name) => [name, { ...before[name], count: 0 }] as const);
   const processes = { ...before, ...Object.fromEntries(oneOff) };
   return { ...withCommands({ ...document, processes }, commands), web: tasks.web };
 }

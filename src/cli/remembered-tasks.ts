@@ -65,8 +65,9 @@ export function recallTasks(
   const omitted = new Set([...((asked === undefined && stored.omitted) || []), ...removedCommands(changes)]);
   const web = settings['web'] as boolean | undefined;
   // The cluster stores a count for each process, whether or not the user gave one.
+  // Release 0.5 stored no list, and gave one-off lines an instance.
   const kept = Object.entries(processesOf(inForce ?? {})).filter(
-    ([name, { count = 1 }]) => count !== 1 || stored.uncounted?.includes(name) !== true,
+    ([name, { count = 1 }]) => count !== 1 || !(stored.uncounted?.includes(name) ?? isOneOff(name)),
   );
   const counted = countedIn(changedSettings({ processes: Object.fromEntries(kept) }, changes));
   return { ...recalled, tasks: { ...tasks, counted, own: commandsOf(settings), web, omitted: [...omitted] } };
@@ -98,7 +99,10 @@ export function procfileFacts(
   const uncounted = fromProcfile.filter(
     (name) => name !== 'release' && !isOneOff(name) && !counted.includes(name),
   );
-  return { ...(inBash && { inBash }), ...(uncounted.length > 0 && { uncounted }) };
+  return {
+    ...(inBash && { inBash }),
+    ...((uncounted.length > 0 || fromProcfile.some(isOneOff)) && { uncounted }),
+  };
 }
 
 export function tasksToStore(described: Described, tasks: PackagedTasks | undefined): StoredTasks {

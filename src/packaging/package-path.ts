@@ -280,6 +280,7 @@ async function packageResult(
   const tasks = {
     ...project.tasks,
     commands,
+    counted: request.tasks?.counted,
     ...(inBash.length > 0 && { inBash }),
     web: hasWeb && request.tasks?.web,
   };

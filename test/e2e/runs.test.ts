@@ -229,7 +229,8 @@ it('a Procfile runs in bash, and its tasks do not repeat', async () => {
   expect(code, stderr).toBe(0);
   expect(stderr).toContain('migrated');
   expect(stderr).toContain('process import: exit 0; not restarted');
-  await cluster.json('restart', NAME);
   expect((await run(NAME, 'seed')).stdout).toBe('seeded seed\n');
   expect((await logged(NAME, 'imported')).match(/imported|seeded/g)).toEqual(['imported']);
+  await cluster.json('restart', NAME);
+  await until('a second run', async () => (await logsOf(NAME)).match(/imported/g)?.length === 2);
 });

@@ -16,7 +16,7 @@ export interface TaskRequest {
   /** The lines of the Procfile that a flag has removed. */
   readonly omitted?: readonly string[];
   /** The processes to which the user has given a count. Undefined: the function's document shows them. */
-  readonly counted?: readonly string[];
+  readonly counted?: readonly string[] | undefined;
   /** The Procfile applies only if the key `procfile` is true. */
   readonly isProcfileOptIn?: boolean;
 }
@@ -27,7 +27,7 @@ export interface Tasks {
   readonly fromProcfile: readonly string[];
 }
 
-export interface PackagedTasks extends Tasks {
+export interface PackagedTasks extends Tasks, Pick<TaskRequest, 'counted'> {
   /** The key `web`: as requested, or false if nothing serves requests. */
   readonly web: boolean | undefined;
   /** The names of the Procfile's commands that may need bash. */

@@ -105,5 +105,14 @@ it('starts no one-off line, and remembers which lines have no count or need bash
   expect(stored).toMatchObject({ uncounted: ['jobs'], inBash: ['jobs'] });
   await deploy(procfile, { scale: ['jobs=1'] });
   await deploy(procfile);
-  expect(stored.uncounted).toBeUndefined();
+  expect(stored.uncounted).toEqual([]);
+});
+
+it('takes back the instance that 0.5 gave a one-off line, but not one that the user asks for', async () => {
+  const procfile = `${WEB}seed: node seed.js`;
+  inForce = { processes: { seed: { command: 'node seed.js', count: 1 } } };
+  stored = { procfile: ['seed'] };
+  expect(await deploy(procfile)).toHaveProperty('processes.seed.count', 0);
+  await deploy(procfile, { scale: ['seed=1'] });
+  expect(await deploy(procfile)).toHaveProperty('processes.seed.count', 1);
 });

@@ -7,7 +7,7 @@
  *        broken revision does not stop them all;
  *   BP4  an instance on a drained worker is stopped only if another worker has room;
  *   BP5  early exits are restarted with a growing pause, on another worker if possible. Exits that come together count as one;
- *   BP6  a Procfile's line without a count is finished after an early exit with status 0: this leader does not start it again for that revision.
+ *   BP6  a Procfile's line without a count is finished after an early exit with status 0: only a new revision, new secrets, a restart or a new leader starts it again.
  */
 import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -74,7 +74,8 @@ const wantedBy = (target: RevisionNode | undefined): ReadonlyMap<string, Process
 
 /** BP6. */
 function countOf(node: TaskNode, target: RevisionNode, name: string): number {
-  return node.finished.get(name) === target.id ? 0 : (target.spec.scaling.processes?.[name]?.count ?? 0);
+  const isFinished = node.target === keyOf(target) && node.processes.get(name)?.isFinished === true;
+  return isFinished ? 0 : (target.spec.scaling.processes?.[name]?.count ?? 0);
 }
 
 /** @returns false: it must be looked at again, even if nothing is reported */
@@ -83,7 +84,6 @@ function supervise(s: LeaderState, node: TaskNode): boolean {
   const wanted = wantedBy(target);
   if (keyOf(target) !== node.target) edit(node).processes.clear();
   edit(node).target = keyOf(target);
-  for (const name of node.finished.keys()) if (!wanted.has(name)) edit(node).finished.delete(name);
   let isSettled = true;
   for (const placed of node.placed) {
     const why = whyUnwanted(s, placed, wanted);
@@ -214,8 +214,7 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
   const record = recordOf(node, task.name);
   if (isCurrent === true && upMs(s, placed) < limits.processProvenMs) {
     if (reason === 'exit 0' && target !== undefined && isUncounted(target.spec.scaling, task.name)) {
-      edit(node).finished.set(task.name, target.id);
-      edit(record).failures = 0;
+      Object.assign(edit(record), { isFinished: true, failures: 0 });
       return s.sandboxEvent('process-exited', placed, FINISHED);
     }
     Object.assign(edit(record), { reason, log: status?.log ?? '', avoided: placed.worker });

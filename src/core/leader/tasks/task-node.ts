@@ -1,7 +1,7 @@
 /** The leader's record of one function's tasks. */
 import { functionUid, type FunctionName, type FunctionUid, type SandboxId } from '../../../lib/ids.ts';
 import type { Turn } from '../../placement/placement.ts';
-import type { PlacedTask, RevisionNode, WorkerNode } from '../nodes.ts';
+import type { PlacedTask, WorkerNode } from '../nodes.ts';
 
 /** The early exits of one process, since its revision or its secrets have changed. */
 export interface ProcessRecord {
@@ -9,6 +9,8 @@ export interface ProcessRecord {
   readonly backoffUntilMs: number;
   readonly reason: string;
   readonly log: string;
+  /** BP6. */
+  readonly isFinished?: boolean;
   /** The worker of the last failure. */
   readonly avoided: WorkerNode | undefined;
   /** Why no instance can start or move; empty: nothing is in the way. */
@@ -24,8 +26,6 @@ export class TaskNode {
   /** The revision and the secrets that `processes` belong to. */
   readonly target: string = '';
   readonly processes: ReadonlyMap<string, ProcessRecord> = new Map();
-  /** BP6. The revision with which each process has finished. */
-  readonly finished: ReadonlyMap<string, RevisionNode['id']> = new Map();
   /** The instances that `baton restart` replaces. */
   readonly restarted: ReadonlySet<SandboxId> = new Set();
   /** When idle sandboxes were last withdrawn for one of its tasks. */
