@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { access, mkdtemp, rename } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { chargeShared, type CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
@@ -258,7 +258,7 @@ export class ArtifactCache implements UnpackedArtifacts {
 
   async #discard(directory: string): Promise<void> {
     // Renamed first, so that a partly removed directory is never taken for a complete one.
-    const beside = join(this.#directory, `${UNPACKING}${randomUUID()}`);
+    const beside = join(this.#directory, `${UNPACKING}${basename(directory)}-${randomUUID()}`);
     await rename(directory, beside).catch(() => undefined);
     // The sync may fail on a full disk, which needs the removal most.
     await syncPath(this.#directory).catch(() => undefined);
