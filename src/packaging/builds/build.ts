@@ -1,6 +1,7 @@
 /** Runs the steps of a recipe in a work copy of the project. */
 import { mkdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { isBatonError } from '../../lib/errors.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import type { Project, Surroundings } from '../kinds/project.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
@@ -163,7 +164,14 @@ async function bringUpToDate(
     begin(line);
     await runStep(step, equipped);
   };
-  if (!isInstalled) {
+  if (!isInstalled || !(await succeeds(steps.hooks ?? [], run))) {
+    // A hook may fail on its own earlier output.
+    if (isInstalled) {
+      entry.state = { copied };
+      await mirror.write((path) => before.added?.includes(path) === true);
+    }
+    for (const path of steps.reinstalled ?? [])
+      rmSync(mirror.placeOf(path), { recursive: true, force: true });
     for (const step of steps.install) await run(step);
     await entry.recordInstallation({ installed, added: mirror.additions(), copied });
   } else if (steps.install.length > 0 && !isInPlace) onLine('dependencies are unchanged; nothing to install');
@@ -171,6 +179,16 @@ async function bringUpToDate(
     for (const step of steps.build) await run(step);
   });
   entry.state = { ...entry.state, built };
+}
+
+async function succeeds(steps: readonly Step[], run: (step: Step) => Promise<void>): Promise<boolean> {
+  try {
+    for (const step of steps) await run(step);
+    return true;
+  } catch (error) {
+    if (isBatonError(error, 'invalid-argument')) return false;
+    throw error;
+  }
 }
 
 /** Files above the copied directory that the code imports or names, and packages that package.json names by path. */

@@ -1,7 +1,7 @@
 /** Installs and builds a Node project with its own package manager and lock file. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { OWN_PLATFORM } from '../../os/machine.ts';
 import { locatePackage, manifestOf } from '../node/installed-packages.ts';
 import type { Project } from '../kinds/project.ts';
@@ -17,6 +17,8 @@ import { commandStep, commandText, type RunOptions, type Step, type Steps } from
 /** Without a build script, these may compile the project. An installation runs them, but is not repeated when a source changes. */
 const HOOKS = ['postinstall', 'prepare'];
 const NO_BUILD = /^(?:npx )?(?:husky|simple-git-hooks|lefthook|patch-package|prisma generate)\b[^&;]*$/;
+/** The build script does the same. */
+const PART_OF_BUILD = /^(?:nux[ti] prepare|svelte-kit sync\b[^&;]*|\w+ (?:run )?build)$/;
 const SCRIPTS = ['build', 'heroku-postbuild', 'preinstall', 'install', ...HOOKS];
 const CONFIGURATION = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', 'bunfig.toml'];
 export const USUAL_OUTPUTS: readonly string[] = ['dist', 'build', 'out', '_site'];
@@ -87,9 +89,10 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
       ...commandStep([program, 'run', 'build'], { place: relative(root, at), env }),
       shown: `${commandText([program, 'run', 'build'])}, in ${relative(directory, at)}`,
     }));
-  const own = buildCommands(project, program, build.usual).map((command) =>
-    commandStep(command, { env: { ...env, ...build.env } }),
-  );
+  const commands = buildCommands(project, program, build.usual);
+  const own = commands.map((command) => commandStep(command, { env: { ...env, ...build.env } }));
+  // npm links these packages, and the other managers copy them.
+  const copied = program === 'npm' ? [] : [...new Set([root, ...needed])].flatMap(localPackageFiles);
   const unusedLocks = NODE_LOCKS.filter((name) => name !== lock && existsSync(join(root, name)));
   const isForeign = workers.platform !== OWN_PLATFORM && build.isStatic !== true;
   return {
@@ -100,7 +103,10 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
       ...[...locks, ...CONFIGURATION].map((name) => join(root, name)),
       join(directory, 'package.json'),
       ...files,
+      ...copied,
     ],
+    hooks: hookSteps(directory, program, commands),
+    reinstalled: copied.length === 0 ? [] : [join(root, 'node_modules')],
     build: [...memberSteps, ...own],
     withheld: [
       // Without a lock file, the packages of all members would be resolved.
@@ -114,6 +120,26 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
       ...unusedLocks.map((name) => `${name} is not used`),
     ],
   };
+}
+
+/** The files of the packages that a manifest names by a directory. */
+function localPackageFiles(directory: string): readonly string[] {
+  const { dependencies, devDependencies, optionalDependencies } = manifestOf(directory);
+  return Object.values({ ...dependencies, ...devDependencies, ...optionalDependencies })
+    .flatMap((version) => /^(?:file:|(?=\.\.?\/))(.+)/.exec(version)?.[1] ?? [])
+    .flatMap((path) => ownFiles(resolve(directory, path)).files);
+}
+
+/** @param commands of the build, which may include hooks already */
+function hookSteps(
+  directory: string,
+  program: string,
+  commands: readonly (readonly string[])[],
+): readonly Step[] {
+  const { scripts = {} } = manifestOf(directory);
+  return HOOKS.filter((name) => !commands.some((command) => command.includes(name)))
+    .filter((name) => ![/^$/, NO_BUILD, PART_OF_BUILD].some((pattern) => pattern.test(scripts[name] ?? '')))
+    .map((name) => commandStep([program, 'run', name], { env: { ...INSTALL_ENV, ...YARN_ENV } }));
 }
 
 /** Output that a fresh clone lacks. Few builds remove it first, so the output of a deleted source would stay. */

@@ -125,6 +125,10 @@ export interface Steps {
   readonly install: readonly Step[];
   /** Absolute paths of manifests and lock files. They need not exist. */
   readonly inputs: readonly string[];
+  /** The installation's scripts that may read any source. They run instead of an installation that is kept. */
+  readonly hooks?: readonly Step[];
+  /** Absolute paths whose copies are removed before an installation, which would keep outdated files in them. */
+  readonly reinstalled?: readonly string[];
   readonly build: readonly Step[];
   /** The commands, and the scripts that they run, get this package manager by its name. */
   readonly manager?: Tool | undefined;
@@ -153,6 +157,8 @@ export function joinedSteps(all: readonly Steps[]): Steps {
     ...(root !== undefined && { root }),
     manager: all.find((one) => one.manager !== undefined)?.manager,
     install: all.flatMap((one) => one.install),
+    hooks: all.flatMap((one) => one.hooks ?? []),
+    reinstalled: all.flatMap((one) => one.reinstalled ?? []),
     inputs: all.flatMap((one) => one.inputs),
     build: all.flatMap((one) => one.build),
     outside: all.flatMap((one) => one.outside ?? []),
