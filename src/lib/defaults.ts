@@ -11,6 +11,10 @@ export const LATEST_DEFAULTS: string = RELEASES.at(-1) ?? '';
 
 /** `text` is printed when a function adopts the row, and is in docs/operate/upgrade.md. */
 export const DEFAULTS = {
+  plainTrialRequest: {
+    release: '0.5',
+    text: 'a program that the check of readiness ends must respond to GET / in its trial',
+  },
   procfileCommands: { release: '0.5', text: 'the release command and the processes of a Procfile run' },
   projectInterpreter: { release: '0.5', text: 'the Node or Python that a project asks for is downloaded' },
   gunicornLimit: { release: '0.5', text: 'the gunicorn that baton chooses gets a concurrency limit' },
@@ -23,9 +27,9 @@ export const DEFAULTS = {
     release: '0.6',
     text: 'all machine code that the workers cannot run is refused, without a build too',
   },
-  plainTrialRequest: {
+  sparedChildren: {
     release: '0.6',
-    text: 'a program that the check of readiness ends must respond to GET / in its trial',
+    text: 'the children of a running program get no SIGTERM at the end of its grace period',
   },
   laterProcfile: {
     release: '0.6',

@@ -93,10 +93,10 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     this.#parts.group.thaw();
   }
 
-  signal(signal: NodeJS.Signals): void {
+  signal(signal: NodeJS.Signals, allAfterMs?: number): void {
     if (this.#hasExited) return;
     this.thaw();
-    if (signal !== 'SIGKILL') return void stopGroup(this.pid, () => this.#hasExited);
+    if (signal !== 'SIGKILL') return void stopGroup(this.pid, () => this.#hasExited, allAfterMs);
     this.#wasKilled = true;
     this.#parts.group.kill();
     this.replies.resume();

@@ -2,10 +2,10 @@
 
 /**
  * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
- * they would stay zombies, until no process could start. It does not write how the command ended. If the command fails after SIGTERM, it
+ * they would stay zombies, until no process could start. It does not write how the command ended. If the command ends after SIGTERM, it
  * waits for the rest of its process group. Ctrl-C at a terminal is for the command alone. The fields after the name are state, parent and group (proc_pid_stat(5)).
  */
-const INIT_SCRIPT = `trap baton_stops=1 TERM; trap : INT; exec 4>&2 2>/dev/null; (exec "$@" 2>&4 4>&-) && exit
+const INIT_SCRIPT = `trap baton_stops=1 TERM; trap : INT; exec 4>&2 2>/dev/null; (exec "$@" 2>&4 4>&-)
 status=$?
 trap '' TERM
 has_group() {

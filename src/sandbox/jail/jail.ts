@@ -337,7 +337,7 @@ export class Jail implements Place {
     this.#freezer?.thaw();
   }
 
-  signal(wanted: NodeJS.Signals): void {
+  signal(wanted: NodeJS.Signals, allAfterMs?: number): void {
     this.thaw();
     const signal = wanted === 'SIGTERM' ? this.#stopSignal : wanted;
     if (signal === 'SIGKILL') this.#wasKilled = true;
@@ -345,7 +345,7 @@ export class Jail implements Place {
     const first = this.#first;
     // Before there is one, the runtime's process group is all there is.
     if (first === undefined || signal === 'SIGKILL') send(first ?? -this.#runtime.pid, signal);
-    else if (!this.#isStopping) void this.#stop(first, { signal, isOver: () => this.#isOver });
+    else if (!this.#isStopping) void this.#stop(first, { signal, allAfterMs, isOver: () => this.#isOver });
   }
 
   #stop(first: number, stop: JailStop): Promise<void> {

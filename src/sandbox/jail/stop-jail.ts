@@ -3,22 +3,21 @@ import { systemClock } from '../../adapters/system/clock.ts';
 import { until } from '../../lib/waiting.ts';
 import { childrenOf, groupOf, hasDefaultAction, send } from '../process/proc.ts';
 import { treesAt, treesIn } from '../process/process-tree.ts';
-import { programsAt, stopProcesses } from '../process/stopping.ts';
+import { programsAt, stopProcesses, type Stoppable } from '../process/stopping.ts';
 
 const POLLING = { everyMs: 50 };
 
-export interface JailStop {
+export interface JailStop extends Pick<Stoppable, 'isOver' | 'allAfterMs'> {
   readonly signal: NodeJS.Signals;
-  readonly isOver: () => boolean;
 }
 
 /** At the signal, baton's init begins to wait for orphans. */
-export function stopBelowInit(init: number, { signal, isOver }: JailStop): Promise<void> {
+export function stopBelowInit(init: number, { signal, ...stop }: JailStop): Promise<void> {
   send(init, signal);
   return stopProcesses({
     roots: () => treesAt(childrenOf(init), signal),
     signal: (pid) => send(pid, signal),
-    isOver,
+    ...stop,
   });
 }
 
@@ -26,14 +25,14 @@ export function stopBelowInit(init: number, { signal, isOver }: JailStop): Promi
 export async function stopInGvisor(
   { id, hasInit }: { readonly id: string; readonly hasInit: boolean },
   runsc: (...words: readonly string[]) => Promise<string>,
-  { signal, isOver }: JailStop,
+  { signal, ...stop }: JailStop,
 ): Promise<void> {
   await runsc('kill', id, signal);
   if (!hasInit) return;
   await stopProcesses({
     roots: async () => treesIn(await runsc('ps', id)).flatMap((init) => init.children()),
     signal: (pid) => runsc('kill', '--pid', String(pid), id, signal),
-    isOver,
+    ...stop,
   });
 }
 

@@ -9,12 +9,14 @@ const PROMPT_MS = 50;
 /** A forgotten revision is checked once more. */
 const MAX_REVISIONS = 10_000;
 
+/** `suspect`: it has exited once right after it had passed the check, and is still checked. */
+type Kind = 'prompt' | 'fragile' | 'suspect';
 type Request = Pick<StartRequest, 'name' | 'number' | 'generation' | 'artifactDir'>;
 
 export class CheckHistory {
-  readonly #kinds = new Map<string, 'prompt' | 'fragile'>();
+  readonly #kinds = new Map<string, Kind>();
 
-  of(request: Request): 'prompt' | 'fragile' | undefined {
+  of(request: Request): Kind | undefined {
     return this.#kinds.get(keyOf(request));
   }
 
@@ -23,7 +25,7 @@ export class CheckHistory {
     else this.#kinds.delete(keyOf(request));
   }
 
-  set(request: Request, kind: 'prompt' | 'fragile'): void {
+  set(request: Request, kind: Kind): void {
     if (this.#kinds.size >= MAX_REVISIONS) this.#kinds.clear();
     this.#kinds.set(keyOf(request), kind);
   }

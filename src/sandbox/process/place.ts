@@ -146,7 +146,7 @@ export interface Enclosure {
   /** Also cancels a freeze that has not finished. */
   thaw(): void;
   /** SIGKILL ends all its processes; SIGTERM follows stopping.ts. */
-  signal(signal: NodeJS.Signals): void;
+  signal(signal: NodeJS.Signals, allAfterMs?: number): void;
   /** Whether processes that {@link signal} reaches have outlived the first one. Undefined: none can. */
   hasProcesses?(): boolean;
   /** Reports connections that the place has refused, for the function's log. */

@@ -210,11 +210,11 @@ class PlainPlace implements Place {
     this.#stopped = undefined;
   }
 
-  signal(signal: NodeJS.Signals): void {
+  signal(signal: NodeJS.Signals, allAfterMs?: number): void {
     const pid = this.#child?.pid;
     if (pid === undefined) return;
     if (signal !== 'SIGTERM') return send(-pid, signal);
-    if (!this.#isStopping) void stopGroup(pid, () => this.#isOver);
+    if (!this.#isStopping) void stopGroup(pid, () => this.#isOver, allAfterMs);
     this.#isStopping = true;
   }
 

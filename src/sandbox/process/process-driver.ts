@@ -15,6 +15,7 @@ import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts
 import { QUEUE_STAGE, type SandboxAddress, type StartStage } from '../../core/model/sandbox.ts';
 import type { Task } from '../../core/model/task.ts';
 import type { HostMemory } from '../../core/worker/types.ts';
+import { hasDefault } from '../../lib/defaults.ts';
 import { limits } from '../../lib/limits.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import type {
@@ -52,6 +53,8 @@ const START_TIMEOUT_MS = 10_000;
 const IN_USE_POLL_MS = 50;
 /** The part of a drain's grace that is left for a program's own work at SIGTERM, or for the closing of sockets. */
 const LAST_WORD_MS = 1_000;
+/** The part of the grace for the children of a program with older defaults (SG5). */
+const CHILDREN_MS = 3_000;
 const REPEATED =
   'baton: the check OPTIONS * ended the server, so it starts again without it; the key ready names a path to check instead';
 
@@ -75,6 +78,7 @@ interface Running extends StartingClone {
   /** Undefined: it is starting. */
   started?: StartedSandbox;
   isPaused?: boolean;
+  sparesChildren?: boolean;
   /** The check of readiness has ended it, so its start begins again, and no exit is reported. */
   isRepeated?: boolean;
 }
@@ -182,6 +186,7 @@ export class ProcessDriver implements SandboxDriver {
 
   async #attempt(request: StartRequest, running: Running): Promise<StartedSandbox> {
     const { lifecycle, ended } = running;
+    running.sparesChildren = hasDefault(request.spec.defaults, 'sparedChildren');
     try {
       const pid = (): number | undefined => lifecycle.pid ?? this.#templates.loaderOf(request);
       const queuedMs = await Promise.race([this.#gate.enter(request, pid), ended]);
@@ -418,22 +423,26 @@ export class ProcessDriver implements SandboxDriver {
     running.isPaused = false;
     running.place?.thaw();
     running.lifecycle.endAfter(graceMs);
+    const { clock } = this.#options;
+    const allAtMs = clock.now() + graceMs - Math.min(CHILDREN_MS, graceMs / 10);
+    const stop = (): void =>
+      running.lifecycle.signal('SIGTERM', running.sparesChildren ? undefined : allAtMs - clock.now());
     if (running.shim !== undefined) running.shim.send({ kind: 'drain', isInUse, withinMs, graceMs });
-    else if (isInUse) void this.#endUnused(running, withinMs);
-    else running.lifecycle.signal('SIGTERM');
+    else if (isInUse) void this.#endUnused(running, withinMs, stop);
+    else stop();
   }
 
   /**
    * Most programs end at SIGTERM at once, even during a request. Data planes close their connections after the last request, so this
    * waits for that.
    */
-  async #endUnused({ lifecycle, place, port }: Running, withinMs: number): Promise<void> {
+  async #endUnused({ lifecycle, place, port }: Running, withinMs: number, stop: () => void): Promise<void> {
     if (place !== undefined && port !== undefined && withinMs > 0) {
       const isUnused = async (): Promise<boolean> =>
         lifecycle.isEnding || (await place.useOf(port)) !== 'connected';
       await holdsWithin(this.#options.clock, isUnused, { everyMs: IN_USE_POLL_MS, timeoutMs: withinMs });
     }
-    if (!lifecycle.isEnding) lifecycle.signal('SIGTERM');
+    if (!lifecycle.isEnding) stop();
   }
 
   async pause(sandbox: SandboxId, graceMs: number): Promise<string | undefined> {

@@ -95,10 +95,10 @@ async function untilChecked(
 ): Promise<void> {
   const { lifecycle, checkHistory, closedMs = clock.now() } = sandbox;
   const known = checkHistory.of(request);
-  if (known !== undefined && request.trial !== true) return;
+  if ((known === 'prompt' || known === 'fragile') && request.trial !== true) return;
   sandbox.isListening = true;
   if (known === 'fragile') {
-    if (hasDefault(request.spec.defaults, 'plainTrialRequest'))
+    if (hasDefault(request.spec.defaults ?? '0.5', 'plainTrialRequest'))
       await untilResponding(sandbox, { line: PLAIN_CHECK, ...address }, request, clock);
     return;
   }
@@ -109,7 +109,7 @@ async function untilChecked(
   // A server may send its status line before it parses the request.
   void lifecycle.over.then(() => {
     const isHarmed = !lifecycle.wasEnded && clock.now() - checkedMs < AFTER_CHECK_MS;
-    return isHarmed && checkHistory.set(request, 'fragile');
+    return isHarmed && checkHistory.set(request, known === 'suspect' ? 'fragile' : 'suspect');
   });
 }
 

@@ -11,6 +11,8 @@ import { SHIM } from './stem-cells.ts';
 const PYTHON = /\b(?:python[\d.]*|uvicorn|gunicorn|fastapi|flask|waitress)\b|\.py\b/;
 /** For a command that hides its Python, such as a start script. */
 const PYTHON_FILES = ['.venv', 'venv', 'requirements.txt', 'pyproject.toml'];
+/** The command lists the addresses that its server trusts. */
+const OWN_PROXIES = /--forwarded-allow-ips[= '"]+[^= '"*]/;
 const MODULES = [
   'sitecustomize.py',
   'baton_servers.py',
@@ -61,7 +63,7 @@ export function withForwarding(
     FORWARDED_ALLOW_IPS: [...new Set(['127.0.0.1', '::1', ...places.peers])].join(),
     ...env,
   };
-  if (spec.runtime === 'image') return trusting;
+  if (spec.runtime === 'image' || OWN_PROXIES.test(spec.command.join(' '))) return trusting;
   const isPython = looksLikePython(spec) || PYTHON_FILES.some((name) => existsSync(join(artifactDir, name)));
   return isPython ? { BATON_FORWARDED: '1', ...withModules(trusting, places) } : trusting;
 }

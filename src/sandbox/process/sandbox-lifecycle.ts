@@ -107,8 +107,7 @@ export class SandboxLifecycle {
       this.#place?.explain(code, signal) ?? '';
     child.once('exit', (code: number | null, signal: NodeJS.Signals | null) => {
       const how = explain(code, signal);
-      if (kind !== 'shim' && code !== 0 && this.#isShuttingDown())
-        void this.#untilShutDown().then(() => ended(how));
+      if (kind !== 'shim' && this.#isShuttingDown()) void this.#untilShutDown().then(() => ended(how));
       else ended(how);
     });
     // The process may have ended before it was taken from the pool.
@@ -126,8 +125,8 @@ export class SandboxLifecycle {
     return until(systemClock, () => !this.#isShuttingDown(), { everyMs: SHUTDOWN_POLL_MS });
   }
 
-  signal(signal: NodeJS.Signals): void {
-    this.#place?.signal(signal);
+  signal(signal: NodeJS.Signals, allAfterMs?: number): void {
+    this.#place?.signal(signal, allAfterMs);
   }
 
   /** Kills it at once, for what it did. */

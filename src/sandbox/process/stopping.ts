@@ -4,7 +4,8 @@
  *   SG1  it passes shells and package managers, and goes to the first real programs, not to the children that these supervise;
  *   SG2  a child gets it when its parent has exited;
  *   SG3  the reader of a program's output gets none: the `tee` of `serve | tee` ends when its input does;
- *   SG4  a shell with a trap is a real program. A command in its foreground defers the trap, so children with a handler get the signal later.
+ *   SG4  a shell with a trap is a real program. A command in its foreground defers the trap, so children with a handler get the signal later;
+ *   SG5  a program with older defaults may wait for children that it never signals, so these get it shortly before the kill.
  */
 import { execFile } from 'node:child_process';
 import { basename } from 'node:path';
@@ -22,17 +23,22 @@ const IMAGE_INIT = /^(?:tini(?:-static)?|dumb-init|catatonit)$/;
 
 /** SG4 */
 const TRAP_MS = 5_000;
-const POLLING = { everyMs: (waitedMs: number) => Math.min(1_000, Math.max(20, waitedMs / 4)) };
+const MIN_POLL_MS = 20;
+const MAX_POLL_MS = 1_000;
 
 export interface Stoppable {
   /** Its processes that have no parent in it, or only baton's init. */
   readonly roots: () => Promise<readonly TreeProcess[]> | readonly TreeProcess[];
   readonly signal: (pid: number) => unknown;
   readonly isOver: () => boolean;
+  /** SG5. Undefined: never. */
+  readonly allAfterMs?: number | undefined;
 }
 
 const nameOf = ({ line }: TreeProcess): string => basename(line.split('\0', 1)[0] ?? '');
 const isShell = (one: TreeProcess): boolean => SHELL.test(nameOf(one));
+const descendantsOf = (one: TreeProcess): TreeProcess[] =>
+  one.children().flatMap((child) => [child, ...descendantsOf(child)]);
 
 function isLauncher(one: TreeProcess): boolean {
   if (IMAGE_INIT.test(nameOf(one))) return one.children().some(isLauncher);
@@ -60,30 +66,41 @@ function readersAmong(all: readonly TreeProcess[]): TreeProcess[] {
 }
 
 /** Resolves when the sandbox has ended. */
-export async function stopProcesses({ roots, signal, isOver }: Stoppable): Promise<void> {
+export async function stopProcesses({
+  roots,
+  signal,
+  isOver,
+  allAfterMs = Infinity,
+}: Stoppable): Promise<void> {
   const beganMs = systemClock.now();
+  let allAtMs = beganMs + allAfterMs;
   const done = new Set<number>();
   const round = async (): Promise<boolean> => {
     if (isOver()) return true;
     const recipients = (await roots()).flatMap(recipientsAt);
-    const overdue = systemClock.now() - beganMs < TRAP_MS ? [] : recipients.filter(isShell);
+    const nowMs = systemClock.now();
+    const overdue = nowMs - beganMs < TRAP_MS ? [] : recipients.filter(isShell);
     const deferred = overdue.flatMap((shell) => shell.children().flatMap(programsAt));
+    const rest = nowMs < allAtMs ? [] : recipients.flatMap(descendantsOf);
+    if (nowMs >= allAtMs) allAtMs = Infinity;
     for (const { pid } of readersAmong(recipients)) done.add(pid);
-    for (const { pid } of [...recipients, ...deferred.filter(({ handles }) => handles)]) {
+    for (const { pid } of [...recipients, ...deferred.filter(({ handles }) => handles), ...rest]) {
       if (done.has(pid)) continue;
       done.add(pid);
       await signal(pid);
     }
     return false;
   };
-  await until(systemClock, round, POLLING);
+  const everyMs = (waitedMs: number): number =>
+    Math.max(MIN_POLL_MS, Math.min(MAX_POLL_MS, waitedMs / 4, allAtMs - systemClock.now()));
+  await until(systemClock, round, { everyMs });
 }
 
 /** For a sandbox that is a process group of this host. */
-export function stopGroup(group: number, isOver: () => boolean): Promise<void> {
+export function stopGroup(group: number, isOver: () => boolean, allAfterMs?: number): Promise<void> {
   const roots = (): ReturnType<Stoppable['roots']> =>
     process.platform === 'linux' ? treesAt(rootsOfGroup(group), 'SIGTERM') : listedGroup(group);
-  return stopProcesses({ roots, signal: (pid) => send(pid, 'SIGTERM'), isOver });
+  return stopProcesses({ roots, signal: (pid) => send(pid, 'SIGTERM'), isOver, allAfterMs });
 }
 
 /** For systems without /proc. */

@@ -127,7 +127,7 @@ ${start}`,
     const trials = await makeBench({ stemCells: 0, ports: await freeRange(10), isTrial: true });
     onTestFinished(() => trials.remove());
     await trials.start(parsing(1), run);
-    await trials.start(parsing(2), { ...run, defaults: undefined });
+    await trials.start(parsing(2), { ...run, defaults: '0.4' });
     await expect(trials.start(parsing(2), run)).rejects.toThrow('exit 1 before it responded');
     expect(trials.exits).toHaveLength(1);
   });
@@ -174,6 +174,19 @@ describe.concurrent('a server behind a shell', () => {
     const { pid } = await bench.start(SLOW_TO_STOP, program('sh', '-c', 'node server.cjs; true'));
     const roots = await listedGroup(pid);
     expect(roots.map((root) => [root.pid, root.children().length])).toEqual([[pid, 1]]);
+  });
+
+  test.each([
+    ['0.5', 'SIGTERM'],
+    ['0.6', ''],
+  ])('with the defaults of %s, a child that it never stops ends with %j', async (defaults, log) => {
+    const waiting = nodeProgram(`process.on('SIGTERM', () => {});
+      (await import('node:child_process')).spawn('cat').on('exit', (_, signal) => signal === 'SIGTERM' && console.log(signal));`);
+    const { id } = await bench.start(waiting, { ...RUN_NODE_PROGRAM, defaults });
+    bench.driver.drain(id, 1_000);
+    // A second drain moves the kill, so that a slow machine cannot miss the signal.
+    bench.driver.drain(id, 4_000);
+    expect(await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT)).toMatchObject({ log });
   });
 
   test('is killed after the grace period', async () => {
