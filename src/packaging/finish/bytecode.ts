@@ -5,6 +5,7 @@
 import { basename, dirname, join } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
+import { thisMachine } from '../../os/machine.ts';
 import { bytesOf, type Entry } from '../artifact/archive.ts';
 import type { Plan } from '../artifact/plan.ts';
 import type { Surroundings } from '../kinds/project.ts';
@@ -34,7 +35,8 @@ export async function withBytecode(
       `Python’s bytecode is not packaged, which slows each start, because ${reason}`,
     ],
   });
-  const compiler = compilerFor(plan.entries, await surroundings());
+  // Workers of several platforms are assumed to have this machine's version.
+  const compiler = compilerFor(plan.entries, (await surroundings()) ?? { workers: await thisMachine() });
   if (compiler === undefined) return { ...plan, entries: sources };
   const compiled = await compileModules(modules, compiler, origin, plan.command).catch((error: unknown) => {
     if (isBatonError(error, 'io') || isBatonError(error, 'unavailable')) return error;
@@ -60,15 +62,15 @@ export async function withBytecode(
 /** For the version of the artifact's environment, or else the workers'. @returns undefined if neither is known */
 function compilerFor(
   entries: readonly Entry[],
-  surroundings: Surroundings | undefined,
+  surroundings: Pick<Surroundings, 'workers' | 'interpreters'>,
 ): Compiler | undefined {
   const settings = entries.find(({ path }) => basename(path) === 'pyvenv.cfg' && !path.includes('.tox/'));
   const library = settings && join(dirname(settings.path), 'lib');
   const site = entries.find(({ path }) => library && path.startsWith(library) && IN_ENVIRONMENT.test(path));
-  const version = IN_ENVIRONMENT.exec(site?.path ?? '')?.[1] ?? surroundings?.workers.pythons[0];
+  const version = IN_ENVIRONMENT.exec(site?.path ?? '')?.[1] ?? surroundings.workers.pythons[0];
   if (version === undefined) return undefined;
   const homes = [
-    ...(surroundings?.interpreters ?? []).map(({ home }) => home),
+    ...(surroundings.interpreters ?? []).map(({ home }) => home),
     ...(settings?.kind === 'file' ? [dirname(settings.source)] : []),
   ];
   return {

@@ -2,10 +2,12 @@
 import { createReadStream } from 'node:fs';
 import type { Entry } from '../artifact/archive.ts';
 import type { Variables } from '../builds/step.ts';
+import { listed } from '../files/file-choice.ts';
 import { invalidPath } from '../files/source.ts';
 
 /** A shorter value is in many files by chance, so it gets only a warning. */
 const DISTINCT_CHARS = 12;
+const ARCHIVE = /\.(?:[jw]ar|zip|t?gz|br|zst|xz|bz2)$/;
 
 /** @returns warnings @throws BatonError `invalid-argument` that names the file and the secret */
 export async function checkSecrets(
@@ -16,7 +18,7 @@ export async function checkSecrets(
   const given = Object.entries(secrets).filter(([, value]) => value !== '');
   const wanted = new Map(given.map(([name, value]) => [name, formsOf(value)]));
   const overlapBytes = Math.max(...[...wanted.values()].flat().map(({ length }) => length));
-  const warnings: string[] = [];
+  const warnings = wanted.size === 0 ? [] : archiveWarnings(entries);
   for (const entry of entries) {
     if (wanted.size === 0) break;
     for await (const piece of piecesOf(entry, overlapBytes))
@@ -43,9 +45,29 @@ function formsOf(value: string): readonly Buffer[] {
     encodeURIComponent(value),
     value.replaceAll('&', '&amp;'),
     value.replaceAll('&', String.raw`\u0026`),
-    Buffer.from(value).toString('base64').replaceAll('=', ''),
+    ...(value.length < DISTINCT_CHARS ? [0] : [0, 1, 2]).map((start) => base64From(value, start)),
   ]);
-  return [...forms].map((form) => Buffer.from(form));
+  return [...forms].filter(Boolean).map((form) => Buffer.from(form));
+}
+
+/** In whole groups of three bytes, since the value may be a part of a longer text. */
+function base64From(value: string, start: number): string {
+  const bytes = Buffer.from(value).subarray(start);
+  return bytes.toString('base64', 0, bytes.length - (bytes.length % 3));
+}
+
+/** A compressed copy beside its original has been searched with it. */
+function archiveWarnings(entries: readonly Entry[]): string[] {
+  const paths = new Set(entries.flatMap(({ kind, path }) => (kind === 'directory' ? [] : path)));
+  const archives = [...paths].filter(
+    (path) =>
+      ARCHIVE.test(path) &&
+      !paths.has(path.replace(ARCHIVE, '')) &&
+      !['node_modules/', 'site-packages/'].some((one) => path.includes(one)),
+  );
+  return archives.length === 0
+    ? []
+    : [`warning: compressed files are not searched for the build’s secrets: ${listed(archives)}`];
 }
 
 async function* piecesOf(entry: Entry, overlapBytes: number): AsyncGenerator<Buffer> {

@@ -2,7 +2,7 @@
  * Checks that the workers can run the machine code of an artifact. It reads only headers, and only of files whose name or mode allows
  * machine code. Many packages have files for several platforms, so a file that names its platform is judged with its alternatives.
  */
-import { basename, dirname } from 'node:path';
+import { basename, dirname, extname } from 'node:path';
 import { hasDefault } from '../../lib/defaults.ts';
 import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
 import type { Entry } from '../artifact/archive.ts';
@@ -153,8 +153,11 @@ class Judge {
     const hasOthers = this.#fitting.some((one) => one.home === home && one.misfit === undefined);
     if (misfit?.isOfLibrary === true && hasOthers)
       return home === INTERPRETER_DIRECTORY ? 'unused' : 'unknown';
+    if (hasOthers && ['.dylib', '.pyd'].includes(extname(path))) return 'unused';
     if (this.#variants.has(name)) return 'needed';
-    if (this.#alternatives.has(name)) return 'unknown';
+    // A package whose headers for addons are optional, such as ssh2, works without its addon.
+    const hasFallback = ['nan', 'node-addon-api'].some((one) => this.#alternatives.get(one)?.includes(name));
+    if (hasFallback || this.#alternatives.has(name)) return 'unknown';
     if (isAddon) return 'needed';
     // Such as a helper that a package starts only on macOS.
     if (NAMES_PLATFORM.test(path.slice(home.length)))

@@ -51,11 +51,17 @@ it.for([
   'echo "$STORE_URL"',
   'node -p "JSON.stringify(process.env)"',
   'printf %s "$STORE_URL" | base64',
+  'echo "user:$STORE_URL" | base64',
   'printf "%65550s" "$STORE_URL"',
 ])('refuses an artifact with the output of %s', async (command) => {
   await expect(built(`${command} > out`, ['STORE_URL'])).rejects.toThrow(
     'out contains the value of the secret STORE_URL',
   );
+});
+
+it('names the compressed files, which it does not search', async () => {
+  const { notices } = await built('echo "$STORE_URL" | gzip > out.gz; gzip -k serve', ['STORE_URL']);
+  expect(notices).toEqual([expect.stringMatching(/not searched.*: out\.gz$/)]);
 });
 
 it('only warns of a short value', async () => {

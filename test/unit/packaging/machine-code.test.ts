@@ -104,6 +104,7 @@ it.for<[string, Files]>([
   ['a package for macOS only', installed('events', { 'events.node': MAC }, { os: ['darwin'] })],
   ['a helper for macOS', installed('a', { 'bin/macos/size': MAC })],
   ['a packaged library', installed('a', { 'a.node': elf(183, 'libatomic.so.1'), 'libatomic.so.1': ARM })],
+  ['a library for each system', installed('a', { 'liba.so': ARM, 'liba.dylib': MAC })],
   ['a truncated file', addon(ARM.subarray(0, 100))],
 ])('accepts %s', async ([, files]) => {
   expect(await warningsFor(files)).toEqual([]);
@@ -112,6 +113,7 @@ it.for<[string, Files]>([
 it.for<[string, Files]>([
   ['bin/tool was compiled for darwin', { 'bin/tool': MAC }],
   ['needs librare.so.1, which the artifact lacks', addon(elf(183, 'librare.so.1'))],
+  ['fast.node was', installed('a', { 'fast.node': MAC }, { optionalDependencies: { nan: '2' } })],
   ['compiled for Python 3.9', { 'fast.cpython-39-aarch64-linux-gnu.so': ARM }],
   ['a/a.node was', { ...addon(X64), ...installed('b', {}, { optionalDependencies: { a: '1' } }) }],
 ])('warns where the function may work: %s', async ([message, files]) => {
