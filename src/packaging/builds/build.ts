@@ -186,7 +186,8 @@ async function succeeds(steps: readonly Step[], run: (step: Step) => Promise<voi
     for (const step of steps) await run(step);
     return true;
   } catch (error) {
-    if (isBatonError(error, 'invalid-argument')) return false;
+    // After Ctrl-C, no installation may start.
+    if (isBatonError(error) && error.message.includes('failed with exit code')) return false;
     throw error;
   }
 }
