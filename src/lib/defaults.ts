@@ -39,6 +39,7 @@ export const DEFAULTS = {
     release: '0.6',
     text: 'any declared server outranks a framework, and a script gets its packages',
   },
+  netlifyRules: { release: '0.6', text: 'all redirects and headers of netlify.toml apply' },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

@@ -17,6 +17,7 @@ import { MODULE_EXTENSIONS } from './node/manifest.ts';
 import type { Code, Plan } from './artifact/plan.ts';
 import { pythonStart } from './python/python.ts';
 import { pythonSources } from './python/sources.ts';
+import type { DeploymentDefaults } from '../lib/defaults.ts';
 import { fileCommand, isModuleFile } from './programs/start-command.ts';
 import { invalidPath, locate, statOf } from './files/source.ts';
 import { setupEntries, withProject } from './tasks/files.ts';
@@ -30,6 +31,7 @@ export interface PackageOptions {
   readonly settingFiles?: Code['settingFiles'];
   readonly variables?: Code['variables'];
   readonly formatKeys?: FormatKeys | undefined;
+  readonly defaults?: DeploymentDefaults | undefined;
   /** Gets the complete plan, and returns the one to archive. */
   readonly finish?: (plan: Plan) => Promise<Plan>;
   /** The result of a directory's plan. Default: that of the directory as it is, without a build. */
@@ -60,7 +62,15 @@ export async function planFunction(
   path: string,
   command: readonly string[] = [],
   named: readonly VariableFile[] = [],
-  { isInPlace = false, settingFiles = [], variables = [], chosen, formatKeys, finish }: PackageOptions = {},
+  {
+    isInPlace = false,
+    settingFiles = [],
+    variables = [],
+    chosen,
+    formatKeys,
+    defaults,
+    finish,
+  }: PackageOptions = {},
 ): Promise<Plan> {
   const start = chosen?.start ?? (await startAsItIs(path, command, formatKeys));
   const source = locate(
@@ -79,7 +89,7 @@ export async function planFunction(
     isBuilt: chosen?.isBuilt,
   };
   const { project, taskLines = [] } = chosen ?? {};
-  const options = { ...formatKeys, isInPlace };
+  const options = { ...formatKeys, isInPlace, release: defaults?.release };
   const ofStart = await planStart(path, start, project ? code : { ...code, taskLines }, options);
   const planned = project
     ? withProject(path, ofStart, { ...code, ...project, taskLines }, isInPlace)

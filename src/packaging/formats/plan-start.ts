@@ -20,7 +20,7 @@ import { packageSite, planSite, type SiteOptions } from './site.ts';
 import type { SiteContext } from './site-files.ts';
 import { missingApiWarnings } from './worker-apis.ts';
 
-export interface StartOptions extends FormatKeys {
+export interface StartOptions extends FormatKeys, Pick<SiteContext, 'release'> {
   /** A program is to run in its own directory. */
   readonly isInPlace: boolean;
 }
@@ -71,7 +71,7 @@ async function planAdapted(
   shown: string,
   start: Start & { kind: 'module' },
   code: Code,
-  keys: FormatKeys,
+  keys: StartOptions,
 ): Promise<Plan> {
   const { worker } = start;
   const plan = await planModule(shown, start.entry, code, worker ? [arrayBuffers] : []);
@@ -144,13 +144,13 @@ function siteOptions(
   shown: string,
   ofKind: SiteOptions & { readonly directory?: string },
   code: Code,
-  { assets }: FormatKeys,
+  { assets, release }: StartOptions,
 ): SiteOptions & SiteContext & { readonly directory: string | undefined } {
   const { spa = ofKind.spa, handlerFirst = ofKind.handlerFirst, directory: named, from = '' } = assets ?? {};
   const [home, built] = code.stat.isDirectory()
     ? [resolve(shown), code.path]
     : [dirname(code.path), dirname(code.path)];
-  const options = { spa, handlerFirst, settingFiles: code.settingFiles, home, built };
+  const options = { spa, handlerFirst, settingFiles: code.settingFiles, home, built, release };
   if (named === undefined) return { ...options, directory: ofKind.directory };
   const directory = [resolve(from, named), resolve(home, named)]
     .map((path) => (contains(home, path) ? join(built, relative(home, path)) : path))

@@ -30,6 +30,8 @@ export interface SiteContext {
   readonly settingFiles: readonly string[];
   /** The sources of the handler beside the site. Undefined: there is no handler. */
   readonly handlerFiles?: readonly string[];
+  /** The release of the function's defaults. Default: the latest. */
+  readonly release?: string | undefined;
 }
 
 export interface SiteFiles {

@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { join } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
+import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
 import type { HeaderRule, RedirectRule, RuleSource, SiteRules } from '../../lib/formats.ts';
 import { wranglerFile } from './wrangler.ts';
 import { isMap } from '../../lib/objects.ts';
@@ -28,10 +29,11 @@ interface Line {
 
 class NotApplied extends Error {}
 
-/** @param home the directory of the project */
+/** @param home the directory of the project @param release of the function's defaults */
 export function readSiteRules(
   directory: string,
   home: string,
+  release: string = LATEST_DEFAULTS,
 ): { readonly rules: SiteRules | undefined; readonly notices: readonly string[] } {
   const warnings: string[] = [];
   const apply = (lines: readonly Line[], take: (line: Line) => void): void => {
@@ -46,7 +48,7 @@ export function readSiteRules(
   for (const name of ['_headers', '_redirects'])
     if (!existsSync(join(directory, name)) && existsSync(join(home, name)))
       warnings.push(`${name} is not applied: move it beside the site’s index.html`);
-  const ofToml = protectingTomlLines(home);
+  const ofToml = tomlLines(home, hasDefault(release, 'netlifyRules'));
   const headers: HeaderRule[] = [];
   const redirects: RedirectRule[] = [];
   const hide = (place: string, path: string, protection: string): never => {
@@ -100,8 +102,11 @@ function linesIn(directory: string, name: string): readonly Line[] {
     .filter(({ text }) => text !== '' && !text.startsWith('#'));
 }
 
-/** The rules of netlify.toml that protect files, as lines of the two other files. */
-function protectingTomlLines(home: string): Readonly<Record<'headers' | 'redirects', readonly Line[]>> {
+/** The rules of netlify.toml, as lines of the two other files. @param isComplete false: only those that protect files */
+function tomlLines(
+  home: string,
+  isComplete: boolean,
+): Readonly<Record<'headers' | 'redirects', readonly Line[]>> {
   const config = netlifyConfig(home);
   const tables = (key: string): readonly Readonly<Record<string, unknown>>[] =>
     [config[key]].flat().filter(isMap);
@@ -113,14 +118,24 @@ function protectingTomlLines(home: string): Readonly<Record<'headers' | 'redirec
       return { place: `netlify.toml, redirect ${i + 1}`, text };
     },
   );
-  const headers = tables('headers')
-    .filter(({ values }) => keysOf(values).some((name) => name.toLowerCase() === 'basic-auth'))
-    .flatMap((table) =>
-      [String(table['for']), 'Basic-Auth'].map((text) => ({ place: 'a header in netlify.toml', text })),
-    );
+  const headers = tables('headers').flatMap((table, i) =>
+    headerBlockOf(table, isComplete).map((text) => ({ place: `netlify.toml, header ${i + 1}`, text })),
+  );
+  if (isComplete) return { headers, redirects };
   // An earlier rule may exempt a path from a forced one.
   const last = redirects.findLastIndex(({ text }) => isForced(wordsOf(text)) || needsRole(wordsOf(text)));
   return { headers, redirects: redirects.slice(0, last + 1) };
+}
+
+/** A value replaces that of an earlier rule, since many sites repeat a header in both files. */
+function headerBlockOf(table: Readonly<Record<string, unknown>>, isComplete: boolean): readonly string[] {
+  const lines = Object.entries(isMap(table['values']) ? table['values'] : {}).flatMap(([name, value]) => {
+    if (name.toLowerCase() === 'basic-auth') return [name];
+    const parts = String(value).trim().split('\n');
+    return isComplete ? [`! ${name}`, `${name}: ${parts.map((part) => part.trim()).join(' ')}`] : [];
+  });
+  const path = String(table['for']).trim();
+  return lines.length === 0 ? [] : [path.startsWith('/') || isUrl(path) ? path : `/${path}`, ...lines];
 }
 
 function wordsOf(line: string): readonly string[] {

@@ -2,6 +2,7 @@
 import { basename, join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
+import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
 import { isProcessName } from '../../lib/ids.ts';
 import { isMap } from '../../lib/objects.ts';
 import { commandsOf, serverlessFunctionsIn } from '../formats/foreign-files.ts';
@@ -80,6 +81,7 @@ export function unusedBy(project: Project, plan: ProjectPlan): readonly Unused[]
       : [...nodeScripts(project, plan), ...pythonScripts(project, plan), ...unreadLocks(project)];
   const all = [
     ...processes(project),
+    ...unreadProfile(project),
     ...inFiles,
     ...platformFiles(project, plan),
     ...foreignCode(project, plan),
@@ -205,11 +207,25 @@ function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
     .filter(([name]) => project.has(name) && name !== versionFile)
     .map(([name, kind]) => {
       if (name === 'netlify.toml' && plan.kind === 'site')
-        return { type: 'file', name, file: name, hint: 'only its redirects up to the last forced one apply' };
+        return { type: 'file', name, file: name, hint: netlifyHint(project) };
       const isAlternative = kind !== undefined && kind !== plan.kind;
       const hint = isAlternative ? `--kind ${kind} uses it` : serverlessHint(project, plan, name);
       return { type: 'file', name, file: name, ...(hint !== undefined && { hint }) };
     });
+}
+
+function netlifyHint({ request }: Project): string {
+  return hasDefault(request.defaults?.release ?? LATEST_DEFAULTS, 'netlifyRules')
+    ? 'only its redirects and headers apply'
+    : 'only its redirects up to the last forced one apply; --defaults latest applies all, and its headers';
+}
+
+/** Heroku's shell reads this file before each line of a Procfile. */
+function unreadProfile(project: Project): readonly Unused[] {
+  if (!project.has('Procfile') || !project.has('.profile')) return [];
+  if (procfileEntries(project.directory).some(({ command }) => command.includes('.profile'))) return [];
+  const hint = 'to run it, begin the commands of the Procfile with "source ./.profile;"';
+  return [{ type: 'file', name: '.profile', file: '.profile', hint }];
 }
 
 function serverlessHint(project: Project, { kind }: ProjectPlan, name: string): string | undefined {

@@ -5,11 +5,13 @@ import { statOf } from '../files/source.ts';
 
 const ENTRY = /^([\w.-]+)\s*:\s*(.*)$/s;
 const ONE_OFF_WORDS = new Set(
-  'bash collectstatic console createdb createsuperuser fixtures init initdb loaddata migrate migration migrations postdeploy predeploy rake repl reset rollback seed seeds setup shell test upgrade'.split(
+  'bash collectstatic console createdb createsuperuser dbinit dbmigrate dbseed dbupgrade fixtures init initdb loaddata makemigrations migrate migration migrations postdeploy predeploy rake repl reset resetdb rollback seed seeddb seeds setup shell syncdb test upgrade'.split(
     ' ',
   ),
 );
-const NEUTRAL_WORDS = new Set(['data', 'database', 'db', 'run']);
+const NEUTRAL_WORDS = new Set(
+  'all data database db demo dev prod production run schema staging users'.split(' '),
+);
 
 export interface ProcfileEntry {
   /** Of its first line, from 1. */
@@ -65,7 +67,7 @@ export function procfileLine(directory: string): string | undefined {
 
 /** Whether the name is that of a task which people run by hand: `db-seed` is, and `migration-worker` is not. */
 export function isOneOff(name: string): boolean {
-  const words = name.toLowerCase().replaceAll('_', '-').split('-');
+  const words = name.split(/[_-]|(?<=[a-z])(?=[A-Z])/).map((word) => word.toLowerCase());
   const telling = words.filter((word) => !NEUTRAL_WORDS.has(word));
   return telling.length > 0 && telling.every((word) => ONE_OFF_WORDS.has(word));
 }

@@ -185,6 +185,18 @@ describe('a Procfile', () => {
     ]);
   });
 
+  it.each(['seedData', 'seed-users', 'migrate_prod', 'dbseed'])('has the one-off task %s', (name) => {
+    expect([name, `${name}-worker`].filter(isOneOff)).toEqual([name]);
+  });
+
+  it.each([
+    ['./serve', ['.profile']],
+    ['source ./.profile; ./serve', []],
+  ])('with the command %s leaves %j unused', async (line, names) => {
+    const project = projectOf({ Procfile: `web: ${line}`, '.profile': 'export A=1' });
+    expect(unusedBy(project, await projectPlan(project)).map(({ name }) => name)).toEqual(names);
+  });
+
   it('needs no package for the commands of the shell', () => {
     const commands = { release: 'read a; local b', jobs: 'true | env A=b absent-tool' };
     expect(missingProgramWarnings(projectOf(FILES), commands)).toEqual([

@@ -148,3 +148,34 @@ describe('a rule that hides a file', () => {
     await expect(site({ _redirects: '/docs/* / 404! Country=de' })).rejects.toThrow('line 1 hides files');
   });
 });
+
+describe('netlify.toml', () => {
+  const files = {
+    _headers: '/*\n  X-Frame-Options: DENY',
+    'netlify.toml': [
+      'redirects = [{from="/*", to="/index.html", status=200}]',
+      '[[headers]]',
+      'for = "/*"',
+      'values = {X-Frame-Options="DENY", Cache-Control="\\n  public,\\n  max-age=60"}',
+      '[[headers]]',
+      'for = "docs/*"',
+      'values = {Basic-Auth="ann:pass"}',
+    ].join('\n'),
+  };
+
+  it('has redirects and headers', async () => {
+    const get = await site(files);
+    expect(await get('/orders/7')).toMatchObject({ status: 200, text: 'home' });
+    expect(await get('/about')).toMatchObject({
+      text: 'about',
+      headers: { 'x-frame-options': 'DENY', 'cache-control': 'public, max-age=60' },
+    });
+  });
+
+  it('only hides files with the defaults of 0.5', async () => {
+    const defaults = { release: '0.5' };
+    const get = await served(await packageFunction(project({ ...PAGES, ...files }), [], [], { defaults }));
+    for (const path of ['/orders/7', '/docs/']) expect(await get(path)).toMatchObject({ status: 404 });
+    expect(await get('/about')).toMatchObject({ headers: { 'cache-control': 'no-cache' } });
+  });
+});
