@@ -5,7 +5,8 @@ import { extname, join } from 'node:path';
 /** The directory is in memory, and this bounds the time for which it blocks the worker. */
 const MAX_ENTRIES = 500;
 const MAX_FILES = 4;
-const DISPOSABLE_NAME = /cache|^\.?te?mp$|^\.(?:npm|next|config|gunicorn|\w+_history)$|^node_modules$/i;
+const DISPOSABLE_NAME =
+  /cache[^.]*$|\bcache\.|^\.?te?mp$|^\.(?:npm|next|config|gunicorn|\w+_history)$|^node_modules$/i;
 const DISPOSABLE_EXTENSIONS = new Set(['.pyc', '.pid', '.lock', '.log', '.tmp']);
 /** The runtime and entry scripts write these at each start of an image. */
 const OF_SYSTEM = new Set(['dev', 'etc', 'run', 'var/run', 'var/log']);

@@ -42,6 +42,8 @@ const descendantsOf = (one: TreeProcess): TreeProcess[] =>
 
 function isLauncher(one: TreeProcess): boolean {
   if (IMAGE_INIT.test(nameOf(one))) return one.children().some(isLauncher);
+  // It would signal its whole process group.
+  if (nameOf(one) === 'timeout') return true;
   return isShell(one) ? !one.handles : PACKAGE_MANAGER.test(one.line);
 }
 

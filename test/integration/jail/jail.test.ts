@@ -65,11 +65,11 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     const own = await bench.start(MODULE);
     await attempt(
       own,
-      `for (const at of ['media', '.cache', '/tmp/a']) { fs.mkdirSync(at); fs.writeFileSync(at + '/photo', 'x'); }`,
+      `for (const at of ['media', '.cache', '/tmp/a']) { fs.mkdirSync(at); fs.writeFileSync(at + '/geocache.jpg', 'x'); }`,
     );
     bench.driver.kill(own.id);
     await exitOf(own);
-    expect(bench.textOf(own.id).at(-1)).toContain('are discarded: "media/photo"; ');
+    expect(bench.textOf(own.id).at(-1)).toContain('are discarded: "media/geocache.jpg"; ');
   });
 
   test('has its own files and processes', async () => {
@@ -164,7 +164,10 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
   });
 
   // The processes inside gVisor are not visible to the worker.
-  const lines = runtime === 'runsc' ? BEHIND_A_SHELL : [...BEHIND_A_SHELL, IN_A_PIPELINE];
+  const lines =
+    runtime === 'runsc'
+      ? BEHIND_A_SHELL
+      : [...BEHIND_A_SHELL, 'timeout 1h node server.cjs; true', IN_A_PIPELINE];
   test.each(lines)('may finish its work at SIGTERM behind a shell: %s', async (line) => {
     const orderly = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
     bench.driver.drain(orderly.id, 60_000);
