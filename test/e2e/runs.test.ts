@@ -230,6 +230,7 @@ it('a Procfile runs in bash, and its tasks do not repeat', async () => {
   expect(stderr).toContain('migrated');
   expect(stderr).toContain('process import: exit 0; not restarted');
   expect((await run(NAME, 'seed')).stdout).toBe('seeded seed\n');
+  expect((await run(NAME, 'release')).stdout).toContain('migrated');
   expect((await logged(NAME, 'imported')).match(/imported|seeded/g)).toEqual(['imported']);
   await cluster.json('restart', NAME);
   await until('a second run', async () => (await logsOf(NAME)).match(/imported/g)?.length === 2);

@@ -103,7 +103,8 @@ function textOf(command: readonly string[]): string {
 function argvOfRun(scaling: ScalingSpec, command: readonly string[]): readonly string[] {
   const [name] = command;
   if (name === undefined) return SHELL;
-  const line = command.length === 1 ? scaling.processes?.[name]?.command : undefined;
+  if (command.length > 1) return command;
+  const line = name === 'release' ? scaling.release : scaling.processes?.[name]?.command;
   return line === undefined ? command : argvOf(scaling, name, line);
 }
 

@@ -18,7 +18,8 @@ import type { SiteOrigin } from './site-origin.ts';
 
 const HIDDEN = /(?:^|\/)\.(?!well-known(?:\/|$))/;
 /** At the top of the directory they belong to tools. A build may have a `node_modules` below. */
-const OF_TOOLS = /^(?:node_modules|baton\.ya?ml|wrangler\.(?:toml|jsonc?)|_worker\.js|_headers|_redirects)$/;
+const OF_TOOLS =
+  /^(?:node_modules|baton\.ya?ml|wrangler\.(?:toml|jsonc?)|_worker\.js|netlify\.toml|_headers|_redirects)$/;
 
 export interface Listed {
   /** Its path below the directory. */

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { readTextFile } from '../../config/text.ts';
 import { statOf } from '../files/source.ts';
 
-const ENTRY = /^([\w.-]+)\s*:\s*(.*)$/s;
+/** `db:seed: COMMAND` has a name with a colon, and is not the command `seed:` of a process `db`. */
+const ENTRY = /^([\w.-]+(?:(?::[\w.-]+)+(?=:\s))?)\s*:\s*(.*)$/s;
 const ONE_OFF_WORDS = new Set(
   'bash collectstatic console createdb createsuperuser dbinit dbmigrate dbseed dbupgrade fixtures init initdb loaddata makemigrations migrate migration migrations postdeploy predeploy rake repl reset resetdb rollback seed seeddb seeds setup shell syncdb test upgrade'.split(
     ' ',

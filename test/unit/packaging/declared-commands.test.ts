@@ -155,12 +155,20 @@ describe('a Procfile', () => {
       'clock d',
       'Release: e',
       'jobs:',
+      'db:reset: f',
     ];
     const project = projectOf({ Procfile: lines.join('\r\n') });
     const plan = await projectPlan(project);
     expect([plan.start, project.tasks.commands]).toEqual(['./serve app:app', { release: 'a' }]);
     const subjects = unusedLines(unusedBy(project, plan)).map((line) => line.split(' in ')[0]);
-    expect(subjects).toEqual(['line 5', 'process mail.worker', 'line 7', 'line 8', 'line 9']);
+    expect(subjects).toEqual([
+      'line 5',
+      'process mail.worker',
+      'line 7',
+      'line 8',
+      'line 9',
+      'process db:reset',
+    ]);
   });
 
   it.each(['node\u00a0a.js', 'echo "open'])('is refused for %j', async (line) => {

@@ -175,7 +175,8 @@ describe('netlify.toml', () => {
   it('only hides files with the defaults of 0.5', async () => {
     const defaults = { release: '0.5' };
     const get = await served(await packageFunction(project({ ...PAGES, ...files }), [], [], { defaults }));
-    for (const path of ['/orders/7', '/docs/']) expect(await get(path)).toMatchObject({ status: 404 });
+    for (const path of ['/orders/7', '/docs/', '/netlify.toml'])
+      expect(await get(path)).toMatchObject({ status: 404 });
     expect(await get('/about')).toMatchObject({ headers: { 'cache-control': 'no-cache' } });
   });
 });
