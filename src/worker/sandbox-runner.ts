@@ -65,8 +65,9 @@ export class SandboxRunner {
       if (needsIsolation(spec) && !driver.isolates)
         throw new BatonError('unsupported', `this worker does not isolate functions: ${driver.isolation}`);
       if (driver.needsArtifacts) {
+        const revision = `${name} ${number}`;
         const wanted = wantedOf(codeOf(spec), (text) => this.#progress(sandbox, text));
-        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, wanted);
+        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, { revision, ...wanted });
         this.#directories.set(sandbox, artifactDir);
         core.onArtifact(spec.artifact);
       }

@@ -33,7 +33,7 @@ import { isMarkedSynced, removeMark, syncAndMark } from './synced-mark.ts';
 const UNPACKING = 'unpacking-';
 /** An artifact whose starts fail is unpacked anew at most this often. */
 const PROBATION_MS = 300_000;
-/** Most directories of one artifact that are in use at the same time. */
+/** Most directories of one artifact and revision that are in use at the same time. */
 const MOST_COPIES = 3;
 /** Disk space that an artifact and its unpacked files usually take, as a multiple of its size. */
 const DISK_FACTOR = 5;
@@ -47,6 +47,10 @@ interface Place {
   sandboxes: number;
   /** A start that fails before this time is the function's own fault. A successful start resets it. */
   suspectFromMs: number;
+  /** The only one whose sandboxes may write there. Empty: one of an earlier process. */
+  revision?: string | undefined;
+  /** No further sandbox starts there. */
+  isGivenUp?: boolean;
 }
 
 export interface ArtifactCacheOptions {
@@ -75,7 +79,7 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #leaving = new Map<Digest, Promise<void>>();
   /** By directory. */
   readonly #places = new Map<string, Place>();
-  /** Fresh directories of artifacts whose first directory may be damaged. */
+  /** Fresh directories of artifacts whose first directory may be damaged, or belongs to another revision. */
   readonly #renewed = new Map<Digest, string>();
   /** Of each artifact on the disk. The index has the size of an assembled tree; that of another is an estimate after a restart. */
   readonly #usage = new Map<Digest, { readonly bytes: number; usedMs: number }>();
@@ -112,7 +116,10 @@ export class ArtifactCache implements UnpackedArtifacts {
   #adopt(digest: Digest, directory: string): void {
     const stat = statSync(directory);
     this.#usage.set(digest, { bytes: DISK_FACTOR * this.#store.bytesOf(digest), usedMs: stat.mtimeMs });
-    if (isMarkedSynced(stat) && this.#index.adopt(digest, directory)) return;
+    if (isMarkedSynced(stat) && this.#index.adopt(digest, directory)) {
+      if (!this.#isReadOnly && this.#index.get(digest)) this.#placeOf(digest).revision = '';
+      return;
+    }
     if (!this.#store.has(digest)) this.#usage.delete(digest);
     // The index is about to forget why this tree is unusable.
     removeMark(directory, stat);
@@ -172,13 +179,36 @@ export class ArtifactCache implements UnpackedArtifacts {
     wanted?: WantedArtifact,
     makeRoom?: MakeRoom,
   ): Promise<string> {
+    const revision = this.#isReadOnly || wanted?.parts === undefined ? undefined : wanted.revision;
     for (;;) {
+      const joined = revision === undefined ? undefined : this.#join(digest, revision);
+      if (joined !== undefined) return joined;
       const directory = await this.#share(digest, sources, wanted, makeRoom);
       // Otherwise the directory was given up meanwhile.
       if (directory !== this.#directoryOf(digest)) continue;
-      this.#placeOf(digest).sandboxes++;
+      const place = this.#placeOf(digest);
+      if (revision !== undefined && (place.revision ?? revision) !== revision) {
+        this.#renew(digest);
+        continue;
+      }
+      place.revision ??= revision;
+      place.sandboxes++;
       return directory;
     }
+  }
+
+  /** Adds a sandbox to the directory in which its revision runs, if another revision has the newest one. */
+  #join(digest: Digest, revision: string): string | undefined {
+    for (const [directory, place] of this.#copiesOf(digest, revision)) {
+      if (place.sandboxes === 0 || place.isGivenUp || directory === this.#directoryOf(digest)) continue;
+      place.sandboxes++;
+      return directory;
+    }
+    return undefined;
+  }
+
+  #copiesOf(digest: Digest, revision: string | undefined): readonly (readonly [string, Place])[] {
+    return [...this.#places].filter(([, place]) => place.digest === digest && place.revision === revision);
   }
 
   onSandbox(directory: string, became: SandboxEvent): void {
@@ -190,7 +220,10 @@ export class ArtifactCache implements UnpackedArtifacts {
     if (became === 'gone') place.sandboxes--;
     else if (became === 'template') place.sandboxes++;
     else if (became === 'started') place.suspectFromMs = 0;
-    else if (directory === this.#directoryOf(digest) && this.#isSuspect(place)) this.#renew(digest);
+    else if (this.#isSuspect(place)) {
+      place.isGivenUp = true;
+      if (directory === this.#directoryOf(digest)) this.#renew(digest);
+    }
     this.#discardIfUnused(digest, directory);
   }
 
@@ -203,9 +236,8 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#discard(directory).catch(() => undefined);
   }
 
-  #isSuspect({ digest, suspectFromMs }: Place): boolean {
-    const copies = [...this.#places.values()].filter((place) => place.digest === digest).length;
-    return performance.now() >= suspectFromMs && copies < MOST_COPIES;
+  #isSuspect({ digest, revision, suspectFromMs }: Place): boolean {
+    return performance.now() >= suspectFromMs && this.#copiesOf(digest, revision).length < MOST_COPIES;
   }
 
   #directoryOf(digest: Digest): string {

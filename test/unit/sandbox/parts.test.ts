@@ -90,6 +90,39 @@ it('without jails, a program writes only to the files of its own revision', asyn
   expect([text(second, 'lib/data'), fs.existsSync(join(second, 'lib/added'))]).toEqual(['shipped', false]);
 });
 
+describe('revisions with the same code', () => {
+  function startAs(cache: ArtifactCache, revision: string): Promise<string> {
+    const parts = [library, app('one')];
+    return cache.ensure(idOf(...parts), ['r1'], { bytes: 0, parts, revision, onProgress: () => undefined });
+  }
+
+  it('share a tree with jails', async () => {
+    const { cache } = worker({ isReadOnly: true });
+    expect(await startAs(cache, 'shop 1')).toBe(await startAs(cache, 'preview 1'));
+  });
+
+  it('have one tree each without jails, from one download', async () => {
+    const { cache } = worker();
+    const [shop, preview] = await Promise.all([startAs(cache, 'shop 1'), startAs(cache, 'preview 1')]);
+    fs.writeFileSync(join(preview, 'lib/data'), 'written');
+    expect(text(shop, 'lib/data')).toBe('shipped');
+    expect([await startAs(cache, 'shop 1'), await startAs(cache, 'preview 1')]).toEqual([shop, preview]);
+    expect(replicas.fetched).toHaveLength(2);
+    for (const event of ['started', 'failed', 'gone'] as const) cache.onSandbox(shop, event);
+    expect([shop, preview]).not.toContain(await startAs(cache, 'shop 1'));
+    cache.onSandbox(shop, 'gone');
+    await expect.poll(() => fs.existsSync(shop), { timeout: 10_000 }).toBe(false);
+  });
+
+  it('do not see what another wrote before the worker restarted', async () => {
+    const preview = await startAs(worker().cache, 'preview 1');
+    fs.writeFileSync(join(preview, 'lib/data'), 'written');
+    await syncAndMark(preview);
+    expect(text(await startAs(worker().cache, 'shop 1'), 'lib/data')).toBe('shipped');
+    await expect.poll(() => fs.existsSync(preview), { timeout: 10_000 }).toBe(false);
+  });
+});
+
 it('after a failed start, the fresh tree needs only the parts that the program has changed', async () => {
   const { cache, start } = worker();
   const suspect = await start(library, app('one'));
