@@ -172,7 +172,7 @@ const nameOf = (part: Digest): string => `part ${part.slice(0, 12)} of the artif
 
 export function notProvided(name: string, cause: unknown): BatonError {
   return new BatonError('not-found', `no replica could provide ${name}`, {
-    hint: 'a majority of replicas should have it; check them with baton status',
+    hint: 'start the missing replicas (see baton status), or deploy that code again',
     cause,
   });
 }

@@ -71,7 +71,7 @@ export async function fetchImage(
     }
   }
   throw new BatonError('not-found', `no replica could provide image ${digest.slice(0, 12)}`, {
-    hint: 'a majority of replicas should have it; check them with baton status',
+    hint: 'start the missing replicas (see baton status), or deploy that code again',
     cause: last,
   });
 }
