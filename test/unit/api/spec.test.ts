@@ -184,7 +184,16 @@ describe('a function document', () => {
     const rows = tableRows('docs/reference/function-keys.md', 'Key').flatMap(({ Key = '' }) =>
       Key.split(', '),
     );
-    const ofPackaging = ['path', 'envFile', 'assets', 'lambda', 'build', 'dockerfile', 'procfile'];
+    const ofPackaging = [
+      'path',
+      'envFile',
+      'assets',
+      'lambda',
+      'build',
+      'buildSecrets',
+      'dockerfile',
+      'procfile',
+    ];
     expect(rows.toSorted()).toEqual([...keys, ...ofPackaging].toSorted());
   });
 
