@@ -25,7 +25,7 @@ export const DEFAULTS = {
   workersNode: { release: '0.6', text: 'the node on the PATH is the one that the worker reports' },
   machineCode: {
     release: '0.6',
-    text: 'all machine code that the workers cannot run is refused, without a build too',
+    text: 'required machine code that the workers cannot run is refused, without a build too',
   },
   sparedChildren: {
     release: '0.6',

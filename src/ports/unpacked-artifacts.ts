@@ -4,7 +4,7 @@ import type { Digest } from '../lib/ids.ts';
 export interface WantedCode {
   /** Undefined: it is one archive, or in a registry. */
   readonly parts?: readonly Digest[] | undefined;
-  /** Identifies the sandbox's revision. Revisions share no writable tree of parts, even if their code is the same. */
+  /** Identifies the sandbox's revision. Revisions share no writable tree, even if their code is the same. */
   readonly revision?: string;
   /** No start waits for it. */
   readonly isBackground?: boolean;

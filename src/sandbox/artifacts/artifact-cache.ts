@@ -81,6 +81,7 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #places = new Map<string, Place>();
   /** Fresh directories of artifacts whose first directory may be damaged, or belongs to another revision. */
   readonly #renewed = new Map<Digest, string>();
+  #renewedMs = 0;
   /** Of each artifact on the disk. The index has the size of an assembled tree; that of another is an estimate after a restart. */
   readonly #usage = new Map<Digest, { readonly bytes: number; usedMs: number }>();
   /** One sync at a time, so that a slow disk does not occupy the thread pool. */
@@ -117,7 +118,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     const stat = statSync(directory);
     this.#usage.set(digest, { bytes: DISK_FACTOR * this.#store.bytesOf(digest), usedMs: stat.mtimeMs });
     if (isMarkedSynced(stat) && this.#index.adopt(digest, directory)) {
-      if (!this.#isReadOnly && this.#index.get(digest)) this.#placeOf(digest).revision = '';
+      if (!this.#isReadOnly) this.#placeOf(digest).revision = '';
       return;
     }
     if (!this.#store.has(digest)) this.#usage.delete(digest);
@@ -129,7 +130,8 @@ export class ArtifactCache implements UnpackedArtifacts {
 
   #renew(digest: Digest): void {
     // Names sort by age, also across restarts.
-    this.#renewed.set(digest, join(this.#directory, `${digest}.${Date.now()}`));
+    this.#renewedMs = Math.max(Date.now(), this.#renewedMs + 1);
+    this.#renewed.set(digest, join(this.#directory, `${digest}.${this.#renewedMs}`));
   }
 
   #syncLater(digest: Digest, directory: string): void {
@@ -179,7 +181,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     wanted?: WantedArtifact,
     makeRoom?: MakeRoom,
   ): Promise<string> {
-    const revision = this.#isReadOnly || wanted?.parts === undefined ? undefined : wanted.revision;
+    const revision = this.#isReadOnly ? undefined : wanted?.revision;
     for (;;) {
       const joined = revision === undefined ? undefined : this.#join(digest, revision);
       if (joined !== undefined) return joined;
@@ -189,6 +191,7 @@ export class ArtifactCache implements UnpackedArtifacts {
       const place = this.#placeOf(digest);
       if (revision !== undefined && (place.revision ?? revision) !== revision) {
         this.#renew(digest);
+        this.#discardIfUnused(digest, directory);
         continue;
       }
       place.revision ??= revision;

@@ -124,7 +124,8 @@ export function unpackError(name: string, cause: unknown): BatonError {
   if (isDiskFull(cause)) return new BatonError('io', `${name} cannot be unpacked: the worker’s disk is full`);
   const reason = code === 'EEXIST' || code === 'ENOTDIR' ? ': its entries overlap with others' : '';
   return new BatonError('damaged', `${name} cannot be unpacked${reason}`, {
-    hint: 'it must be a gzip tar; baton deploy creates one',
+    hint:
+      reason === '' ? 'it must be a gzip tar; baton deploy creates one' : 'put each path into one part only',
     cause,
   });
 }

@@ -114,6 +114,19 @@ describe('revisions with the same code', () => {
     await expect.poll(() => fs.existsSync(shop), { timeout: 10_000 }).toBe(false);
   });
 
+  it('have one tree each for a single archive too, and leave no idle copy', async () => {
+    const { cache } = worker();
+    const digest = app('shipped');
+    const start = (revision: string) =>
+      cache.ensure(digest, ['r1'], { bytes: 0, revision, onProgress: () => undefined });
+    const preview = await start('preview 1');
+    fs.writeFileSync(join(preview, 'lib/main'), 'written');
+    cache.onSandbox(preview, 'gone');
+    expect(text(await start('shop 1'), 'lib/main')).toBe('shipped');
+    expect(replicas.fetched).toEqual([digest]);
+    await expect.poll(() => fs.existsSync(preview), { timeout: 10_000 }).toBe(false);
+  });
+
   it('do not see what another wrote before the worker restarted', async () => {
     const preview = await startAs(worker().cache, 'preview 1');
     fs.writeFileSync(join(preview, 'lib/data'), 'written');
