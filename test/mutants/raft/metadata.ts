@@ -92,8 +92,8 @@ export const metadata: readonly Mutant[] = [
     edits: [
       {
         file: FUNCTIONS,
-        find: 'withoutDefaults(settings), ...asked }));',
-        replace: 'withoutDefaults(settings), ...asked, deployment: _by }));',
+        find: 'withoutDefaults(settings), ...asked, spec }));',
+        replace: 'withoutDefaults(settings), ...asked, spec, deployment: _by }));',
       },
     ],
     checks: ['tests'],
