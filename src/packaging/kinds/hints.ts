@@ -1,6 +1,7 @@
 /** Advice about a project that may need a flag. A deployment prints each piece once (src/cli/hints.ts). */
 import { basename, relative } from 'node:path';
 import { PYTHON_MANIFESTS } from '../builds/python-requirements.ts';
+import { factOf } from '../files/file-facts.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { isForDevelopment, isPython, isScript } from '../files/references.ts';
 import { headTextOf, shellWord, statOf } from '../files/source.ts';
@@ -58,7 +59,7 @@ export function affinityHint(path: string): string | undefined {
     .filter((file) => !isForDevelopment(relative(path, file)))
     .toSorted((one, other) => one.length - other.length)
     .slice(0, MAX_READ_FILES)
-    .some((file) => SIGN_OF_MCP.test(headTextOf(file, READ_BYTES)));
+    .some((file) => factOf('mcp', file, () => SIGN_OF_MCP.test(headTextOf(file, READ_BYTES))));
   if (!isMcp) return undefined;
   return 'if this MCP server keeps sessions, their requests must reach the same sandbox: --set affinityHeader=Mcp-Session-Id';
 }
