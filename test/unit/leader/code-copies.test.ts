@@ -90,3 +90,20 @@ describe('the tree of an earlier revision', () => {
     expect(commanded(stage, 'forget-artifacts')).toEqual(expected);
   });
 });
+
+it.each([
+  [100, 'w2'],
+  [300, 'w1'],
+])(
+  'if the holder reports to a new leader after %i ms, a waiting request gets a start on %s',
+  (ms, worker) => {
+    const stage = staged({});
+    const { revision } = stage.put('shop', 0, FIRST);
+    stage.loads = [{ revision, inFlight: 0, queued: 1 }];
+    stage.failover();
+    stage.announce();
+    stage.run(ms);
+    stage.worker('w2', holding(FIRST));
+    expect(commanded(stage, 'create', 100)).toEqual([worker]);
+  },
+);

@@ -77,6 +77,15 @@ export function awaitsDownload({ spec: { sandbox } }: RevisionNode, placed: Plac
   return isStarting(placed) && isSlowToFetch(sandbox) && !placed.worker.view.artifacts.has(sandbox.artifact);
 }
 
+/** A new leader's first reports arrive within this time, and a download takes longer. */
+const FIRST_REPORTS_MS = 200;
+
+/** No worker that has reported to this new leader has the revision's large code, but the next one may. */
+export function awaitsHolder(s: LeaderState, { spec: { sandbox } }: RevisionNode): boolean {
+  if (s.closed || s.nowMs - s.startedMs >= FIRST_REPORTS_MS || !isSlowToFetch(sandbox)) return false;
+  return s.cluster.holders.of(sandbox.artifact).length === 0;
+}
+
 function holdersToPrefer(s: LeaderState, node: RevisionNode): readonly WorkerNode[] | undefined {
   const { spec } = node;
   return isSlowToFetch(spec.sandbox) && isSpread(s, spec) && isAwaited(s, node)

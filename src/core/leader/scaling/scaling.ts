@@ -43,7 +43,7 @@ import { lackText, whyOf } from '../views/reason.ts';
 import { takeStart, watchScale } from './agenda.ts';
 import { leavingOf, movesLeft, release, withdrawUseless, withoutMoves } from './draining.ts';
 import { edit } from './edit.ts';
-import { overtakenStart, placeNext } from './placing.ts';
+import { awaitsHolder, overtakenStart, placeNext } from './placing.ts';
 import { scaleOf } from './scale.ts';
 import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } from './spares.ts';
 import { cancelFailedMoves, inOrderOfKeeping } from './spreading.ts';
@@ -242,7 +242,7 @@ export function start(
     edit(s.scaling).unschedulable.add(node.id);
     return lack;
   }
-  if (!takeStart(s)) {
+  if (awaitsHolder(s, node) || !takeStart(s)) {
     edit(s.scaling).postponed.add(node.id);
     return undefined;
   }
