@@ -13,8 +13,6 @@ const PAGE = join(packageRoot(), 'docs/reference/cli.md');
 const ENVIRONMENT = `
 | Variable | Meaning |
 | --- | --- |
-| \`BATON_DIR\` | Default for \`--dir\`. |
-| \`BATON_CONTEXT\` | Default for \`--context\`. See [the order of precedence](../operate/contexts.md#precedence). |
 | \`BATON_SERVER\` | Default for \`--server\`: addresses, separated by commas. |
 | \`BATON_TOKEN\` | Default for \`--token\`. Without either, the token of the context or the local cluster is used. |
 | \`BATON_HOST_CONTEXT\` | The file of a host's own context. Default: \`/etc/baton/context.yaml\`. |
@@ -37,6 +35,26 @@ const EXIT_CODES = `
 
 Errors go to standard error as one line: \`baton: MESSAGE — HINT\`. If a function failed to start, its output follows.
 `;
+
+/** These commands link to the page that has their examples and lists, instead of repeating those of `--help`. */
+const GUIDES: Readonly<Record<string, string>> = {
+  audit: '[Who changed what](../operate/audit.md)',
+  cert: '[HTTPS](../operate/https.md#your-own-certificates)',
+  completion: '[Shell completion](../operate/local-cluster.md#shell-completion)',
+  dev: '[Handlers](../functions/handlers.md#local-development)',
+  events: '[Events](events.md)',
+  generate: '[Containers](../operate/containers.md)',
+  https: '[HTTPS](../operate/https.md)',
+  key: '[Who may call](../functions/access.md)',
+  login: '[Contexts](../operate/contexts.md)',
+  preview: '[Previews](../functions/previews.md)',
+  quota: '[Quotas](../operate/quotas.md)',
+  requests: '[Requests](../operate/requests.md)',
+  run: '[One-off commands](../functions/processes.md#one-off-commands)',
+  secret: '[Secrets](../functions/secrets.md)',
+  token: '[Tokens and roles](../operate/tokens.md)',
+  up: '[A local cluster](../operate/local-cluster.md)',
+};
 
 let printed = '';
 const terminal = {
@@ -79,8 +97,12 @@ function prose(text: string): string {
 
 function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return '';
+  const isUsed = (_cell: string, column: number): boolean => rows.some((cells) => cells[column] !== '');
   const line = (cells: readonly string[]): string =>
-    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+    `| ${cells
+      .filter(isUsed)
+      .map((cell) => cell.replaceAll('|', '\\|'))
+      .join(' | ')} |`;
   return [titles, titles.map(() => '---'), ...rows].map(line).join('\n');
 }
 
@@ -98,44 +120,84 @@ const argumentRow = (argument: Argument): readonly string[] =>
 /** The text that follows the flags in `--help`. Indented lines become code blocks. */
 function notesOf(command: Command): string {
   const paragraphs = helpOf(command).slice(command.helpInformation().length).trim().split('\n\n');
-  return paragraphs
+  const guide = GUIDES[command.name()];
+  const notes =
+    guide === undefined ? paragraphs : [...paragraphs.filter((one) => !/^\w+:/.test(one)), `See ${guide}.`];
+  return notes
     .map((paragraph) => {
       const [title = '', ...lines] = paragraph.split(/\n {2}/);
       const language = title === 'Examples:' ? 'sh' : 'text';
       return lines.length === 0
         ? prose(title.replaceAll('\n', ' '))
-        : `${title}\n\n\`\`\`${language}\n${lines.join('\n')}\n\`\`\``;
+        : `${language === 'sh' ? '' : title}\n\n\`\`\`${language}\n${lines.join('\n')}\n\`\`\``;
     })
     .join('\n\n');
 }
 
+const linkTo = (command: Command, text: string): string =>
+  `[\`${text}\`](#${nameOf(command).replaceAll(' ', '-')})`;
+
+/** Nothing for a command without arguments or an alias, and no table of arguments such as "function name". */
+function usageOf(command: Command): string[] {
+  const args = command.registeredArguments;
+  if (args.length === 0 && command.aliases().length === 0) return [];
+  const isObvious = args.every((one) => /^\w+ (?:name|ID)s?$/.test(help.argumentDescription(one)));
+  return [
+    `\`\`\`text\n${help.commandUsage(command)}\n\`\`\``,
+    table(['Argument', 'Meaning', 'Default'], isObvious ? [] : args.map(argumentRow)),
+  ];
+}
+
+/** Several flags that an earlier sibling has with the same meanings are only named. */
+function flagsOf(command: Command): string[] {
+  const options = command.options.filter((option) => !program.options.includes(option));
+  const sharedWith = (other: Command): Option[] =>
+    options.filter((option) =>
+      other.options.some((one) => optionRow(one).join() === optionRow(option).join()),
+    );
+  const earlier = commands
+    .slice(0, commands.indexOf(command))
+    .find((other) => other.parent === command.parent && sharedWith(other).length > 1);
+  const shared = earlier === undefined ? [] : sharedWith(earlier);
+  const names = shared.map(({ flags }) => `\`${flags.replace(/ <.*/, '')}\``).join(', ');
+  return [
+    table(['Flag', 'Meaning', 'Default'], options.filter((one) => !shared.includes(one)).map(optionRow)),
+    earlier === undefined ? '' : `It shares these flags with ${linkTo(earlier, nameOf(earlier))}: ${names}.`,
+  ];
+}
+
 function section(command: Command): string {
   const isTopLevel = command.parent === program;
-  const options = command.options.filter((option) => !program.options.includes(option));
   const description = command.description();
   return [
     `${isTopLevel ? '###' : '####'} ${nameOf(command)}`,
     `${prose(description.charAt(0).toUpperCase() + description.slice(1))}.`,
-    `\`\`\`text\n${help.commandUsage(command)}\n\`\`\``,
-    table(['Argument', 'Meaning', 'Default'], command.registeredArguments.map(argumentRow)),
-    table(['Flag', 'Meaning', 'Default'], options.map(optionRow)),
+    ...usageOf(command),
+    ...flagsOf(command),
     // Subcommands repeat the notes of their parent.
     isTopLevel ? notesOf(command) : '',
   ].join('\n\n');
 }
 
-function indexRow(command: Command): readonly string[] {
-  return [`[\`${command.name()}\`](#baton-${command.name()})`, prose(help.subcommandDescription(command))];
+/** The groups of `baton --help`. */
+function indexRows(): string[][] {
+  const all = subcommandsOf(program);
+  return [...new Set(all.map((one) => one.helpGroup()))].map((group) => [
+    group.replace(/:$/, ''),
+    all
+      .filter((one) => one.helpGroup() === group)
+      .map((one) => linkTo(one, one.name()))
+      .join(', '),
+  ]);
 }
 
 const markdown = [
   '<!-- Generated by npm run docs. Do not edit. -->',
   '# Command line',
   '`baton COMMAND --help` prints the same information for one command.',
-  notesOf(program),
-  table(['Command', 'Purpose'], subcommandsOf(program).map(indexRow)),
+  table(['Task', 'Commands'], indexRows()),
   '## Global flags',
-  'All except `--version` may come before or after the command.',
+  'All except `--version` may come before or after the command. [Contexts](../operate/contexts.md#precedence) explains which cluster they select.',
   table(['Flag', 'Meaning', 'Default'], help.visibleOptions(program).map(optionRow)),
   'Results go to standard output; progress and warnings go to standard error. At a terminal, `status` and `describe` print summaries, and control characters in events and logs are escaped. Scripts should use `-o json`.',
   '## Environment variables',

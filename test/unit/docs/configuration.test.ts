@@ -19,9 +19,17 @@ interface Node {
 
 const context = { baseDir: '/' };
 const files = [
-  { title: 'Control plane', schema: controlPlaneSchema(context) },
-  { title: 'Data plane', schema: dataPlaneSchema(context) },
-  { title: 'Worker', schema: workerSchema(context) },
+  {
+    title: 'Control plane',
+    shared: ['Every process', 'Replicas and data planes'],
+    schema: controlPlaneSchema(context),
+  },
+  {
+    title: 'Data plane',
+    shared: ['Every process', 'Replicas and data planes'],
+    schema: dataPlaneSchema(context),
+  },
+  { title: 'Worker', shared: ['Every process'], schema: workerSchema(context) },
 ] as const;
 
 /** Defaults that are this machine's, told in words. */
@@ -37,9 +45,11 @@ function keysOf(node: Node, told: ReadonlySet<string>, path = ''): ReadonlyMap<s
   );
 }
 
-describe.each(files)('docs/reference/configuration.md: $title', ({ title, schema }) => {
+describe.each(files)('docs/reference/configuration.md: $title', ({ title, shared, schema }) => {
   const rows = new Map(
-    tableRows('docs/reference/configuration.md', title).map((row) => [row[title] ?? '', row]),
+    [title, ...shared].flatMap((table) =>
+      tableRows('docs/reference/configuration.md', table).map((row) => [row[table] ?? '', row] as const),
+    ),
   );
   const keys = keysOf(
     z.toJSONSchema(schema, { unrepresentable: 'any', io: 'input' }) as Node,

@@ -9,9 +9,9 @@ export interface ErrorEntry {
   readonly remedy: string;
 }
 
-const NOT_AS_IS = 'No. The same request fails again.';
-const NO_EFFECT = 'Safe. The request had no effect.';
-const SAME_ID = 'Safe with the same request id. A change may already have taken effect.';
+const NOT_AS_IS = 'No.';
+const NO_EFFECT = 'Safe.';
+const SAME_ID = 'Safe with the same request id.';
 const AFTER_FIX = 'Only after the cause is fixed.';
 
 export const API_ERRORS: Readonly<Record<ErrorCode, ErrorEntry>> = {
@@ -174,8 +174,8 @@ export const API_ERRORS: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
 };
 
-const NOT_RUN = 'Safe. The function did not receive the request.';
-const MAY_HAVE_RUN = 'Only if the request is idempotent. The function may have processed it.';
+const NOT_RUN = 'Safe.';
+const MAY_HAVE_RUN = 'Only if the request is idempotent.';
 
 export const INVOCATION_ERRORS: Readonly<
   Record<ErrorReason | ErrorAnswer['reason'] | 'no-data-plane', ErrorEntry>

@@ -23,6 +23,8 @@ x-baton-error: unknown-function
 
 There are two sets of codes: [invocation errors](#invocation-errors) from calling a function, and [API and CLI errors](#api-and-cli-errors) from
 managing the cluster. A few names appear in both; \`component\` in the body is \`data-plane\` for the first set and \`control-plane\` for the second.
+
+A retry is _safe_ if the request had no effect. If it needs an idempotent request or the same request id, the first attempt may have taken effect.
 `;
 
 const INVOCATION = `

@@ -36,7 +36,7 @@ A route with the parameters \`pageSize\` and \`pageToken\` returns all rows unle
 ## gRPC
 
 The service \`baton.api.v1.Baton\` in [\`api.proto\`](../../proto/baton/api/v1/api.proto) has the same calls, messages and roles, and supports reflection and health checks. Send the token in the metadata key
-\`authorization\`. The metadata key \`baton-error\` of an error holds \`code\`, \`message\`, \`hint\` and \`fields\` as URL-encoded JSON.
+\`authorization\`. 
 `;
 
 const document = openApiDocument('', false) as OpenApi;
@@ -48,9 +48,15 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   return rows.length === 0 ? [] : [lines.join('\n')];
 }
 
+/** A reply that has only rows, or a page of them, needs no section. */
+const isPlainList = ({ properties = {} }: Schema): boolean =>
+  /^rows(?:,nextPageToken)?$/.test(Object.keys(properties).join()) && !properties['rows']?.description;
+
 function typeOf(schema: Schema): string {
   const name = schema.$ref?.split('/').at(-1);
   if (name === 'Function') return '[function document](function-keys.md)';
+  const named = document.components.schemas[name ?? ''];
+  if (named !== undefined && isPlainList(named)) return typeOf(named);
   if (name !== undefined) return `[${name}](#${name.toLowerCase()})`;
   if (schema.anyOf !== undefined) return schema.anyOf.map(typeOf).join(' or ');
   if (schema.items !== undefined) return `list of ${typeOf(schema.items)}`;
@@ -74,32 +80,75 @@ function contentOf(content: Content): string {
   return json === undefined ? Object.keys(content).map(code).join() : typeOf(json.schema);
 }
 
-function section(
-  route: string,
-  { summary, description, parameters, requestBody, responses }: Operation,
-): string[] {
+const operations = [...operationsOf(document)];
+const QUERY_HEAD = ['Query parameter', 'Type', 'Description'];
+
+function queryOf({ parameters }: Operation): string[][] {
+  return parameters
+    .filter((one) => one.in === 'query')
+    .map((one) => [code(one.name), typeOf(one.schema.items ?? one.schema), one.description ?? '']);
+}
+
+const isAmong = (rows: readonly string[][], row: readonly string[]): boolean =>
+  rows.some((one) => one.join() === row.join());
+const namesOf = (rows: readonly string[][]): string => rows.map(([name]) => name).join(', ');
+
+/** The query parameters that three or more routes have with the same meaning. */
+const common = operations
+  .flatMap(([, operation]) => queryOf(operation))
+  .filter((row, i, all) => !isAmong(all.slice(0, i), row))
+  .filter((row) => operations.filter(([, operation]) => isAmong(queryOf(operation), row)).length >= 3);
+
+/** Only names the common parameters, and those that a stream shares with its list. */
+function parametersOf(route: string, operation: Operation): string[] {
+  const rows = queryOf(operation);
+  const list = operations.find(([other]) => route === `${other}/follow`);
+  const known = list === undefined ? common : queryOf(list[1]);
+  const shared = rows.filter((row) => isAmong(known, row));
+  const title =
+    list === undefined ? '[Common parameters](#common-parameters)' : `Parameters as for ${code(list[0])}`;
+  return [
+    shared.length === 0 ? '' : `${title}: ${namesOf(shared)}.`,
+    ...table(
+      QUERY_HEAD,
+      rows.filter((row) => !shared.includes(row)),
+    ),
+  ];
+}
+
+function section(route: string, operation: Operation): string[] {
+  const { summary, description, requestBody, responses } = operation;
   const bodyFields = fieldsOf(requestBody?.content['application/json']?.schema ?? {});
   const body =
     requestBody !== undefined && bodyFields.length === 0 ? `Body: ${contentOf(requestBody.content)}. ` : '';
-  const query = parameters.filter((parameter) => parameter.in === 'query');
   return [
     `### ${code(route)}`,
-    `${summary}. ${description} ${body}Response: ${contentOf(responses[200].content)}.`,
-    ...table(
-      ['Query parameter', 'Type', 'Description'],
-      query.map((one) => [code(one.name), typeOf(one.schema.items ?? one.schema), one.description ?? '']),
-    ),
+    `${summary}. ${description.replace('Needs the role', 'Role:')} ${body}Response: ${contentOf(responses[200].content)}.`,
+    ...parametersOf(route, operation),
     ...table(['Body field', 'Type', 'Description'], bodyFields),
   ];
 }
 
+function grpcOnlyRows(): string[][] {
+  const byNeed = new Map<string, string[]>();
+  for (const method of METHODS.toSorted()) {
+    const { http, checksOwnCredential, role } = callOf(method);
+    const need = checksOwnCredential ? 'a credential of its own' : `the role ${code(role)}`;
+    if (http.length === 0) byNeed.set(need, [...(byNeed.get(need) ?? []), code(capitalized(method))]);
+  }
+  return [...byNeed].map(([need, calls]) => [need, calls.join(', ')]);
+}
+
 it('docs/reference/http-api.md is up to date', async () => {
-  const operations = [...operationsOf(document)];
-  const grpcOnly = METHODS.filter((method) => callOf(method).http.length === 0).sort();
-  const messages = Object.entries(document.components.schemas).filter(([name]) => name !== 'Function');
+  const messages = Object.entries(document.components.schemas).filter(
+    ([name, schema]) => name !== 'Function' && !isPlainList(schema),
+  );
   const page = await formatted([
     INTRODUCTION,
-    `These calls have no HTTP route: ${grpcOnly.map((method) => `${code(capitalized(method))} (${callOf(method).checksOwnCredential ? 'own credential' : `role ${code(callOf(method).role)}`})`).join(', ')}.`,
+    'These calls have no HTTP route:',
+    ...table(['Needs', 'Calls'], grpcOnlyRows()),
+    '## Common parameters',
+    ...table(QUERY_HEAD, common),
     ...Object.keys(RESOURCES).flatMap((resource) => {
       const own = operations.filter(([, { tags }]) => tags.includes(resource));
       return own.length === 0 ? [] : [`## ${resource}`, ...own.flatMap((entry) => section(...entry))];

@@ -20,7 +20,7 @@ type LimitEntry = readonly [section: Section, limit: string, beyond: string, set
 
 const [FUNCTIONS, REQUESTS, ACCESS, CALLS, SANDBOXES, RUNS, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
 
-const error = (code: string): string => `Rejected with \`${code}\`.`;
+const error = (code: string): string => `\`${code}\`.`;
 const INVALID = error('invalid-argument');
 const TOO_LARGE = error('too-large');
 const NO_CAPACITY = error('no-capacity');

@@ -12,6 +12,7 @@ const BYTES: Units = [
   [1, 'bytes'],
 ];
 const TIMES: Units = [
+  [86_400_000, 'd'],
   [3_600_000, 'h'],
   [60_000, 'min'],
   [1_000, 's'],
@@ -34,32 +35,9 @@ function valueOf(key: keyof typeof limits): string {
 const INTRODUCTION = `
 # Limits
 
-The limits on this page are fixed, unless a row names a setting. For example, \`baton deploy\` rejects an artifact over ${valueOf('artifactBytes')} with
-\`too-large\`. [Errors](errors.md) explains each code.
+These limits are fixed, unless a row names a setting. [Function keys](function-keys.md) and [configuration](configuration.md) have the timeouts and sizes that you set.
 
-Request and response bodies have no size limit: data planes stream them.
-
-## Limits that you set
-
-Defaults and ranges are in [function keys](function-keys.md) and [configuration](configuration.md). Both pages also give the rules for names.
-
-| Limit | Setting | When exceeded |
-| --- | --- | --- |
-| Time until a function sends its response headers | function key \`timeoutMs\` | 504 \`function-timeout\`. |
-| Time that a request waits for a sandbox | function key \`queueTimeoutMs\` | 503 \`no-capacity\`. |
-| Concurrent requests per sandbox | function key \`concurrency\` | Further requests are queued, and more sandboxes start. |
-| Sandboxes per revision | function key \`max\` | No more sandboxes start. |
-| Memory per sandbox | function key \`memoryLimitMiB\` | The sandbox is killed. |
-| Time for a sandbox to start | function or worker key \`startTimeoutMs\` | The start fails and is retried. |
-| Time for the trial start of a new revision | control plane key \`leader.trialTimeoutMs\` | Rejected with \`trial-failed\`. |
-| Revisions kept without traffic or a tag | control plane key \`leader.keptRevisions\` | The oldest are deleted. |
-| CPU and memory reserved per worker | worker key \`capacity\` | Sandboxes are placed on other workers, or wait for capacity. |
-| Ports for programs | worker key \`ports\` | The start fails and is retried. |
-| Pause in a request body, or in reading a response | data plane key \`callerIdleMs\` | 408 \`request-timeout\`, or the connection is closed. |
-| Idle time of a caller's connection | data plane key \`callerKeepAliveMs\` | The connection is closed. |
-| Time to look up an unknown function name | data plane key \`lookupTimeoutMs\` | 503 \`no-leader\`. |
-| Time that a stream continues after its sandbox is withdrawn | data plane key \`streamGraceMs\` | The stream is closed. |
-| Time for requests to finish when a data plane stops | data plane key \`drainGraceMs\` | Their connections are closed. |
+A code such as \`too-large\` means that the request is rejected with that [error](errors.md).
 `;
 
 function section(title: (typeof SECTIONS)[number]): string {
