@@ -61,9 +61,10 @@ export async function batonImage(from: { checkout: string } | { commit: string }
   const hash = await sh(`cd ${context}
     find $(sed -n 's/^!//p' .dockerignore) -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum`);
   const name = `baton:${await sh(`node -p "require('${context}/package.json').version"`)}`;
+  const nats = await sh(`grep -o 'nats:[^ ]*' ${context}/deploy/Containerfile`);
   const mounts = [
     { source: context, target: '/context' },
-    { source: await natsImage(), target: '/nats.tar' },
+    { source: await natsImage(nats), target: '/nats.tar' },
   ];
   return saved(name, hash, mounts, async (builder) => {
     await builder.sh('docker load --input /nats.tar');

@@ -17,19 +17,17 @@ export class ServiceLoad {
    * Deploys the function first.
    * @param network the file of a namespace
    * @param addresses `HOST:PORT`, separated by commas
-   * @param scheduling of kept connections. A data plane of 0.4 that stops waits only for recently used ones, so it needs `lifo`
    */
   static async start(
     network: string,
     operator: Shell,
     addresses: string,
     servername: string,
-    scheduling: 'fifo' | 'lifo' = 'fifo',
   ): Promise<ServiceLoad> {
     await operator('baton deploy test/deploy/inside/echo.mjs --name echo');
     const ca = await operator('cat $BATON_CERTS/ca.crt');
     const script = fileURLToPath(new URL('inside/service-load.ts', import.meta.url));
-    const node = [process.execPath, ...process.execArgv, script, addresses, servername, ca, scheduling];
+    const node = [process.execPath, ...process.execArgv, script, addresses, servername, ca];
     const child = spawn('nsenter', [`--net=${network}`, ...node], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });

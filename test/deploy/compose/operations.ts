@@ -1,4 +1,4 @@
-/** A deployment of 0.4 is upgraded, maintained and damaged, under load. */
+/** A deployment of 0.5 is upgraded, maintained and damaged, under load. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../cluster/deployment/site.ts';
 import { manualOf } from '../hosts.ts';
@@ -16,21 +16,13 @@ const manual = manualOf('containers.md');
 const block = (heading: string): string => manual.get(heading) ?? assert.fail(`no commands under ${heading}`);
 
 export async function upgradeAndOperate({ network, operator, previous }: Engine): Promise<void> {
-  await step('the manual of 0.4 installs it', async () => {
+  await step('the manual of 0.5 installs it', async () => {
     const text = await previous("sed -n '/^## Compose/,/^```$/p' docs/operate/containers.md | sed '1,3d;$d'");
-    // Its last command does not wait for the cluster.
-    await previous(withoutBuild(text).replace(/\n.* status$/, ''));
-    await previous('export BATON_SERVER=127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103');
+    await previous(withoutBuild(text));
     await untilWhole(previous, 2);
-    await previous(
-      'baton deploy examples/hello.ts; cp -a .baton /checkout; cp -a /checkout/test/deploy test',
-    );
+    await previous('cp -a .baton /checkout');
   });
-  await step('baton invoke names its flag for an address, which works', async () => {
-    await assert.rejects(operator('baton invoke hello'), /https:\/\/dp\d:8080.*--url URL/);
-    await operator('baton invoke hello --url https://127.0.0.1:8081');
-  });
-  await upgrade(operator, await ServiceLoad.start(network, previous, PUBLISHED, 'localhost', 'lifo'));
+  await upgrade(operator, await ServiceLoad.start(network, previous, PUBLISHED, 'localhost'));
   const load = await ServiceLoad.start(network, operator, PUBLISHED, 'localhost');
   await maintain(operator, load);
   await kill(operator, load, 'worker', await busiestWorker(operator));

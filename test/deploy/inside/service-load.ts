@@ -47,10 +47,9 @@ interface Reply {
   readonly isRefused?: boolean;
 }
 
-const [addressList = '', servername = '', ca = '', order] = process.argv.slice(2);
-const scheduling = order === 'lifo' ? order : 'fifo';
+const [addressList = '', servername = '', ca = ''] = process.argv.slice(2);
 const addresses = addressList.split(',').map(hostAndPort);
-const kept = new Agent({ keepAlive: true, scheduling, timeout: 4_000, ca, servername });
+const kept = new Agent({ keepAlive: true, scheduling: 'fifo', timeout: 4_000, ca, servername });
 const fresh = new Agent({ ca, servername });
 let outcomes: Promise<Outcome>[] = [];
 let sent = 0;

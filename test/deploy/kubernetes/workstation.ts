@@ -14,19 +14,18 @@ const VARIABLES = '/root/variables';
 export interface Workstation {
   /** In an overlay of this checkout. */
   readonly operator: Shell;
-  /** In an overlay of a checkout of 0.4. */
+  /** In an overlay of a checkout of 0.5. */
   readonly previous: Shell;
 }
 
 export async function startWorkstation(checkout: string = CHECKOUT): Promise<Workstation> {
-  const release = join(previousProgram('0.4'), '../../../..');
+  const release = join(previousProgram('0.5'), '../../../..');
   const { machine } = await boot(ADDRESS, [
     { source: (await rootOn([checkout])).path, target: '/checkout', isWritable: true },
     { source: (await rootOn([release])).path, target: '/previous', isWritable: true },
   ]);
   await machine.sh(`rm -rf /checkout/.baton /previous/.baton; touch ${VARIABLES}
     echo '${CONTROL} ${PUBLIC_HOST}' >>/etc/hosts
-    cp /checkout/test/deploy/inside/echo.mjs /previous/test/deploy/inside
     for folder in /checkout /previous; do mkdir $folder/.bin; ln -s ../dist/src/bin/baton.js $folder/.bin/baton; done`);
   // Output goes through a file, because a command in the background would hold a pipe open.
   const shellIn =

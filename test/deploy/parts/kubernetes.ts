@@ -1,4 +1,4 @@
-/** Follows the manual on Kubernetes with three kubelets: new installations, then an upgrade from 0.4 and the operations under load. */
+/** Follows the manual on Kubernetes with three kubelets: new installations, then an upgrade from 0.5 and the operations under load. */
 import { batonImage, engineLayers, natsImage } from '../docker.ts';
 import { describePods } from '../kubernetes/checks.ts';
 import { startCluster } from '../kubernetes/cluster.ts';
@@ -13,7 +13,7 @@ import { CHECKOUT, step } from '../steps.ts';
 
 await step('the programs of Debian and conda-forge', () => engineLayers().then(programs));
 const images = [
-  await step('the image of 0.4', () => batonImage({ commit: '3edce779' })),
+  await step('the image of 0.5', () => batonImage({ commit: '796325d0' })),
   await step('the image of this checkout', () => batonImage({ checkout: CHECKOUT })),
   await natsImage(),
 ];
@@ -30,7 +30,7 @@ try {
   await uninstall(operator);
 
   await installPrevious(previous);
-  const first = await startLoad(cluster, previous, 'lifo');
+  const first = await startLoad(cluster, previous);
   await upgrade(operator, first);
   first.stop();
   const load = await startLoad(cluster, operator);
