@@ -1,4 +1,4 @@
-/** The data directory, the backup and the queued calls of releases 0.3 and 0.4 (fixtures/format-*), opened by a cluster of this one. */
+/** The data directory, the backup and the queued calls of releases 0.3 and later (fixtures/format-*), opened by a cluster of this one. */
 import { once } from 'node:events';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { FORMAT_3 } from '../fixtures/format-3/written.ts';
 import { DATA_PLANE, FORMAT_4, UPLOADED } from '../fixtures/format-4/written.ts';
+import { FORMAT_5 } from '../fixtures/format-5/written.ts';
 import { isPreview, type CallName, type Format } from '../fixtures/formats/written.ts';
 import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
 
@@ -145,6 +146,29 @@ async function assertUploadedCertificate(cluster: TestCluster): Promise<void> {
   expect(served).toBe(UPLOADED.fingerprint256);
 }
 
+/** The function `app` serves and runs its processes. Only a new revision runs the stored release command. */
+async function assertApplicationRuns(cluster: TestCluster): Promise<void> {
+  const page = async (): Promise<string> =>
+    (await http(`${cluster.view.dataPlanes[0]?.url}/function/app`)).body;
+  const logAfterStart = (step: number): Promise<string> =>
+    until(`both mailers at step ${step}`, async () => {
+      const { stdout } = await cluster.run('logs', 'app');
+      const starts = stdout
+        .split('\n')
+        .filter((line) => line.endsWith(`mailer at step ${step}, with a password of 7 characters`));
+      return starts.length === 2 ? stdout : undefined;
+    });
+  expect(await page()).toBe('step 2');
+  expect(await logAfterStart(2)).not.toContain('migrated');
+
+  const { spec } = await cluster.json<{ spec: object }>('describe', 'app');
+  const file = join(cluster.dir, 'app.yaml');
+  writeFileSync(file, JSON.stringify({ ...spec, env: { STEP: '3' } }));
+  await cluster.json('apply', '--yes', '--file', file);
+  expect(await page()).toBe('step 3');
+  expect((await logAfterStart(3)).match(/migrated.*/g)).toEqual(['migrated to step 3']);
+}
+
 it(
   'opens the data directory of 0.3 with the same state hash, and runs its calls',
   { timeout: LONG_MS },
@@ -185,7 +209,18 @@ it(
   },
 );
 
-it.each([FORMAT_3, FORMAT_4])(
+it(
+  'opens the data directory of 0.5, and also runs its processes and its release command',
+  { timeout: LONG_MS },
+  async () => {
+    const cluster = await open(FORMAT_5);
+    expect(await cluster.json('audit')).toMatchObject(FORMAT_5.reported.audit);
+    await assertCallsRun(cluster, FORMAT_5);
+    await assertApplicationRuns(cluster);
+  },
+);
+
+it.each([FORMAT_3, FORMAT_4, FORMAT_5])(
   'restores the backup of $release into a new cluster that has the key for secrets',
   { timeout: LONG_MS },
   async (format) => {
@@ -196,5 +231,6 @@ it.each([FORMAT_3, FORMAT_4])(
     expect(await cluster.json('restore', format.backup)).toMatchObject({ functions: functions.length });
     await assertFunctions(cluster, format, functions);
     if (format === FORMAT_4) await assertUploadedCertificate(cluster);
+    if (format === FORMAT_5) await assertApplicationRuns(cluster);
   },
 );

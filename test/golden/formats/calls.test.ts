@@ -1,4 +1,4 @@
-/** The queue's records of releases 0.3 and 0.4 (test/fixtures/format-*) give the calls that each release reported. */
+/** The queue's records of releases 0.3 and later (test/fixtures/format-*) give the calls that each release reported. */
 import { describe, expect, it } from 'vitest';
 import { statusOf } from '../../../src/calls/status.ts';
 import {
@@ -11,8 +11,9 @@ import {
 import { CallMeta } from '../../../src/wire/gen/baton/v1/calls.ts';
 import { FORMAT_3 } from '../../fixtures/format-3/written.ts';
 import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
+import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
 
-describe.each([FORMAT_3, FORMAT_4])('the queue of $release', ({ queue, reported }) => {
+describe.each([FORMAT_3, FORMAT_4, FORMAT_5])('the queue of $release', ({ queue, reported }) => {
   const records = queue.messages
     .map(({ seq, subject, headers, body }) => ({
       seq,

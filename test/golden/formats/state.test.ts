@@ -1,4 +1,4 @@
-/** The data directories and the backup of releases 0.3 and 0.4 (test/fixtures/format-*) give the state that each release reported. */
+/** The data directories and the backup of releases 0.3 and later (test/fixtures/format-*) give the state that each release reported. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -7,6 +7,7 @@ import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';
 import { FORMAT_3, HOSTS } from '../../fixtures/format-3/written.ts';
 import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
+import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
 import { isPreview } from '../../fixtures/formats/written.ts';
 import { openBackup, openLog, restoredHash } from '../stored.ts';
 
@@ -54,6 +55,24 @@ describe.each([
       'route-function',
     ],
   },
+  {
+    name: 'a local cluster of 0.5',
+    dataDir: FORMAT_5.dataDir,
+    applied: FORMAT_5.reported.cluster,
+    kinds: [
+      'add-audit',
+      'claim-task',
+      'create-key',
+      'create-token',
+      'end-release',
+      'note-call-store',
+      'put-function',
+      'put-secrets',
+      'revoke-key',
+      'revoke-token',
+      'route-function',
+    ],
+  },
 ])('the data directory of $name', ({ dataDir, applied, kinds }) => {
   it('has the same state hash after its snapshot and its log', async () => {
     const opened = await openLog(dataDir);
@@ -80,7 +99,7 @@ it('finds three replicas in the snapshot of 0.3, and the removal of two in its l
   expect(later.at(-1)?.removed.toSorted()).toEqual(['r2', 'r3']);
 });
 
-describe.each([FORMAT_3, FORMAT_4])('the backup of $release', ({ dataDir, backup, reported }) => {
+describe.each([FORMAT_3, FORMAT_4, FORMAT_5])('the backup of $release', ({ dataDir, backup, reported }) => {
   it('gives the same state hash', async () => {
     expect(restoredHash(await openBackup(backup))).toBe(reported.restoredHash);
   });
