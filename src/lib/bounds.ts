@@ -12,10 +12,14 @@ interface Issue {
   readonly minimum?: unknown;
   readonly maximum?: unknown;
   readonly inclusive?: unknown;
+  readonly values?: unknown;
 }
 
-/** `must be at most 3600000 ms (1h)`. Undefined: the issue is not about a bound. */
-export function boundMessage({ code, path, origin, minimum, maximum, inclusive }: Issue): string | undefined {
+/** `must be at most 3600000 ms (1h)`. Undefined: the issue is not about a bound or a choice. */
+export function boundMessage(issue: Issue): string | undefined {
+  const { code, path, origin, minimum, maximum, inclusive, values } = issue;
+  if (code === 'invalid_value' && Array.isArray(values))
+    return `must be ${values.length > 1 ? 'one of ' : ''}${values.join(', ')}`;
   if (code !== 'too_big' && code !== 'too_small') return undefined;
   const isUpper = code === 'too_big';
   const bound = Number(isUpper ? maximum : minimum);

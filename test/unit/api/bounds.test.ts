@@ -9,6 +9,7 @@ it.each([
   [{ memoryLimit: '8Mi' }, 'memoryLimitMiB: must be at least 16 MiB'],
   [{ memory: '2Ti' }, 'resources.memoryMiB: must be at most 1048576 MiB (1Ti)'],
   [{ traffic: 101 }, 'traffic: must be at most 100%'],
+  [{ runtime: 'go' }, 'runtime: must be one of javascript, program, image'],
   [{ min: -1 }, 'min: must be at least 0'],
   [{ max: 1e30 }, 'max: has too many digits'],
   [{ release: 'a'.repeat(5_000) }, 'release: must have at most 4096 characters'],
