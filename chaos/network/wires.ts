@@ -123,7 +123,8 @@ const NOWHERE = '127.0.0.1:1';
  *   - an account for the witnesses;
  *   - one connection for each route: servers of 2.10 and later spread accounts over several, and what the witnesses see would say
  *     nothing about the others;
- *   - an address that leads nowhere for others to gossip: they would go around the proxies (`no_advertise` is about clients).
+ *   - an address that leads nowhere for others to gossip: they would go around the proxies (`no_advertise` is about clients);
+ *   - rare pings on routes: a ping without a reply turns a cut in one direction into a cut in both.
  */
 export function witnessedConf(conf: string, password: string, hasPools: boolean): string {
   const once = (text: string, mark: string, more: string): string => {
@@ -132,5 +133,6 @@ export function witnessedConf(conf: string, password: string, hasPools: boolean)
   };
   const witnesses = `  CHAOS { users: [ { user: "${WITNESS}", password: "${password}" } ] }`;
   const routes = `${hasPools ? '  pool_size: -1\n' : ''}  advertise: "${NOWHERE}"`;
-  return once(once(conf, '\naccounts {', witnesses), 'no_advertise: true', routes);
+  const patient = once(conf, 'name: $ping_interval', '  ping_interval: "20s"\n  name: $ping_interval');
+  return once(once(patient, '\naccounts {', witnesses), 'no_advertise: true', routes);
 }

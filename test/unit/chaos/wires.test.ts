@@ -59,12 +59,13 @@ describe('a cluster on hosts of its own', () => {
 });
 
 describe("a server's file", () => {
-  const conf = 'cluster {\n  no_advertise: true\n}\n\naccounts {\n  SYS {}\n}\n';
+  const conf = 'cluster {\n  name: $ping_interval\n  no_advertise: true\n}\n\naccounts {\n  SYS {}\n}\n';
 
   it('gets an account for the witnesses, and routes that nobody finds by gossip', () => {
     expect(witnessedConf(conf, 'secret', true)).toBe(
       [
-        'cluster {\n  no_advertise: true\n  pool_size: -1\n  advertise: "127.0.0.1:1"\n}\n\naccounts {',
+        'cluster {\n  name: $ping_interval\n  ping_interval: "20s"\n  name: $ping_interval',
+        '  no_advertise: true\n  pool_size: -1\n  advertise: "127.0.0.1:1"\n}\n\naccounts {',
         '  CHAOS { users: [ { user: "chaos", password: "secret" } ] }\n  SYS {}\n}\n',
       ].join('\n'),
     );
