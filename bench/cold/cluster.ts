@@ -1,7 +1,7 @@
 /** The cluster whose cold starts are measured, and its load. */
 import { poissonArrivals, runOpenLoop, type OpenLoopFigures } from '../../cluster/testbed/load.ts';
 import { prng } from '../../src/lib/prng.ts';
-import { BenchCluster, simulatedFleet, STUB } from '../lib/cluster.ts';
+import { BenchCluster, simulatedFleet, STUB, type ClusterPlan } from '../lib/cluster.ts';
 import type { Bench } from '../lib/program.ts';
 
 /** Each has room for 256, because placement need not be even. */
@@ -10,8 +10,16 @@ const SANDBOXES_PER_WORKER = 200;
 const KEYS = { resources: { cpuMillis: 10, memoryMiB: 16 }, scaleToZeroGraceMs: 3_600_000 };
 
 /** Three replicas, two data planes, one NATS server, and simulated workers with room for `sandboxes`. */
-export function openColdCluster(bench: Bench, name: string, sandboxes: number): Promise<BenchCluster> {
-  return BenchCluster.open(bench, name, simulatedFleet(Math.ceil(sandboxes / SANDBOXES_PER_WORKER)));
+export function openColdCluster(
+  bench: Bench,
+  name: string,
+  sandboxes: number,
+  plan: ClusterPlan = {},
+): Promise<BenchCluster> {
+  return BenchCluster.open(bench, name, {
+    ...simulatedFleet(Math.ceil(sandboxes / SANDBOXES_PER_WORKER)),
+    ...plan,
+  });
 }
 
 /** Resolves when every data plane knows the functions, and earlier sandboxes are gone. */

@@ -15,12 +15,16 @@ export function isHeld({ rate, achieved, p50Ms, p99Ms, lost, doubled }: ColdRow)
 }
 
 /** @returns 0 if not even a small fraction of the first rate is held */
-export async function heldRate(measure: (rate: number) => Promise<ColdRow>, most: number): Promise<number> {
+export async function heldRate(
+  measure: (rate: number) => Promise<ColdRow>,
+  most: number,
+  first: number = FIRST_RATE,
+): Promise<number> {
   // One bad second of the machine must not decide: a rate fails twice.
   const holds = async (rate: number): Promise<boolean> =>
     isHeld(await measure(rate)) || isHeld(await measure(rate));
   let low = 0;
-  let high = FIRST_RATE;
+  let high = first;
   while (high <= most && (await holds(high))) {
     low = high;
     high = Math.round(high * STEP);

@@ -8,15 +8,19 @@
  * `--overload` and `--storm` measure, instead, what happens beyond that rate (overload.ts), and beside many requests to one function (storm.ts).
  * `--elections 10` counts elections in ten rounds at twice that rate (elections.ts). `--held 450` saves the search for the rate that is held.
  *
+ * Three more measurements use one rate, by default 300: `--data-planes 1,2,8` the cost of further data planes, `--before DIR` this build in turns
+ * with another built checkout, and `--tail` the stages of the slowest starts (whole-path.ts).
+ *
  * Not measured: starts of real programs (the workers are simulated and start in 0 ms), artifacts, other hosts, TLS.
  */
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { BatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, positive, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
 import { openColdCluster } from './cluster.ts';
-import { measureRate } from './measure.ts';
+import { measureRate, WARM_UP } from './measure.ts';
 import { BarePath } from './bare/path.ts';
 import { compare, measureRound, type Round } from './comparison.ts';
 import { idleLine, measureIdle, MOST_IDLE_RATIO } from './idle.ts';
@@ -24,13 +28,14 @@ import { extremesTable, measureExtremes } from './extremes.ts';
 import { medianRow, SEARCH_SECONDS } from './held.ts';
 import { coldSvg, coldTable } from './report.ts';
 import { holds } from './result.ts';
-
-/** Calls before the measurement, so that it does not include what Node compiles on first use. */
-const WARM_UP = { rate: 200, functions: 1_000 };
+import { measureWholePath, wholePathSvg } from './whole-path.ts';
 
 await runBench('bench:cold', async (bench) => {
   const flags = flagsOf({
-    rates: { type: 'string', default: '100,300,600,1000' },
+    rates: { type: 'string' },
+    'data-planes': { type: 'string' },
+    before: { type: 'string' },
+    tail: { type: 'boolean', default: false },
     seconds: { type: 'string', default: '10' },
     functions: { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '3' },
@@ -42,7 +47,10 @@ await runBench('bench:cold', async (bench) => {
     json: { type: 'string' },
     svg: { type: 'string' },
   });
-  const rates = flags.rates.split(',').map((rate) => positive('rates', rate));
+  const isWholePath = flags.tail || (flags['data-planes'] ?? flags.before) !== undefined;
+  const rates = (flags.rates ?? (isWholePath ? '300' : '100,300,600,1000'))
+    .split(',')
+    .map((rate) => positive('rates', rate));
   const seconds = positive('seconds', flags.seconds);
   const most = count('functions', flags.functions);
   const times = count('rounds', flags.rounds);
@@ -58,6 +66,27 @@ await runBench('bench:cold', async (bench) => {
     );
   const known = flags.held === undefined ? undefined : positive('held', flags.held);
   const { json, svg } = resultFiles(flags);
+  if (isWholePath) {
+    const [rate = 0, ...more] = rates;
+    if (more.length > 0 || flags.overload || flags.storm || elections > 0)
+      throw new BatonError('invalid-argument', '--data-planes, --before and --tail measure one rate', {
+        hint: 'give one number in --rates, and omit --overload, --storm and --elections',
+      });
+    const before = flags.before === undefined ? undefined : resolve(flags.before, 'dist/src/bin/baton.js');
+    if (before !== undefined && !existsSync(before))
+      throw new BatonError('invalid-argument', `--before: ${before} does not exist`, {
+        hint: 'run npm ci in that checkout',
+      });
+    const counts = new Set(flags['data-planes']?.split(',').map((text) => count('data-planes', text)));
+    const dataPlanes = [...counts].sort((a, b) => a - b);
+    const stretch = { rate, functions: Math.min(most, Math.ceil(rate * seconds)) };
+    const options = { dataPlanes, before, tail: flags.tail, stretch, rounds: times, most };
+    const result = await measureWholePath(options, bench);
+    const machine = describeMachine(bench.directory);
+    writeJson(json, { ...result, seconds, rounds: times, loadAverage: loadAverage(), machine });
+    if (svg !== undefined) writeFileSync(svg, wholePathSvg(result, machine));
+    return result.ok;
+  }
   // Around an overload, fifteen times the held rate are called.
   const room = flags.overload || elections > 0 ? Math.ceil(15 * (known ?? most / SEARCH_SECONDS)) : most;
   const cluster = await openColdCluster(bench, 'cluster', Math.max(WARM_UP.functions, room));

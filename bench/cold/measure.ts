@@ -11,6 +11,9 @@ export interface Stretch {
   readonly functions: number;
 }
 
+/** Calls before the measurement, so that it does not include what Node compiles on first use. */
+export const WARM_UP: Stretch = { rate: 200, functions: 1_000 };
+
 const PLACED = 'baton_leader_events_total{kind="placed"}';
 
 /** Numbers the measurements, so that the names of their functions differ. */

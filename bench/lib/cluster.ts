@@ -34,6 +34,8 @@ export interface ClusterPlan extends Partial<TopologyOptions>, Pick<TestbedOptio
   readonly requestTimeoutMs?: number;
   /** The `baton.js` of another build, which runs the processes instead of this one's. */
   readonly program?: string;
+  /** How many data planes get requests. Default: all. */
+  readonly calledDataPlanes?: number;
 }
 
 /** One process that simulates this many workers, whose sandboxes start at once. */
@@ -45,7 +47,6 @@ export function simulatedFleet(workers: number): ClusterPlan {
 export const JAILS: ClusterPlan = { dataPlanes: 1, workers: 1, isolation: 'jail' };
 
 export class BenchCluster extends Testbed {
-  /** Calls all data planes. */
   readonly caller: Caller;
   readonly #program: string | undefined;
   #functions = 0;
@@ -53,11 +54,11 @@ export class BenchCluster extends Testbed {
 
   private constructor(
     files: ClusterFiles,
-    { keys, program, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan,
+    { keys, program, calledDataPlanes, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan,
   ) {
     super(files, { keys, apiTimeoutMs: TIMEOUT_MS });
     this.#program = program;
-    const urls = this.dataPlanes.map(({ url }) => url);
+    const urls = this.dataPlanes.slice(0, calledDataPlanes).map(({ url }) => url);
     this.caller = new Caller(urls, requestTimeoutMs);
   }
 

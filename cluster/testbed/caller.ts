@@ -13,6 +13,7 @@ export interface Answer {
   readonly reason: string;
   /** Under which the platform logged the request; empty where there is no answer. */
   readonly callId: string;
+  readonly serverTiming?: string | undefined;
   readonly body: string;
   /** When the first byte of the response arrived; monotonic. */
   readonly firstByteMs: number;
@@ -37,7 +38,7 @@ export function failureOf({ status, reason, error }: Answer): string {
 
 interface Pool {
   readonly address: { readonly host: string; readonly port: number };
-  /** The rest of the request line, and the Host header. */
+  /** The rest of the request line, and the headers. */
   readonly head: string;
   readonly idle: Connection[];
 }
@@ -50,13 +51,16 @@ export class Caller {
   readonly #timer: NodeJS.Timeout;
   #isClosed = false;
 
-  /** @param timeoutMs the default limit for a whole response */
-  constructor(urls: readonly string[], timeoutMs: number) {
+  /**
+   * @param timeoutMs the default limit for a whole response
+   * @param headers further lines of each request, each with its CRLF
+   */
+  constructor(urls: readonly string[], timeoutMs: number, headers = '') {
     this.#pools = urls.map((url) => {
       const { host, hostname, port } = new URL(url);
       return {
         address: { host: hostname, port: Number(port) },
-        head: ` HTTP/1.1\r\nhost: ${host}\r\n`,
+        head: ` HTTP/1.1\r\nhost: ${host}\r\n${headers}`,
         idle: [],
       };
     });
@@ -171,6 +175,7 @@ class Connection {
       status: Number(head.slice(9, 12)),
       reason: headerOf(head, 'x-baton-error') ?? '',
       callId: headerOf(head, 'x-call-id') ?? '',
+      serverTiming: headerOf(head, 'server-timing'),
       body,
       firstByteMs: this.#firstByteMs,
       error: '',
