@@ -146,6 +146,7 @@ export class DataPlane {
       onChange: () => this.#reporter?.infoSoon(),
     });
     this.#tables = new Tables({
+      id: config.id,
       clock,
       bus,
       cluster: config.cluster,

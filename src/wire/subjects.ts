@@ -1,5 +1,5 @@
 /**
- * All subjects of the bus. They begin with `baton.<clusterId>.`. The last token is the sender, which NATS permissions enforce
+ * All subjects of the bus. Outside of inboxes, they begin with `baton.<clusterId>.`. The last token is the sender, which NATS permissions enforce
  * (docs/internals/protocol.md). Ids are DNS labels (lib/ids), so they contain no wildcard and no dot.
  */
 import type { ClusterId, DataPlaneId, ReplicaId, WorkerId } from '../lib/ids.ts';
@@ -38,6 +38,9 @@ export interface Subjects {
   readonly beacons: string;
   endpoints(from: ReplicaId): string;
   readonly allEndpoints: string;
+  /** In the data plane's inbox, which the NATS files of all releases let replicas write to. */
+  earlyEndpoints(to: DataPlaneId, from: ReplicaId): string;
+  earlyEndpointsInbox(to: DataPlaneId): string;
   specs(from: ReplicaId): string;
   readonly allSpecs: string;
   lead(term: number, kind: LeadKind, from: WorkerId | DataPlaneId): string;
@@ -70,6 +73,8 @@ export function subjects(cluster: ClusterId): Subjects {
     beacons: `${root}.beacon.*`,
     endpoints: (from) => `${root}.endpoints.${from}`,
     allEndpoints: `${root}.endpoints.*`,
+    earlyEndpoints: (to, from) => `_INBOX_data-plane-${to}.${cluster}.endpoints.${from}`,
+    earlyEndpointsInbox: (to) => `_INBOX_data-plane-${to}.${cluster}.endpoints.*`,
     specs: (from) => `${root}.specs.${from}`,
     allSpecs: `${root}.specs.*`,
     lead: (term, kind, from) => `${root}.lead.${term}.${kind}.${from}`,

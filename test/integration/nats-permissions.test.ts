@@ -165,6 +165,7 @@ describe('NATS permissions', () => {
       names.specs(r1),
       names.lead(7, 'report', dp2),
       names.lead(7, 'demand', dp2),
+      names.earlyEndpoints(dp2, r1),
       names.command(w1, r1),
       '_INBOX_replica-r1.stolen',
       '_INBOX_replica-r1.from.dp2.stolen',
@@ -224,17 +225,19 @@ describe('NATS permissions', () => {
     };
     listen('worker', worker, names.beacons);
     listen('worker', worker, names.commandInbox(w1));
-    for (const subject of [names.beacons, names.allEndpoints, names.allSpecs])
+    for (const subject of [names.beacons, names.allEndpoints, names.allSpecs, names.earlyEndpointsInbox(dp1)])
       listen('plane', plane, subject);
     listen('replica', replica, names.leadInbox(7));
     listen('founder', replica, names.allHeartbeats);
     await Promise.all([worker.flush(), plane.flush(), replica.flush()]);
     for (const subject of [names.beacon(r1), names.endpoints(r1), names.specs(r1), names.command(w1, r1)])
       replica.publish(subject);
+    replica.publish(names.earlyEndpoints(dp1, r1));
     worker.publish(names.lead(7, 'heartbeat', w1));
     plane.publish(names.lead(7, 'report', dp1));
     const expected = [
       `founder ${names.lead(7, 'heartbeat', w1)}`,
+      `plane ${names.earlyEndpoints(dp1, r1)}`,
       `plane ${names.beacon(r1)}`,
       `plane ${names.endpoints(r1)}`,
       `plane ${names.specs(r1)}`,

@@ -99,8 +99,8 @@ class Subscriptions {
   }
 
   #matchingWild(subject: string): readonly Subscription[] {
-    // Nobody listens to inboxes but by their names.
-    if (subject.startsWith('_INBOX')) return [];
+    // The subject of a reply is used once, and must not fill the cache.
+    if (subject.startsWith('_INBOX') && !subject.includes('.endpoints.')) return [];
     const known = this.#matches.get(subject);
     if (known !== undefined) return known;
     const tokens = subject.split('.');

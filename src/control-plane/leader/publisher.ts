@@ -69,15 +69,15 @@ export class Publisher implements LeaderService {
   /** LS1. */
   endOfTurn(): void {
     this.#alarm.set(this.#term.leader.nextTickMs(this.#tickedMs));
-    if (this.#term.raft.mayAct()) this.publish();
+    if (this.#term.raft.mayAct()) this.publish({ mayDefer: true });
   }
 
-  /** Sends all pending changes. The caller has checked LS1. */
-  publish(): void {
+  /** Sends the pending changes. The caller has checked LS1. */
+  publish({ mayDefer = false }: { readonly mayDefer?: boolean } = {}): void {
     const { config, ports, subjects, leader } = this.#term;
     const specs = this.functions.nextBatch();
     if (specs !== undefined) ports.bus.publish(subjects.specs(config.replica), specs);
-    for (const effect of leader.takeEffects(ports.clock.now())) this.#carryOut(effect);
+    for (const effect of leader.takeEffects(ports.clock.now(), mayDefer)) this.#carryOut(effect);
   }
 
   #tick(): void {
@@ -115,9 +115,12 @@ export class Publisher implements LeaderService {
       }
       case 'notice':
         return bus.publish(subjects.notice(effect.worker, self), encodeNotice(effect.notice));
-      case 'endpoints':
-        bus.publish(subjects.endpoints(self), encodeEndpointBatch(effect.batch));
-        return this.#noteServed(effect.batch);
+      case 'endpoints': {
+        const { batch, to } = effect;
+        const subject = to === undefined ? subjects.endpoints(self) : subjects.earlyEndpoints(to, self);
+        bus.publish(subject, encodeEndpointBatch(batch));
+        return this.#noteServed(batch);
+      }
       case 'probe-worker':
         return this.#probeWorker(effect.worker);
       case 'term-used':

@@ -6,7 +6,8 @@
  *   ET3  an entry leaves by an explicit withdrawal, by a complete snapshot that lacks it, or, for TCP addresses that stay
  *       unconfirmed for five minutes, by age (ports are reused, unix sockets are not: R7). A restart does not reset that age;
  *   ET4  an entry that refused a connection stays in the table, and is not used until the leader puts it again;
- *   ET5  a snapshot is applied together with the batches that came since it was asked for.
+ *   ET5  a snapshot is applied together with the batches that came since it was asked for;
+ *   ET6  an early copy counts only while its batch is the next one, so it never follows a withdrawal. It does not advance the seq.
  */
 import type { RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import {
@@ -193,6 +194,14 @@ export class EndpointReplica {
     return { changes, pull: false, newFence, fenced: false };
   }
 
+  /** ET6 */
+  onEarlyCopy(batch: EndpointBatch): TableUpdate {
+    if (compareFence(batch.fence, this.#fence) !== 0 || prevSeqOf(batch) !== this.#seq) return NOTHING;
+    const changes: EndpointChange[] = [];
+    for (const change of batch.changes) this.#apply(change, changes);
+    return { changes, pull: false, newFence: false, fenced: false };
+  }
+
   onBeacon(beacon: Beacon, nowMs: number): TableUpdate {
     const order = compareFence(beacon.fence, this.#fence);
     if (order < 0) return { ...NOTHING, fenced: true };
@@ -277,15 +286,16 @@ export class EndpointReplica {
     if (change.kind === 'owner') return this.#setOwner(change.revision, change.owner, changes);
     const { endpoint } = change;
     const before = this.#entries.get(endpoint.sandbox);
+    const isNews = before === undefined || before.refused || !sameEndpoint(before.endpoint, endpoint);
     if (before?.period === this.#period) {
+      if (!isNews) return;
       this.#digest.removeEndpoint(before.endpoint);
       this.#confirmed--;
     }
     this.#set({ endpoint, period: this.#period, refused: false });
     this.#digest.addEndpoint(endpoint);
     this.#confirmed++;
-    if (before === undefined || before.refused || !sameEndpoint(before.endpoint, endpoint))
-      changes.push(change);
+    if (isNews) changes.push(change);
   }
 
   #remove(sandbox: SandboxId, changes: EndpointChange[], why?: string): void {

@@ -2,10 +2,11 @@
  * The leader's side of the endpoint stream: one writer, one seq, changes coalesced into a batch per turn.
  *
  *   EW1  every entry here was confirmed by its worker under this term; the digest covers all of them;
- *   EW2  seq rises by one per batch, or by two after `skipSeq`, and a batch is not changed after it was taken.
+ *   EW2  seq rises by one per batch, or by two after `skipSeq`, and a batch is not changed after it was taken;
+ *   EW3  an early copy has only first puts, and all of them are in the next batch.
  */
 import { assert } from '../../lib/assert.ts';
-import type { RevisionId, SandboxId } from '../../lib/ids.ts';
+import type { DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { EndpointBatch, EndpointChange, EndpointSnapshot, TableDigest } from '../model/broadcast.ts';
 import type { Fence } from '../model/fence.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
@@ -26,6 +27,10 @@ export class EndpointWriter {
   readonly #pending: (EndpointBatch & { readonly changes: EndpointChange[] })[] = [];
   #seq = 0;
   #skips = false;
+  #isDue = false;
+  /** The revisions of the pending puts that may wait. */
+  readonly #deferred = new Set<RevisionId>();
+  readonly #early = new Map<DataPlaneId, EndpointChange[]>();
 
   constructor(fence: Fence) {
     this.#fence = fence;
@@ -39,6 +44,11 @@ export class EndpointWriter {
   /** The seq that the pending changes will be published under. */
   get pendingSeq(): number {
     return this.#pending.at(-1)?.seq ?? this.#seq;
+  }
+
+  /** A pending change must not wait for the next beacon. */
+  get isDue(): boolean {
+    return this.#isDue;
   }
 
   get size(): number {
@@ -64,6 +74,24 @@ export class EndpointWriter {
     this.#add({ kind: 'put', endpoint, times });
   }
 
+  /** The first put of a sandbox, which only these data planes need at once. */
+  putEarly(to: readonly DataPlaneId[], endpoint: Endpoint, times: StartTimes): void {
+    if (this.#isDue || this.#skips || this.#pending[0]?.changes.length === CHANGES_PER_BATCH)
+      return this.put(endpoint, times);
+    this.put(endpoint);
+    this.#isDue = false;
+    this.#deferred.add(endpoint.revision);
+    for (const dataPlane of to) {
+      const changes = this.#early.get(dataPlane) ?? [];
+      changes.push({ kind: 'put', endpoint, times });
+      this.#early.set(dataPlane, changes);
+    }
+  }
+
+  endDelay(revision: RevisionId): void {
+    if (this.#deferred.has(revision)) this.#isDue = true;
+  }
+
   /**
    * Also for entries that only data planes hold: they drop the entry with this id.
    * @param why it ended by itself
@@ -81,6 +109,7 @@ export class EndpointWriter {
   /** The next batch that begins skips a number. Data planes up to release 0.4 then need a snapshot before they apply another batch. */
   skipSeq(): void {
     this.#skips = true;
+    this.#isDue = true;
   }
 
   /** Reconciliation has closed: from now on snapshots are complete. */
@@ -105,6 +134,7 @@ export class EndpointWriter {
   }
 
   #add(change: EndpointChange): void {
+    this.#isDue = true;
     const last = this.#pending.at(-1);
     if (last !== undefined && last.changes.length < CHANGES_PER_BATCH) return void last.changes.push(change);
     const prevSeq = this.pendingSeq;
@@ -113,7 +143,21 @@ export class EndpointWriter {
     this.#skips = false;
   }
 
+  /** EW3. Call this before {@link takeBatches}. */
+  takeEarlyCopies(): { readonly to: DataPlaneId; readonly batch: EndpointBatch }[] {
+    if (this.#early.size === 0) return [];
+    const copies = Array.from(this.#early, ([to, changes]) => ({
+      to,
+      batch: { fence: this.#fence, seq: this.#seq + 1, changes },
+    }));
+    this.#early.clear();
+    return copies;
+  }
+
   takeBatches(): EndpointBatch[] {
+    assert(this.#early.size === 0, 'EW3: early copies precede their batch');
+    this.#isDue = false;
+    this.#deferred.clear();
     this.#seq = this.pendingSeq;
     return this.#pending.splice(0);
   }

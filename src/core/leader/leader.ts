@@ -359,8 +359,9 @@ export class Leader {
     return drainOf(this.#s, worker);
   }
 
-  takeEffects(nowMs: number): LeaderEffect[] {
-    return this.#at(nowMs).takeEffects();
+  /** @param mayDefer no beacon or snapshot follows, so endpoints that no request waits for may stay pending (EE1) */
+  takeEffects(nowMs: number, mayDefer = false): LeaderEffect[] {
+    return this.#at(nowMs).takeEffects(mayDefer);
   }
 
   /** Call this for each beacon. */

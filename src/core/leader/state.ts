@@ -4,6 +4,7 @@
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { prng } from '../../lib/prng.ts';
+import { TokenBucket } from '../../lib/token-bucket.ts';
 import { EndpointWriter } from '../endpoints/endpoint-writer.ts';
 import type { WorkerCommand } from '../model/command.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -33,6 +34,8 @@ import { TaskTables } from './tasks/tables.ts';
 import type { LeaderBus, LeaderEffect, LeaderOptions } from './types.ts';
 import { ViewTables } from './views/tables.ts';
 
+const BROADCASTS = { burst: 32, perSecond: 2 } as const;
+
 export class LeaderState {
   readonly cluster: ClusterTables = new ClusterTables();
   readonly sandboxes: SandboxTables = new SandboxTables();
@@ -44,6 +47,8 @@ export class LeaderState {
   readonly options: LeaderOptions;
   readonly startedMs: number;
   readonly writer: EndpointWriter;
+  /** The new endpoints that all data planes may still get at once (EE1). */
+  readonly broadcasts: TokenBucket;
   readonly placer: Placer;
   readonly revisions: Readable<
     Revisions<RevisionNode>,
@@ -67,6 +72,7 @@ export class LeaderState {
     this.options = options;
     this.oldLeasesOver = options.hasNoPredecessor === true;
     this.writer = new EndpointWriter(options.fence);
+    this.broadcasts = new TokenBucket(BROADCASTS.burst, BROADCASTS.perSecond, nowMs);
     const { epoch, term } = options.fence;
     this.placer = new Placer(prng(`placement ${epoch} ${term}`));
     this.revisions = new Revisions(functions, (revision, record) => {
@@ -136,15 +142,20 @@ export class LeaderState {
     return [...this.cluster.dataPlanes.values()].filter((dataPlane) => dataPlane.live);
   }
 
-  takeEffects(): LeaderEffect[] {
+  takeEffects(mayDefer: boolean): LeaderEffect[] {
     for (const worker of this.#commanded) this.flushSession(worker);
     this.#commanded.clear();
     const effects = this.#effects;
     this.#effects = [];
-    const batches = this.writer.takeBatches();
-    if (batches.length === 0) return effects;
+    const early = this.writer.takeEarlyCopies();
+    const batches = mayDefer && !this.writer.isDue ? [] : this.writer.takeBatches();
+    if (early.length + batches.length === 0) return effects;
     // Endpoint batches go first: if this leader dies between two messages, no sandbox may start whose owner was not published.
-    return [...batches.map((batch) => ({ kind: 'endpoints', batch }) as const), ...effects];
+    return [
+      ...early.map(({ to, batch }) => ({ kind: 'endpoints', batch, to }) as const),
+      ...batches.map((batch) => ({ kind: 'endpoints', batch }) as const),
+      ...effects,
+    ];
   }
 
   flushSession(worker: WorkerNode): void {

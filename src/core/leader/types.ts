@@ -70,7 +70,8 @@ export type LeaderEffect =
   | { readonly kind: 'probe-worker'; readonly worker: WorkerId }
   /** A worker or data plane has followed another leader in `term`, which is not below this leader's. */
   | { readonly kind: 'term-used'; readonly by: WorkerId | DataPlaneId; readonly term: number }
-  | { readonly kind: 'endpoints'; readonly batch: EndpointBatch }
+  /** With `to`, it is an early copy for that data plane. */
+  | { readonly kind: 'endpoints'; readonly batch: EndpointBatch; readonly to?: DataPlaneId }
   | { readonly kind: 'trial'; readonly trial: number; readonly result: TrialResult }
   /** To be proposed, on the condition that the function is still at this generation. */
   | {

@@ -7,7 +7,7 @@ import { RecentMap } from '../access/recent-map.ts';
 import { isServerError, type EndedRequest } from './ended-request.ts';
 import { bytesOfRecord, matchesQuery } from './record.ts';
 import type { KeptRecord, RequestQuery, RequestRecord, RequestReply } from './record.ts';
-import { TokenBucket } from './token-bucket.ts';
+import { TokenBucket } from '../../lib/token-bucket.ts';
 
 /** `refusal`: the platform's 4xx, or a caller that left. */
 export type RecordClass = 'error' | 'refusal' | 'slow' | 'cold' | 'sample';

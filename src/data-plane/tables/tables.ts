@@ -3,7 +3,7 @@
  * without a leader.
  */
 import { explain } from '../../lib/errors.ts';
-import type { ClusterId, RevisionId, SandboxId } from '../../lib/ids.ts';
+import type { ClusterId, DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
 import { EndpointReplica, type TableUpdate } from '../../core/endpoints/endpoint-replica.ts';
 import { AcknowledgedIndex } from '../../core/dispatch/acknowledged-index.ts';
 import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
@@ -38,6 +38,7 @@ const SAVE_REST = 100;
 const SAVE_REST_MOST_MS = 10_000;
 
 export interface TablesOptions {
+  readonly id: DataPlaneId;
   readonly clock: Clock;
   readonly bus: Bus;
   readonly cluster: ClusterId;
@@ -168,7 +169,7 @@ export class Tables {
   }
 
   start(): void {
-    const { bus, subjects, malformed } = this.#options;
+    const { id, bus, subjects, malformed } = this.#options;
     const on = <T>(
       subject: string,
       kind: string,
@@ -200,6 +201,9 @@ export class Tables {
     on(subjects.allEndpoints, 'endpoints', decodeEndpointBatch, (batch) => {
       if (this.#see(batch.fence))
         this.#applyEndpoints(this.endpoints.onBatch(batch, this.#options.clock.now()));
+    });
+    on(subjects.earlyEndpointsInbox(id), 'endpoints', decodeEndpointBatch, (batch) => {
+      if (this.#see(batch.fence)) this.#applyEndpoints(this.endpoints.onEarlyCopy(batch));
     });
     on(subjects.allSpecs, 'specs', decodeSpecBatch, (batch) => {
       if (!this.#see(batch.fence)) return;

@@ -14,7 +14,7 @@ import {
 } from '../../../src/core/model/broadcast.ts';
 import { compareFence, type Fence } from '../../../src/core/model/fence.ts';
 import type { Endpoint, RevisionOwner } from '../../../src/core/model/sandbox.ts';
-import { revisionId, sandboxId } from '../../../src/lib/ids.ts';
+import { dataPlaneId, revisionId, sandboxId } from '../../../src/lib/ids.ts';
 import {
   decodeBeacon,
   decodeEndpointBatch,
@@ -29,6 +29,10 @@ const COPIES = 2;
 
 export type Step =
   | { readonly do: 'put'; readonly sandbox: number; readonly address: number }
+  /** The first put of a sandbox in this term, with an early copy. */
+  | { readonly do: 'start'; readonly sandbox: number }
+  /** Any early copy, counted from the latest. */
+  | { readonly do: 'early'; readonly copy: number; readonly pick: number }
   | { readonly do: 'withdraw'; readonly sandbox: number }
   | { readonly do: 'owner'; readonly revision: number; readonly who: number }
   /** The leader's turn ends: what it changed is published. */
@@ -54,6 +58,8 @@ const pick = fc.nat(60);
 const of = <T extends string>(kind: T): fc.Arbitrary<T> => fc.constant(kind);
 export const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 8, arbitrary: fc.record({ do: of('put'), sandbox, address: fc.nat(1) }) },
+  { weight: 8, arbitrary: fc.record({ do: of('start'), sandbox }) },
+  { weight: 8, arbitrary: fc.record({ do: of('early'), copy, pick: fc.nat(1) }) },
   { weight: 4, arbitrary: fc.record({ do: of('withdraw'), sandbox }) },
   { weight: 2, arbitrary: fc.record({ do: of('owner'), revision: fc.nat(1), who: fc.nat(2) }) },
   { weight: 8, arbitrary: fc.record({ do: of('publish') }) },
@@ -108,6 +114,9 @@ export class World {
   readonly copies: readonly Copy[] = Array.from({ length: COPIES }, () => new Copy());
   readonly published: EndpointBatch[] = [];
   readonly snapshots: EndpointSnapshot[] = [];
+  readonly earlyCopies: EndpointBatch[] = [];
+  /** The sandboxes that this term has put or withdrawn. */
+  readonly named: Set<number> = new Set();
   closed = false;
   pulls = 0;
   /** Batches that reached a copy, however often and in whatever order. */
@@ -115,9 +124,18 @@ export class World {
 
   apply(s: Step): void {
     switch (s.do) {
+      case 'start':
+        return this.#start(s.sandbox);
+      case 'early': {
+        const batch = this.earlyCopies.at(-1 - s.pick);
+        const one = this.#copy(s.copy);
+        return void (batch && one.follow(one.table.onEarlyCopy(batch)));
+      }
       case 'put':
+        this.named.add(s.sandbox);
         return this.writer.put(endpointOf(s.sandbox, s.address));
       case 'withdraw':
+        this.named.add(s.sandbox);
         return this.writer.withdraw(nameOf(s.sandbox), revisionId(s.sandbox % 2));
       case 'owner':
         return this.writer.setOwner(revisionId(s.revision), s.who === 0 ? undefined : owner(`dp-${s.who}`));
@@ -150,6 +168,7 @@ export class World {
           : { ...this.fence, term: this.fence.term + 1 };
         this.writer = new EndpointWriter(this.fence);
         this.closed = false;
+        this.named.clear();
         return;
       case 'close':
         this.writer.complete();
@@ -173,6 +192,13 @@ export class World {
         this.nowMs += s.ms;
         for (const one of this.copies) one.follow(one.table.expire(this.nowMs));
     }
+  }
+
+  #start(n: number): void {
+    if (this.named.has(n)) return;
+    this.named.add(n);
+    this.writer.putEarly([dataPlaneId('dp-1')], endpointOf(n, 0), { placement: 0, delivery: 0, start: 0 });
+    this.earlyCopies.push(...this.writer.takeEarlyCopies().map(({ batch }) => batch));
   }
 
   #copy(n: number): Copy {

@@ -272,7 +272,9 @@ export class LeaderProcess implements LeaderMember {
         return this.#sendTo(worker, 'commands', () => world.worker(worker)?.onNotice(notice));
       }
       case 'endpoints': {
-        const { batch } = effect;
+        const { batch, to } = effect;
+        // This model defers no batch, so an early copy may as well be lost.
+        if (to !== undefined) return;
         world.promises.onBatchSent(this, batch);
         for (const change of batch.changes) if (change.kind === 'withdraw') this.withdrew.add(change.sandbox);
         return this.#toDataPlanes('endpoint batches', (dataPlane) => dataPlane.onBatch(batch));

@@ -17,6 +17,7 @@ import type { LeaderState } from '../state.ts';
 import { checkTerm } from '../used-terms.ts';
 import { countRequests, countTimes } from '../views/activity.ts';
 import { DataPlaneNode } from './data-plane-node.ts';
+import { noteQueue } from './early-endpoints.ts';
 import { edit } from './edit.ts';
 import { forgetLeft, isListed } from './forgetting.ts';
 import { checkAllSoon } from './reachability.ts';
@@ -82,6 +83,7 @@ function setLoads(s: LeaderState, node: DataPlaneNode, loads: readonly RevisionL
   for (const load of loads) {
     if (load.inFlight + load.queued === 0) edit(node).loads.delete(load.revision);
     else edit(node).loads.set(load.revision, load);
+    noteQueue(s, load);
     if (left-- > 0) observe(s, load.revision);
     else observeLater(s, load.revision);
   }

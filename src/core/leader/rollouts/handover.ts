@@ -2,6 +2,7 @@
 import { percentOf } from '../../model/function.ts';
 import { noteRoomFor } from '../capacity/marks.ts';
 import { take } from '../capacity/room.ts';
+import { putEndpoint } from '../cluster/early-endpoints.ts';
 import { fitRequestOf, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import { scaleOf } from '../scaling/scale.ts';
@@ -13,7 +14,7 @@ import { gaining, isGaining, STEADY, surplusOf, withoutFloor, withSurplus } from
 /** Publishes a sandbox that its worker reports ready; one that is held back is published with the others (RO1). */
 export function publish(s: LeaderState, node: RevisionNode, placed: Placed): void {
   if (node.isHeldBack) publishReady(s, node);
-  else if (!s.sandboxes.withheld.has(placed)) s.writer.put(s.endpointOf(placed), s.starts.take(placed.id));
+  else if (!s.sandboxes.withheld.has(placed)) putEndpoint(s, node, placed);
 }
 
 /** Publishes ready sandboxes. Those that are held back (RO1) are published once nothing else is starting, or a request waits for them. */
