@@ -6,8 +6,8 @@
  *   IM3  an image is synced in the background, and a restart keeps it only if that has finished;
  *   IM4  an uploaded image is never taken for one in a registry, whose digest any token may name.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, utimesSync } from 'node:fs';
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
+import { mkdtemp, rename, rm, utimes, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { chargeShared, isShort, type CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -58,8 +58,10 @@ export class ImageStore {
   readonly #bases: ImageBases;
   readonly #pulls = new Map<Digest, Pull>();
   readonly #repairs = new Map<string, Promise<void>>();
+  /** In memory, because heartbeats must not wait for a hung disk. */
+  readonly #usage = new Map<Digest, { readonly bytes: number; usedMs: number }>();
   /** IM3: the images that have no size file yet. */
-  readonly #unsynced = new Map<Digest, { readonly bytes: number; readonly sync: Promise<void> }>();
+  readonly #unsynced = new Map<Digest, Promise<void>>();
   /** IM2: sandboxes by the image that they run in or wait for. */
   readonly #users = new Map<Digest, number>();
   /** Pulls that wait for their turn. */
@@ -71,9 +73,12 @@ export class ImageStore {
     this.#options = options;
     const { directory } = options;
     mkdirSync(directory, { recursive: true });
-    for (const digest of readdirSync(directory).filter(isDigest))
-      if (sizeOf(join(directory, digest)) === 0) this.#setAside(digest);
-    this.#bases = new ImageBases(directory, readdirSync(directory).filter(isDigest));
+    for (const digest of readdirSync(directory).filter(isDigest)) {
+      const bytes = sizeOf(join(directory, digest));
+      if (bytes === 0) this.#setAside(digest);
+      else this.#usage.set(digest, { bytes, usedMs: statSync(join(directory, digest)).mtimeMs });
+    }
+    this.#bases = new ImageBases(directory, [...this.#usage.keys()]);
     for (const name of readdirSync(directory))
       // What cannot be removed only takes space; the next start tries again.
       if (name.startsWith(UNFINISHED)) rm(join(directory, name), { recursive: true }).catch(() => undefined);
@@ -86,16 +91,12 @@ export class ImageStore {
   }
 
   cached(): readonly CachedCode[] {
-    const { directory } = this.#options;
-    const images = readdirSync(directory)
-      .filter(isDigest)
-      .map((digest) => ({
-        digest,
-        bytes: this.#unsynced.get(digest)?.bytes ?? sizeOf(join(directory, digest)),
-        usedMs: statSync(join(directory, digest)).mtimeMs,
-        isInUse: this.#users.has(digest),
-        shared: this.#bases.of(digest),
-      }));
+    const images = Array.from(this.#usage, ([digest, usage]) => ({
+      digest,
+      isInUse: this.#users.has(digest),
+      shared: this.#bases.of(digest),
+      ...usage,
+    }));
     return chargeShared(images);
   }
 
@@ -115,7 +116,9 @@ export class ImageStore {
         throw new BatonError('not-found', `${image.name}: the digest is not that of an image in a registry`);
       if (!ownsImpliedDirectories(directory)) await this.#repair(directory);
       const now = new Date();
-      utimesSync(directory, now, now);
+      const usage = this.#usage.get(digest);
+      if (usage !== undefined) usage.usedMs = now.getTime();
+      await utimes(directory, now, now);
       return directory;
     } catch (error) {
       this.#count(digest, -1);
@@ -131,9 +134,10 @@ export class ImageStore {
 
   async forget(digest: Digest): Promise<void> {
     // A running sync must not vouch for the next directory of this name.
-    await this.#unsynced.get(digest)?.sync;
-    if (!this.#has(digest) || this.#users.has(digest)) return;
+    await this.#unsynced.get(digest);
+    if (this.#users.has(digest) || !this.#usage.delete(digest)) return;
     this.#unsynced.delete(digest);
+    if (!this.#has(digest)) return;
     await Promise.all([
       rm(this.#setAside(digest), { recursive: true, force: true }),
       this.#bases.release(digest),
@@ -232,7 +236,8 @@ export class ImageStore {
       });
       if (name === undefined) await writeFile(join(cwd, UPLOADED), '');
       await rename(cwd, join(directory, digest));
-      this.#unsynced.set(digest, { bytes, sync: this.#sync(digest, bytes) });
+      this.#usage.set(digest, { bytes, usedMs: Date.now() });
+      this.#unsynced.set(digest, this.#sync(digest, bytes));
       const ms = Math.round(performance.now() - beganMs);
       logger.info({ image: shown, mebibytes: Math.ceil(bytes / MIB), ms }, 'image unpacked');
     } catch (error) {

@@ -6,12 +6,14 @@
  *   PO2  the file names the block of every port that is in use or in quarantine. After a restart all ports of the named blocks are in
  *        quarantine, because it is unknown when they were released.
  */
+import { mkdir } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { writeAtomically } from '../../os/atomic-file.ts';
+import { writeAtomicallyAsync } from '../../os/atomic-file.ts';
+import { syncPath } from '../../os/sync-tree.ts';
 import type { Clock, Random } from '../../ports/system.ts';
 import { readIfThere } from '../../adapters/system/node-files.ts';
 
@@ -42,6 +44,7 @@ export class PortCursor {
   /** Blocks that the file names now. */
   #blocks: Set<number>;
   #next: number;
+  #written: Promise<void> = Promise.resolve();
 
   constructor(directory: string, range: PortRange, clock: Clock, random: Random) {
     this.#path = join(directory, 'port-cursor');
@@ -66,8 +69,8 @@ export class PortCursor {
       this.#next = (offset + 1) % this.#size;
       if (this.#isBarred(offset)) continue;
       for (const sandbox of this.#announced.get(offset) ?? []) this.free(sandbox);
-      this.#name(Math.floor(offset / BLOCK));
       this.#barredUntil.set(offset, Number.POSITIVE_INFINITY);
+      if (!this.#blocks.has(Math.floor(offset / BLOCK))) await this.#nameInTurn(offset);
       const port = this.range.from + offset;
       if (host === undefined || (await isFree(port, host))) return port;
       this.#barredUntil.delete(offset);
@@ -115,15 +118,25 @@ export class PortCursor {
     return Array.from({ length: Math.max(0, Math.min(BLOCK, this.#size - from)) }, (_, i) => from + i);
   }
 
+  /** In another thread: a worker that waits for a hung disk would count as dead. */
+  #nameInTurn(offset: number): Promise<void> {
+    const named = this.#written.then(() => this.#name(Math.floor(offset / BLOCK)));
+    this.#written = named.catch(() => void this.#barredUntil.delete(offset));
+    return named;
+  }
+
   /** PO2: the block is on the disk before its first port is given out. Blocks whose quarantine is over are left out. */
-  #name(block: number): void {
+  async #name(block: number): Promise<void> {
     if (this.#blocks.has(block)) return;
     const kept = [...this.#blocks].filter((other) =>
       this.#offsets(other).some((offset) => this.#isBarred(offset)),
     );
     const stored: Stored = { next: ((block + 1) * BLOCK) % this.#size, blocks: [...kept, block] };
-    writeAtomically(this.#path, `${JSON.stringify(stored)}\n`);
-    this.#blocks = new Set(stored.blocks);
+    this.#blocks = new Set(kept);
+    await mkdir(dirname(this.#path), { recursive: true });
+    await writeAtomicallyAsync(this.#path, `${JSON.stringify(stored)}\n`, true);
+    await syncPath(dirname(this.#path));
+    this.#blocks.add(block);
   }
 }
 

@@ -29,6 +29,15 @@ describe('ports for programs', () => {
     expect(await cursor.take(HOST)).toBe(first);
   });
 
+  test('ports that are taken at the same time differ, and all of them rest after a restart', async () => {
+    const directory = temporaryDirectory();
+    const open = () => new PortCursor(directory, { from: 1_000, to: 1_095 }, manualClock(), prng('many'));
+    const cursor = open();
+    const ports = await Promise.all(Array.from({ length: 96 }, () => cursor.take(undefined)));
+    expect(new Set(ports).size).toBe(96);
+    await expect(open().take(undefined)).rejects.toMatchObject({ code: 'no-capacity' });
+  });
+
   test('a port that no data plane was told can be given out again at once', async () => {
     const cursor = new PortCursor(temporaryDirectory(), await freeRange(1), manualClock(), prng('untold'));
     const port = await cursor.take(HOST);
