@@ -112,7 +112,8 @@ class Ring {
 
 interface Entry {
   readonly knownSinceMs: number;
-  readonly rings: readonly Ring[];
+  /** Created at the first flush. Allocated at each cold start, their memory would cause frequent full collections. */
+  rings: readonly Ring[] | undefined;
   /** Of the finest slot that contains `lastMs`, and not in the rings yet. A request updates only these. */
   pending: Counts;
   lastMs: number;
@@ -151,7 +152,7 @@ export class FunctionHistory {
     const atMs = nowMs + this.#offsetMs;
     const entry = this.#entries.get(uid);
     if (entry !== undefined) flush(entry);
-    const ring = entry?.rings.find((one) => one.slotMs === slotMs);
+    const ring = entry?.rings?.find((one) => one.slotMs === slotMs);
     ring?.storeLatest();
     const knownSinceMs = entry?.knownSinceMs ?? this.#knownSinceMs;
     const first = Math.round((atMs - lastAgoMs) / slotMs) - slots + 1;
@@ -176,8 +177,7 @@ export class FunctionHistory {
   }
 
   #create(uid: FunctionUid, atMs: number): Entry {
-    const rings = RESOLUTIONS.map((resolution) => new Ring(resolution));
-    const entry = { knownSinceMs: this.#knownSinceMs, rings, pending: new Counts(), lastMs: atMs };
+    const entry = { knownSinceMs: this.#knownSinceMs, rings: undefined, pending: new Counts(), lastMs: atMs };
     this.#entries.set(uid, entry);
     for (const [oldest, { lastMs }] of this.#entries) {
       if (this.#entries.size <= limits.historyFunctions) break;
@@ -189,6 +189,7 @@ export class FunctionHistory {
 }
 
 function flush(entry: Entry): void {
+  entry.rings ??= RESOLUTIONS.map((resolution) => new Ring(resolution));
   for (const ring of entry.rings) ring.add(entry.pending, entry.lastMs);
   entry.pending = new Counts();
 }
