@@ -39,7 +39,7 @@ describe.each([1, 2])('with seed %i, a data plane without a request for a functi
     play(seed, async (cluster, name) => {
       await cluster.sleep(BEACON_MS + TRAVEL_MS);
       for (const { process } of cluster.world.replicas) process?.kill();
-      await call(cluster, name, 1);
+      expect(await call(cluster, name, 1)).toBeLessThan(TRAVEL_MS);
     }));
 
   it('gets the endpoint as soon as a request arrives, and no second sandbox starts', () =>
@@ -53,7 +53,9 @@ describe.each([1, 2])('with seed %i, a data plane without a request for a functi
   it('gets it from the next leader', () =>
     play(seed, async (cluster, name) => {
       cluster.world.leader()?.process?.kill();
+      const [count] = endpointCounts(cluster);
       await call(cluster, name, 0);
-      await cluster.until('equal tables', () => new Set(endpointCounts(cluster)).size === 1, 10_000);
+      await cluster.sleep(10_000);
+      expect(endpointCounts(cluster)).toEqual([count, count]);
     }));
 });
