@@ -2,8 +2,7 @@
 import type { ApiClient } from '../api/client/client.ts';
 import { isBatonError } from '../lib/errors.ts';
 import { limits } from '../lib/limits.ts';
-import type { Destination } from '../packaging/artifact/parts.ts';
-import type { Packaged } from '../packaging/packaged.ts';
+import type { Artifact, Destination } from '../packaging/artifact/parts.ts';
 import type { Context } from './context.ts';
 
 /** Replicas sync one part while the next ones arrive. */
@@ -25,7 +24,7 @@ export function destinationOf(context: Context): Destination {
 /** @returns the bytes that were sent */
 export async function upload(
   client: ApiClient,
-  { content, parts, keys }: Packaged,
+  { content, parts, keys }: Artifact,
   onProgress?: (sent: number, total: number) => void,
 ): Promise<number> {
   if (content !== undefined) {

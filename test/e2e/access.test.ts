@@ -7,6 +7,11 @@ import { ApiClient } from '../../src/api/client/client.ts';
 import { GrpcChannel } from '../../src/api/client/grpc-channel.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { renderError } from '../../src/cli/terminal.ts';
+import type { Context } from '../../src/cli/context.ts';
+import { deploying } from '../../src/cli/progress.ts';
+import { upload } from '../../src/cli/upload.ts';
+import { packParts } from '../../src/packaging/artifact/parts.ts';
+import type { Packaged } from '../../src/packaging/packaged.ts';
 import { encodeMetadataCommand } from '../../src/wire/metadata-codec.ts';
 import { http, TestCluster, until, type Answer } from './harness.ts';
 import { filesIn } from './live-files.ts';
@@ -381,6 +386,35 @@ describe('a token', () => {
     });
     expect(JSON.parse(heir.body).expiresMs).toBeLessThan(first.expiresMs ?? 0);
     for (const name of ['heir', 'temp']) await as('root').revokeToken(name);
+  });
+
+  it('uploads the parts that only the previous leader had confirmed to it', async () => {
+    onTestFinished(restoreCluster);
+    const root = as('root');
+    const shop = as('shop');
+    const files = ['index.mjs', 'other.mjs'].map((path) => [
+      { kind: 'text', path, text: Buffer.from(SOURCE) } as const,
+    ]);
+    const packaged = (await packParts(files, {
+      batonVersion: '',
+      findMissing: () => Promise.resolve([]),
+    })) as Packaged;
+    const keys = { ...packaged.keys, entry: 'index.mjs', initial: 0 };
+    await upload(root, packaged);
+    await root.putFunction({ name: 'shop-old', ...keys }, ANY);
+    const context = { terminal: {}, uploads: [] } as unknown as Context;
+    let attempts = 0;
+    await deploying(context, shop, { name: 'shop-new', packaged }, async () => {
+      if (++attempts === 1) {
+        await root.deleteFunction('shop-old');
+        await root.call('transferLeadership', { to: '' });
+      }
+      return shop.putFunction({ name: 'shop-new', ...keys }, ANY);
+    });
+    expect(attempts).toBe(2);
+    expect(context.uploads).toEqual([{ sentBytes: keys.artifactBytes, totalBytes: keys.artifactBytes }]);
+    expect((await invoke('shop-new')).body).toBe('ok');
+    await root.deleteFunction('shop-new');
   });
 
   it('is named in the event of each of its changes', async () => {

@@ -4,8 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
+import type { ApiClient } from '../../../src/api/client/client.ts';
+import { artifactKeysOf } from '../../../src/api/resources/parts.ts';
+import { upload } from '../../../src/cli/upload.ts';
 import { Artifacts } from '../../../src/control-plane/artifacts/artifacts.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { digest, replicaId, type Digest } from '../../../src/lib/ids.ts';
@@ -146,6 +149,33 @@ it('reserves parts while one replica is down, and counts none as present while t
   expect(await leader().artifacts.reserveOnMajority([ARTIFACT])).toEqual([]);
   down.add('http://r3');
   expect(await leader().artifacts.reserveOnMajority([ARTIFACT])).toEqual([ARTIFACT]);
+});
+
+it('keeps the parts that a slow upload does not send, until that upload has ended', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const passHours = async (hours: number): Promise<void> => {
+    for (let ms = 0; ms < hours * HOUR_MS; ms += MINUTE_MS) {
+      clock.advance(MINUTE_MS);
+      await vi.advanceTimersByTimeAsync(MINUTE_MS);
+    }
+  };
+  for (const { http } of members) await uploadTo(http);
+  const client = {
+    call: async (_method: string, { digests }: { digests: Digest[] }) => ({
+      missing: await leader().artifacts.reserveOnMajority(digests),
+    }),
+    upload: () => passHours(3),
+  } as unknown as ApiClient;
+  const parts = ['a function', 'its change'].map((text) => ({
+    digest: digestOf(text),
+    bytes: text.length,
+    content: () => Promise.resolve(Buffer.from(text)),
+  }));
+  await upload(client, { keys: artifactKeysOf(parts), content: undefined, parts });
+  expect(holders(ARTIFACT)).toHaveLength(3);
+  await passHours(3);
+  await expect.poll(() => holders(ARTIFACT)).toEqual([]);
 });
 
 it('asks a silent replica for only the first of many parts', async () => {
