@@ -1,6 +1,6 @@
 /** Projects as a clone has them are built and served. Their dependencies are local files, so no registry is needed. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, readdirSync, rmSync } from 'node:fs';
+import { copyFileSync, readdirSync, rmSync, utimesSync } from 'node:fs';
 import { create } from 'tar';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { isOnPath } from '../../src/os/machine.ts';
@@ -219,4 +219,11 @@ it('a Dockerfile becomes an image', { timeout: 180_000 }, async ({ skip }) => {
   execFileSync('go', ['build', '-trimpath', '-buildvcs=false'], { cwd: folder.at('compiled') });
   copyFileSync(folder.at('compiled/server'), folder.at('built-image/bin/server'));
   expect((await deployed('built-image')).body).toBe('go');
+  // Another instruction misses the builder's cache, and its layer has the same file with another time.
+  folder.write({ 'built-image/Dockerfile': 'FROM scratch\nCOPY bin/server /\nCMD ["/server"]\n' });
+  utimesSync(folder.at('built-image/bin/server'), 1e9, 1e9);
+  expect(await deployed('built-image')).toEqual({
+    body: 'go',
+    progress: expect.stringMatching(/sent [\d.]+ (?:B|KiB) of [\d.]+ MiB\n$/),
+  });
 });

@@ -19,12 +19,12 @@ import { create } from 'tar';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../sandbox/images/skopeo.ts';
-import { bytesOf, fileAt } from '../artifact/archive.ts';
+import { bytesOf, fileAt, type Entry } from '../artifact/archive.ts';
 import { fileContent } from '../artifact/file-content.ts';
 import { packParts, type Artifact, type PackOptions } from '../artifact/parts.ts';
 import type { Packaged } from '../packaged.ts';
 import { imageCommandOf, imagePortsOf } from './image-ports.ts';
-import { COPY_AS_PLAIN, correctMediaTypes } from './plain-layers.ts';
+import { COPY_AS_PLAIN, splitPlainLayers } from './plain-layers.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
@@ -76,10 +76,16 @@ export async function localImage(
       (await options.destination?.findMissing([])) !== undefined;
     const words = keepsLayers ? COPY_AS_PLAIN : COPY_AS_GZIP;
     await copy(written, layout, [...platform.flags, ...words, source, target], stop);
-    if (keepsLayers) correctMediaTypes(layout);
     platform.demand(written, JSON.parse(await inspect(written, [target], stop.signal)) as BuiltFor);
     configuration = await inspect(written, ['--config', target], stop.signal);
-    made = (await inParts(layout, options)) ?? (await pack(layout, join(directory, 'image.tar')));
+    // Such a layer leaves at least one large blob.
+    const isSplit = keepsLayers && (await splitPlainLayers(layout, 2 * SMALL_BLOB_BYTES));
+    const parts = await inParts(layout, options);
+    if (isSplit && parts === undefined)
+      throw new BatonError('unavailable', 'a process of an older release joined during packaging', {
+        hint: 'deploy again',
+      });
+    made = parts ?? (await pack(layout, join(directory, 'image.tar')));
   } finally {
     rmSync(directory, { recursive: true, force: true });
     for (const signal of SIGNALS) process.off(signal, onSignal);
@@ -192,12 +198,19 @@ async function inParts(
     const source = join(layout, path);
     return { path, ...fileAt(source, statSync(source)) };
   });
-  const large = entries
-    .filter((entry) => bytesOf(entry) > SMALL_BLOB_BYTES)
-    .slice(0, limits.artifactParts - 1);
+  const large = entries.filter((entry) => bytesOf(entry) > SMALL_BLOB_BYTES);
   if (destination === undefined || large.length === 0) return undefined;
   const rest = entries.filter((entry) => !large.includes(entry));
-  return packParts([rest, ...large.map((entry) => [entry])], destination, onProgress);
+  return packParts([rest, ...grouped(large)], destination, onProgress);
+}
+
+/** One blob for each part. If there are too many, a blob's digest chooses its part. */
+function grouped(blobs: readonly Entry[]): readonly (readonly Entry[])[] {
+  const length = limits.artifactParts - 1;
+  if (blobs.length <= length) return blobs.map((blob) => [blob]);
+  const groups = Array.from({ length }, (): Entry[] => []);
+  for (const blob of blobs) groups[Number.parseInt(blob.path.slice(-8), 16) % length]?.push(blob);
+  return groups.filter((group) => group.length > 0);
 }
 
 /** The same image gives the same bytes. */

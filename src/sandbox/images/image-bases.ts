@@ -16,6 +16,7 @@ import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { readImageFile } from './image-files.ts';
 import { ROOTFS } from './image-program.ts';
+import { blobPath, storedPaths } from './layer-pieces.ts';
 import { PartLayout, TOP_FILES, type PartFiles, type PartSource } from './part-layout.ts';
 import { applyLayers, completeImage, LAYOUT } from './pull.ts';
 import { diskUsage, outputOf, type ToolOptions } from './tools.ts';
@@ -115,7 +116,7 @@ export class ImageBases {
     const image = await readImage(layout);
     const { layers } = image.manifest;
     // IB1
-    layout.demand(layers.map(pathOf));
+    layout.demand(layers.flatMap(storedPaths));
     const ids = baseIdsOf(layers);
     const { files } = layout;
     this.#records.set(digest, { files, bases: ids.map((id) => ({ id, bytes: 0 })) });
@@ -139,7 +140,7 @@ export class ImageBases {
     const base = ids.findLast((id) => existsSync(this.#at(id)));
     let applied = base === undefined ? 0 : ids.indexOf(base) + 1;
     const missing = layers.slice(applied);
-    await layout.fetch(missing.map(pathOf));
+    await layout.fetchLayers(missing);
     if (base !== undefined) await linkTree(join(this.#at(base), ROOTFS), ROOTFS, tool);
     const large = missing
       .filter(({ size }) => size >= limits.slowFetchBytes)
@@ -162,16 +163,18 @@ export class ImageBases {
   }
 }
 
-const pathOf = ({ digest }: Descriptor): string => `blobs/${digest.replace(':', '/')}`;
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
 const linkTree = (from: string, to: string, tool: ToolOptions): Promise<string> =>
   outputOf('cp', ['--archive', '--link', from, to], tool);
 
-/** One for each layer, which stands for all layers up to it. */
+/** One for each layer, which stands for all layers up to it. IB1: it covers the pieces, which are checked only when they are joined. */
 function baseIdsOf(layers: readonly Descriptor[]): readonly string[] {
   let id = '';
-  return layers.map(({ digest, mediaType }) => (id = `${BASE}${sha256(`${id} ${digest} ${mediaType}`)}`));
+  return layers.map(
+    (layer) =>
+      (id = `${BASE}${sha256(`${id} ${layer.digest} ${storedPaths(layer).join()} ${layer.mediaType}`)}`),
+  );
 }
 
 async function readImage(layout: PartLayout): Promise<Image> {
@@ -184,8 +187,8 @@ async function readImage(layout: PartLayout): Promise<Image> {
     }
   }
   const index = await read('index.json', indexSchema);
-  const manifest = await read(pathOf(index.manifests[0]), manifestSchema);
-  return { index, manifest, config: await read(pathOf(manifest.config), configSchema) };
+  const manifest = await read(blobPath(index.manifests[0]), manifestSchema);
+  return { index, manifest, config: await read(blobPath(manifest.config), configSchema) };
 }
 
 /** umoci has no option for some of the layers, so the layout gets an image that has only those. */
@@ -193,7 +196,7 @@ async function selectLayers(layout: string, image: Image, from: number, to: numb
   async function write(original: Descriptor, value: object): Promise<Descriptor> {
     const text = JSON.stringify(value);
     const written = { ...original, digest: `sha256:${sha256(text)}`, size: Buffer.byteLength(text) };
-    await writeFile(join(layout, pathOf(written)), text);
+    await writeFile(join(layout, blobPath(written)), text);
     return written;
   }
   const { index, manifest } = image;

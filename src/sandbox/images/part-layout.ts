@@ -7,6 +7,7 @@ import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { assemble, type AssemblyOptions } from '../artifacts/assembly.ts';
+import { joinLayer, storedPaths, type Layer } from './layer-pieces.ts';
 
 const BLOB = /^blobs\/sha256\/[0-9a-f]{64}$/;
 export const TOP_FILES: readonly string[] = ['oci-layout', 'index.json'];
@@ -38,9 +39,23 @@ export class PartLayout {
     this.demand(paths);
   }
 
+  /** Also joins those that are in pieces. */
+  async fetchLayers(layers: readonly Layer[]): Promise<void> {
+    const distinct = new Map(layers.map((layer) => [`${layer.digest} ${storedPaths(layer).join()}`, layer]));
+    // A layer may repeat its pieces, so their size does not bound its own.
+    if ([...distinct.values()].reduce((sum, { size }) => sum + Math.abs(size), 0) > limits.imageBytes)
+      throw new BatonError('too-large', 'the layers of the image exceed the size limit');
+    await this.fetch(layers.flatMap(storedPaths));
+    for (const layer of distinct.values())
+      await joinLayer(this.directory, layer, () => {
+        this.#from.signal?.throwIfAborted();
+        return this.#from.progress.advance('unpacking', 0);
+      });
+  }
+
   /** @throws BatonError `damaged` unless each path is in exactly one part */
   demand(paths: readonly string[]): void {
-    for (const path of paths) {
+    for (const path of new Set(paths)) {
       const { length } = Object.values(this.files).filter((names) => names.includes(path));
       if (length === 0) throw new BatonError('damaged', `no part of the image has ${path}`);
       if (length > 1) throw new BatonError('damaged', `parts of the image overlap at ${path}`);

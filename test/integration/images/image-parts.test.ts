@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Digest } from '../../../src/lib/ids.ts';
 import { imageProgram } from '../../../src/sandbox/images/image-program.ts';
 import { ImageStore } from '../../../src/sandbox/images/image-store.ts';
+import { cutRecord, PIECES } from '../../../src/sandbox/images/layer-pieces.ts';
 import { JAIL_USERS } from '../../../src/sandbox/jail/jail-users.ts';
 import { Folder } from '../../unit/cli/folder.ts';
 import { digestOf, Replicas, tarOf, type Entry } from '../../unit/sandbox/archives.ts';
@@ -30,11 +31,14 @@ const pointer = (type: string, content: Buffer | string) => ({
 });
 
 /** The layout of an image with one layer on top of the system's, without the system's blob. */
-function layoutWith(...entries: readonly Entry[]): readonly Entry[] {
+function layoutWith(
+  entries: readonly Entry[],
+  system: object = pointer('layer.v1.tar+gzip', gzipSync(SYSTEM)),
+): readonly Entry[] {
   const tars = [SYSTEM, tarOf(entries)];
   const rootfs = { type: 'layers', diff_ids: tars.map((tar) => `sha256:${digestOf(tar)}`) };
   const config = JSON.stringify({ os: 'linux', config: { Cmd: ['serve'] }, rootfs });
-  const layers = tars.map((tar) => pointer('layer.v1.tar+gzip', gzipSync(tar)));
+  const layers = [system, pointer('layer.v1.tar+gzip', gzipSync(tarOf(entries)))];
   const manifest = JSON.stringify({ schemaVersion: 2, config: pointer('config.v1+json', config), layers });
   const annotations = { 'org.opencontainers.image.ref.name': 'image' };
   const manifests = [{ annotations, ...pointer('manifest.v1+json', manifest) }];
@@ -48,8 +52,8 @@ function layoutWith(...entries: readonly Entry[]): readonly Entry[] {
 describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`, () => {
   const replicas = new Replicas();
   const system = replicas.add(blob(gzipSync(SYSTEM)));
-  const one = replicas.add(...layoutWith({ path: 'app', content: 'one' }));
-  const two = replicas.add(...layoutWith({ path: 'lib/version', content: 'two' }, { path: 'lib/.wh.old' }));
+  const one = replicas.add(...layoutWith([{ path: 'app', content: 'one' }]));
+  const two = replicas.add(...layoutWith([{ path: 'lib/version', content: 'two' }, { path: 'lib/.wh.old' }]));
   let folder: Folder;
   let store: ImageStore;
   let first: string;
@@ -100,6 +104,25 @@ describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`,
     const image = digestOf([system, one].join());
     const wanted = { name: `127.0.0.1:1/app@sha256:${image}`, onProgress: () => undefined };
     await expect(store.ensure(image, [], wanted)).rejects.toThrow('not that of an image in a registry');
+  });
+
+  it('shares a layer in pieces only with an image that has those pieces', async () => {
+    const pieces = [SYSTEM.subarray(0, 1e6), SYSTEM.subarray(1e6)];
+    const blobs = [Buffer.concat(pieces.map(({ length }) => cutRecord(length, Buffer.alloc(0)))), ...pieces];
+    const stored = replicas.add(...blobs.map(blob));
+    const naming = (path: string, named: readonly Buffer[]): Digest => {
+      const annotations = { [PIECES]: named.map(digestOf).join(',') };
+      return replicas.add(...layoutWith([{ path }], { annotations, ...pointer('layer.v1.tar', SYSTEM) }));
+    };
+    await unpack(stored, naming('a', blobs));
+    const second = await unpack(stored, naming('b', blobs));
+    expect(replicas.fetched).not.toContain(stored);
+    expect(readFileSync(join(second, 'rootfs/lib/version'), 'utf8')).toBe('system');
+    await expect(unpack(naming('c', blobs))).rejects.toThrow('no part of the image has blobs/');
+    const other = Buffer.from('other bytes');
+    await expect(unpack(replicas.add(blob(other)), naming('d', [other]))).rejects.toThrow(
+      'fail its checksum',
+    );
   });
 
   it('gets no layer of another image by naming its digest', async () => {

@@ -1,0 +1,70 @@
+/** Builds of the same files share the pieces of a layer, and a worker gets each build's own bytes. */
+import { readFileSync, rmSync, statSync } from 'node:fs';
+import { Pax } from 'tar';
+import { afterAll, expect, it } from 'vitest';
+import { splitLayer } from '../../../src/packaging/images/split-layer.ts';
+import {
+  blobPath,
+  joinLayer,
+  PIECES,
+  storedPaths,
+  type Layer,
+} from '../../../src/sandbox/images/layer-pieces.ts';
+import { Folder } from '../cli/folder.ts';
+import { digestOf, tarOf } from '../sandbox/archives.ts';
+import { noise } from './noise.ts';
+
+const folder = new Folder();
+afterAll(() => folder.remove());
+
+function builtAt(ms: number, log = ''): Buffer {
+  const mtime = new Date(ms);
+  const bytecode = Buffer.from('\xa7\r\r\n\0\0\0\0timesizecode', 'latin1');
+  bytecode.writeUInt32LE(Math.floor(ms / 1_000), 8);
+  const files = [
+    { path: 'install.log', content: log },
+    { path: `${'long'.repeat(40)}.pyc`, content: bytecode },
+    { path: 'large', content: noise(1_500_000) },
+    ...Array.from({ length: 60 }, (_, i) => ({ path: `lib/${i}`, content: noise(50_000, i) })),
+  ];
+  return Buffer.concat([new Pax({ mtime }).encode(), tarOf(files.map((file) => ({ mtime, ...file })))]);
+}
+
+async function split(tar: Buffer): Promise<Layer> {
+  const layer = { digest: `sha256:${digestOf(tar)}`, size: tar.length };
+  folder.write({ [blobPath(layer)]: tar });
+  const names = await splitLayer(folder.path, layer);
+  rmSync(folder.at(blobPath(layer)));
+  return { ...layer, annotations: { [PIECES]: names.join(',') } };
+}
+
+const piecesOf = async (tar: Buffer): Promise<readonly string[]> => storedPaths(await split(tar)).slice(1);
+const join = (layer: Layer): Promise<void> => joinLayer(folder.path, layer, () => Promise.resolve());
+
+it('the times in headers and in bytecode change no piece', async () => {
+  expect(await piecesOf(builtAt(1.7e12 + 123))).toEqual(await piecesOf(builtAt(1.6e12)));
+});
+
+it('a longer file changes only its own piece', async () => {
+  const before = await piecesOf(builtAt(1.6e12));
+  const added = (await piecesOf(builtAt(1.7e12, 'done'.repeat(999)))).filter((one) => !before.includes(one));
+  expect(added.map((path) => statSync(folder.at(path)).size < 10_000)).toEqual([true]);
+});
+
+it.each([
+  ['a layer', builtAt(1.6e12)],
+  ['a tar that ends in a header', builtAt(1.6e12).subarray(0, 1_024 + 140)],
+  ['a tar that ends in a file', builtAt(1.6e12).subarray(0, 1_200_001)],
+  ['another format', noise(300_000)],
+])('%s is restored exactly', async (_name, tar) => {
+  const layer = await split(tar);
+  await join(layer);
+  expect(readFileSync(folder.at(blobPath(layer))).equals(tar)).toBe(true);
+});
+
+it.each([{ digest: `sha256:${digestOf('')}` }, { size: 1_000 }])(
+  'pieces are refused for %o',
+  async (claim) => {
+    await expect(join({ ...(await split(builtAt(1.6e12))), ...claim })).rejects.toThrow('fail its checksum');
+  },
+);
