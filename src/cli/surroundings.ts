@@ -1,13 +1,12 @@
 /** Asks the cluster what a build needs to know: the workers' platform and interpreters, and the function's variables and secrets. */
 import { documentFromWire, type ApiClient } from '../api/client/client.ts';
-import { isBatonError } from '../lib/errors.ts';
+import { BatonError, isBatonError } from '../lib/errors.ts';
 import { glibcMinor, type Libraries, type Machine } from '../lib/machine.ts';
 import { thisMachine } from '../os/machine.ts';
 import { platformOf } from '../packaging/images/platform.ts';
 import type { Surroundings } from '../packaging/kinds/project.ts';
 import { currentFunction } from './commands/current.ts';
 import type { Context } from './context.ts';
-import { usage } from './flags.ts';
 import type { Described } from './functions-file.ts';
 import { keysAtDeployment, listedSecrets } from './required-secrets.ts';
 import { changedSettings, type Change } from './settings.ts';
@@ -63,7 +62,7 @@ export function clusterSurroundings(
 /**
  * The platform, the oldest Node and the Pythons of all workers that may run the function.
  * @returns undefined if none reports them
- * @throws BatonError `invalid-argument` if their platforms differ
+ * @throws BatonError `invalid-argument` if their platforms differ; its field `python` has their common version
  */
 export function commonMachine(
   workers: readonly Worker[],
@@ -81,13 +80,16 @@ export function commonMachine(
     (one, other) => Number.parseInt(one.node, 10) - Number.parseInt(other.node, 10),
   );
   if (first === undefined) return undefined;
-  if (platform === undefined && platforms.length > 1)
-    throw usage(
-      'selector',
-      `the workers are ${platforms.join(' and ')}, and a build is for one platform`,
-      'label the workers of one platform, and select them with --set selector.LABEL=VALUE',
-    );
   const pythons = first.pythons.filter((version) => machines.every((one) => one.pythons.includes(version)));
+  if (platform === undefined && platforms.length > 1)
+    throw new BatonError(
+      'invalid-argument',
+      `selector: the workers are ${platforms.join(' and ')}, and a build is for one platform`,
+      {
+        fields: { path: 'selector', ...(pythons[0] !== undefined && { python: pythons[0] }) },
+        hint: 'label the workers of one platform, and select them with --set selector.LABEL=VALUE',
+      },
+    );
   const target = platform ?? first.platform;
   const libraries = commonLibraries(machines.filter((one) => one.platform === target));
   return { platform: target, node: first.node, pythons, ...(libraries && { libraries }) };

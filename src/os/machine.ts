@@ -14,16 +14,24 @@ export async function thisMachine(): Promise<Machine> {
       done(/\b3\.\d+/.exec(output) ?? []),
     );
   });
-  // A version manager has shims also for the versions that are not selected, and those fail.
-  const others = searchPath()
-    .filter((directory) => basename(directory) !== 'shims')
-    .flatMap(namesIn)
-    .flatMap((name) => /^python(3\.\d+)$/.exec(name)?.[1] ?? []);
   return {
     platform: OWN_PLATFORM,
     node: process.versions.node,
-    pythons: [...new Set([...usual, ...others])],
+    pythons: [...new Set([...usual, ...namedPythons()])],
   };
+}
+
+/** Starts no Python if a program's name shows the version. @param version such as `3.12` */
+export async function hasPython(version: string): Promise<boolean> {
+  return namedPythons().includes(version) || (await thisMachine()).pythons.includes(version);
+}
+
+function namedPythons(): readonly string[] {
+  // A version manager has shims also for the versions that are not selected, and those fail.
+  return searchPath()
+    .filter((directory) => basename(directory) !== 'shims')
+    .flatMap(namesIn)
+    .flatMap((name) => /^python(3\.\d+)$/.exec(name)?.[1] ?? []);
 }
 
 export function isOnPath(program: string): boolean {

@@ -22,7 +22,7 @@ import type { Output, ProjectPlan, Start } from './kinds/kind.ts';
 import type { KindName } from './kinds/names.ts';
 import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
-import { Project, surroundingsIfUniform, type ProjectRequest } from './kinds/project.ts';
+import { Project, pythonSurroundings, surroundingsIfUniform, type ProjectRequest } from './kinds/project.ts';
 import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
 import { migrationHint, projectWarnings } from './kinds/warnings.ts';
 import { fileStart, planFunction, type PackageOptions } from './package-function.ts';
@@ -307,6 +307,7 @@ async function packageResult(
     { chosen },
     {
       surroundings: () => surroundingsIfUniform(project),
+      pythonSurroundings: () => pythonSurroundings(project),
       secrets: copy === undefined ? {} : passedSecrets(request),
       isBuildable: copy === undefined && isBuildable(project),
     },
@@ -352,6 +353,8 @@ async function packageCode(
       isBuildable: false,
       secrets: {},
       surroundings: () => surroundingsIfUniform(request),
+      pythonSurroundings: () => pythonSurroundings(request),
+      onLine: request.onLine,
       ...ofProject,
     });
   const options = { ...request, ...own, finish, variables: variableValues(env) };

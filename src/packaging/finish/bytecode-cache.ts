@@ -18,6 +18,8 @@ export interface Compiler {
   readonly version: string;
   /** The first that has this version is used. */
   readonly programs: readonly string[];
+  /** For when none has it. @returns a program that does, if one is worth a download @throws BatonError `unavailable` */
+  readonly download: () => Promise<string | undefined>;
 }
 
 type Job = readonly [source: string, path: string, target: string];
@@ -59,13 +61,20 @@ export async function compileModules(
   });
 }
 
-async function compile(jobs: readonly Job[], { version, programs }: Compiler, script: string): Promise<void> {
+async function compile(
+  jobs: readonly Job[],
+  { version, programs, download }: Compiler,
+  script: string,
+): Promise<void> {
   const length = Math.min(availableParallelism(), Math.ceil(jobs.length / MODULES_PER_PROCESS));
   const shares = Array.from({ length }, (_, share) => jobs.filter((_job, i) => i % length === share));
-  for (const program of programs) {
+  const compilesWith = async (program: string): Promise<boolean> => {
     const results = await Promise.all(shares.map((share) => succeeds(program, [script, version], share)));
-    if (results.every(Boolean)) return;
-  }
+    return results.every(Boolean);
+  };
+  for (const program of programs) if (await compilesWith(program)) return;
+  const downloaded = await download();
+  if (downloaded !== undefined && (await compilesWith(downloaded))) return;
   throw new BatonError('unavailable', `Python ${version} could not compile it on this machine`, {
     hint: `put python${version} on the PATH, and leave space in the build cache`,
   });

@@ -3,22 +3,30 @@
  * minor version, and not on the platform. That of an installer or an earlier run has this machine's paths and times, so it is replaced.
  */
 import { basename, dirname, join } from 'node:path';
-import { isBatonError } from '../../lib/errors.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
-import { thisMachine } from '../../os/machine.ts';
+import { hasPython, OWN_PLATFORM } from '../../os/machine.ts';
 import { bytesOf, type Entry } from '../artifact/archive.ts';
 import type { Plan } from '../artifact/plan.ts';
+import { toolShell } from '../builds/build.ts';
+import { pythonBuild } from '../interpreters/python-download.ts';
 import type { Surroundings } from '../kinds/project.ts';
 import { compileModules, type Compiler, type Module } from './bytecode-cache.ts';
 
 const CACHE = '__pycache__';
 const IN_ENVIRONMENT = /(?:^|\/)lib\/python(3\.\d+)\/site-packages(?:\/|$)/;
 
+export interface BytecodeOptions {
+  /** Only their Python matters, so the workers may have several platforms. */
+  readonly pythonSurroundings: () => Promise<Surroundings>;
+  readonly onLine: (line: string) => void;
+}
+
 /** @param origin the absolute path of the function's code, which selects the cache */
 export async function withBytecode(
   plan: Plan,
   origin: string,
-  surroundings: () => Promise<Surroundings | undefined>,
+  { pythonSurroundings, onLine }: BytecodeOptions,
 ): Promise<Plan> {
   const modules = plan.entries.filter(
     (entry): entry is Module =>
@@ -35,8 +43,7 @@ export async function withBytecode(
       `Python’s bytecode is not packaged, which slows each start, because ${reason}`,
     ],
   });
-  // Workers of several platforms are assumed to have this machine's version.
-  const compiler = compilerFor(plan.entries, (await surroundings()) ?? { workers: await thisMachine() });
+  const compiler = compilerFor(plan.entries, await pythonSurroundings(), onLine);
   if (compiler === undefined) return { ...plan, entries: sources };
   const compiled = await compileModules(modules, compiler, origin, plan.command).catch((error: unknown) => {
     if (isBatonError(error, 'io') || isBatonError(error, 'unavailable')) return error;
@@ -62,7 +69,8 @@ export async function withBytecode(
 /** For the version of the artifact's environment, or else the workers'. @returns undefined if neither is known */
 function compilerFor(
   entries: readonly Entry[],
-  surroundings: Pick<Surroundings, 'workers' | 'interpreters'>,
+  surroundings: Surroundings,
+  onLine: BytecodeOptions['onLine'],
 ): Compiler | undefined {
   const settings = entries.find(({ path }) => basename(path) === 'pyvenv.cfg' && !path.includes('.tox/'));
   const library = settings && join(dirname(settings.path), 'lib');
@@ -76,5 +84,25 @@ function compilerFor(
   return {
     version,
     programs: [...homes.map((at) => join(at, 'bin/python3')), `python${version}`, 'python3'],
+    download: () => downloadPython(version, surroundings, onLine),
   };
+}
+
+async function downloadPython(
+  version: string,
+  surroundings: Surroundings,
+  onLine: BytecodeOptions['onLine'],
+): Promise<string | undefined> {
+  // The build's download has failed already, or the failure has another cause, such as a full disk.
+  if (surroundings.fallbackPython !== undefined || (await hasPython(version)))
+    return undefined;
+  try {
+    const { home } = await pythonBuild([version], OWN_PLATFORM, toolShell(surroundings, { onLine }));
+    return join(home, 'bin/python3');
+  } catch (error) {
+    if (!isBatonError(error, 'unavailable') && !isBatonError(error, 'damaged')) throw error;
+    throw new BatonError('unavailable', `Python ${version} could not be downloaded (${error.message})`, {
+      hint: `put python${version} on the PATH, or ${error.hint ?? 'set UV_PYTHON_INSTALL_MIRROR to a mirror'}`,
+    });
+  }
 }

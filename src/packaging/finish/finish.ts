@@ -2,11 +2,11 @@
 import { resolve } from 'node:path';
 import type { Plan } from '../artifact/plan.ts';
 import type { Variables } from '../builds/step.ts';
-import { withBytecode } from './bytecode.ts';
+import { withBytecode, type BytecodeOptions } from './bytecode.ts';
 import { checkSecrets } from './leaked-secrets.ts';
 import { checkMachineCode, type CodeCheck } from './machine-code.ts';
 
-export interface Finish extends CodeCheck {
+export interface Finish extends CodeCheck, BytecodeOptions {
   /** The secrets that its build got. */
   readonly secrets: Variables;
   /** Its files are only served, so they may be programs for any machine. */
@@ -15,11 +15,11 @@ export interface Finish extends CodeCheck {
 
 /** @throws BatonError `invalid-argument` */
 export async function finishPlan(plan: Plan, finish: Finish): Promise<Plan> {
-  const { shown, secrets, isSite, surroundings } = finish;
+  const { shown, secrets, isSite } = finish;
   const notices = [
     ...plan.notices,
     ...(isSite ? [] : await checkMachineCode(plan, finish)),
     ...(await checkSecrets(shown, plan.entries, secrets)),
   ];
-  return withBytecode({ ...plan, notices }, resolve(shown), surroundings);
+  return withBytecode({ ...plan, notices }, resolve(shown), finish);
 }

@@ -1,6 +1,6 @@
 /** Downloads the interpreters of a plan. If one cannot be had, a project that runs with the workers' own is planned for that. */
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { OWN_PLATFORM, thisMachine } from '../../os/machine.ts';
+import { hasPython, OWN_PLATFORM, thisMachine } from '../../os/machine.ts';
 import { toolShell, type BuildOptions } from '../builds/build.ts';
 import { hasSteps } from '../builds/step.ts';
 import type { Project } from '../kinds/project.ts';
@@ -50,7 +50,7 @@ export async function fetchInterpreters(
 async function workersPython({ plan, downloads }: Planned): Promise<readonly Download[]> {
   const version = plan.steps.install.find((step) => step.action === 'python-packages')?.target.version;
   if (version === undefined || downloads.some(({ wish }) => wish.language === 'Python')) return [];
-  if ((await thisMachine()).pythons.includes(version)) return [];
+  if (await hasPython(version)) return [];
   const wish = { language: 'Python', file: 'the build', text: version, range: version } as const;
   return [{ wish, version, range: version, isShipped: false }];
 }

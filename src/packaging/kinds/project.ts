@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { DeploymentDefaults } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
+import { thisMachine } from '../../os/machine.ts';
 import type { FormatKeys } from '../formats/keys.ts';
 import type { Interpreter } from '../interpreters/wishes.ts';
 import { manifestOf } from '../node/installed-packages.ts';
@@ -143,6 +144,17 @@ export class Project {
   surroundings(): Promise<Surroundings> {
     return (this.#surroundings ??= this.request.surroundings());
   }
+}
+
+/** For workers of several platforms: this machine, with the version of Python that they all have. */
+export function pythonSurroundings(source: Pick<ProjectRequest, 'surroundings'>): Promise<Surroundings> {
+  return source.surroundings().catch(async (error: unknown) => {
+    if (!isBatonError(error) || error.fields['path'] !== 'selector') throw error;
+    const own = await thisMachine();
+    const { python } = error.fields;
+    const pythons = typeof python === 'string' ? [python] : own.pythons;
+    return { workers: { ...own, pythons }, variables: {}, secrets: [] };
+  });
 }
 
 /** A directory without a build may be deployed to workers of several platforms. @returns undefined for those */

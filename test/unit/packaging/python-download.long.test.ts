@@ -8,9 +8,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'nod
 import { join } from 'node:path';
 import { create, extract } from 'tar';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { OWN_PLATFORM } from '../../../src/os/machine.ts';
+import { commonMachine } from '../../../src/cli/surroundings.ts';
+import { findOnPath, OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { packagePath } from '../../../src/packaging/package-path.ts';
 import { Folder } from '../cli/folder.ts';
+import { finishedFiles, OWN_MACHINE } from './finished.ts';
 
 const folder = new Folder();
 const [python = '', minor = ''] = execFileSync(
@@ -97,6 +99,27 @@ it('a release that uv does not know is replaced by the newest of its version', a
 
 it('workers of another platform get their own build', async () => {
   expect((await deployed(`3.${minor}`, OTHER_PLATFORM)).output).toBe(lines(9, OWN, OTHER));
+});
+
+it('a program without a build gets bytecode, although this machine lacks the Python of its workers', async () => {
+  // This puts uv into the cache, unless the machine has it.
+  await deployed(`3.${minor}`);
+  folder.write({ 'plain/main.py': 'import words', 'plain/words.py': '', 'bin/empty': '' });
+  const uv = findOnPath('uv');
+  if (uv !== undefined) symlinkSync(uv, folder.at('bin/uv'));
+  vi.stubEnv('PATH', folder.at('bin'));
+  const workers = [OWN_PLATFORM, OTHER_PLATFORM].map((platform) => ({
+    state: 'live',
+    labels: {},
+    machine: { platform, node: '22.0.0', pythons: [`3.${minor}`] },
+  }));
+  const surroundings = async () => ({
+    workers: commonMachine(workers, {}, undefined) ?? OWN_MACHINE,
+    variables: {},
+    secrets: [],
+  });
+  const cwd = await finishedFiles(folder.at('plain'), { command: ['python3', 'main.py'], surroundings });
+  expect(readdirSync(join(cwd, '__pycache__'))).toContain(`words.cpython-3${minor}.pyc`);
 });
 
 it('a wrong checksum stops the deployment', async () => {
