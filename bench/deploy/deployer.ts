@@ -64,7 +64,10 @@ export class Deployer {
   }
 
   /** @returns the output of the command */
-  deploy(project: Project, ...flags: string[]): Promise<Record<'stdout' | 'stderr', string>> {
+  deploy(
+    project: Pick<Project, 'directory' | 'env'>,
+    ...flags: string[]
+  ): Promise<Record<'stdout' | 'stderr', string>> {
     const { directory, signal } = this.cluster;
     const words = ['deploy', project.directory, '--dir', directory, '--start-timeout', '60s', ...flags];
     const env = { ...process.env, ...project.env, BATON_BUILD_CACHE: this.#cache };
@@ -121,7 +124,7 @@ export class Deployer {
     throw new BatonError('unavailable', `${name} responds with ${response.status}: ${await response.text()}`);
   }
 
-  async documentOf({ name }: Project): Promise<Record<string, unknown>> {
+  async documentOf({ name }: { readonly name: string }): Promise<Record<string, unknown>> {
     const { spec } = await this.cluster.api.call('getFunction', { name });
     assert(spec !== undefined, 'a function has a specification');
     return documentFromWire(spec);

@@ -1,7 +1,7 @@
 /**
  * `npm run bench:deploy [-- --projects node,django,site --site-files 1920 --rounds 3 --before DIR --alone --json FILE --svg FILE]`: a first deployment, one
  * changed line and no change, in turns with release 0.5; then a program's cold starts on workers with and without its code. Each round has
- * new clusters of three replicas and two workers, with TLS and jails.
+ * new clusters of three replicas and two workers, with TLS and jails. `--small` measures a small handler instead (small.ts), without targets.
  *
  * Release 0.5 is built from this repository's history. `--before` names another built checkout, and `--alone` compares with none.
  * The projects need npm's registry and PyPI. Exit code 1: a target is missed, or this host has no jails.
@@ -17,9 +17,11 @@ import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
 import { barsSvg } from '../lib/bars.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, writeJson, type Bench } from '../lib/program.ts';
+import { table } from '../lib/table.ts';
 import { Deployer, type Release } from './deployer.ts';
 import { createProject, PROJECT_NAMES, type Project, type ProjectName } from './projects.ts';
 import { panelsOf, rowsOf, tableOf, TASKS, type Samples } from './result.ts';
+import { measureSmall } from './small.ts';
 import { measureStarts } from './starts.ts';
 
 function projectName(text: string): ProjectName {
@@ -68,7 +70,7 @@ async function playRound(
     for (const deployer of deployers) {
       if (project.isProgram && deployer.release.name === 'now')
         starts.push(await measureStarts(deployer, project));
-      await deployer.cluster.api.deleteFunction(project.name);
+      else await deployer.cluster.api.deleteFunction(project.name);
     }
   }
   for (const deployer of deployers) await deployer.close();
@@ -76,28 +78,44 @@ async function playRound(
 
 await runBench('bench:deploy', async (bench) => {
   const flags = flagsOf({
-    projects: { type: 'string', default: PROJECT_NAMES.join(',') },
-    'site-files': { type: 'string', default: '1920' },
+    projects: { type: 'string' },
+    'site-files': { type: 'string' },
     rounds: { type: 'string', default: '3' },
     before: { type: 'string' },
     alone: { type: 'boolean', default: false },
+    small: { type: 'boolean', default: false },
     json: { type: 'string' },
     svg: { type: 'string' },
   });
-  const names = new Set(flags.projects.split(',').map(projectName));
+  const names = new Set(flags.projects?.split(',').map(projectName) ?? PROJECT_NAMES);
   const rounds = count('rounds', flags.rounds);
-  const siteFiles = count('site-files', flags['site-files']);
+  const siteFiles = count('site-files', flags['site-files'] ?? '1920');
   const { json, svg } = resultFiles(flags);
   if (flags.alone && flags.before !== undefined)
     throw new BatonError('invalid-argument', '--alone: cannot be combined with --before', {
       hint: 'remove one of them',
     });
+  if (flags.small && (flags.projects ?? flags['site-files'] ?? svg) !== undefined)
+    throw new BatonError(
+      'invalid-argument',
+      '--small: cannot be combined with --projects, --site-files or --svg',
+      {
+        hint: 'remove one of them',
+      },
+    );
   const before = flags.before === undefined ? undefined : programIn(flags.before);
   const host = await examineHost({ runtime: 'crun' });
   if (!host.canIsolate) throw notIsolated(host);
   bench.say('preparing the releases and the projects');
   const releases: Release[] = [{ name: 'now', program: batonProgram() }];
   if (!flags.alone) releases.push({ name: 'before', program: before ?? previousProgram('0.5') });
+  if (flags.small) {
+    const rows = await measureSmall(bench, releases, rounds);
+    const cells = rows.map(({ task, ms }) => [task, ...[ms.n, ms.p50, ms.p99, ms.max].map(String)]);
+    process.stdout.write(`${table([['', 'n', 'p50 ms', 'p99', 'max'], ...cells])}\n`);
+    writeJson(json, { rows, rounds, loadAverage: loadAverage(), machine: describeMachine(bench.directory) });
+    return true;
+  }
   const projects = [...names].map((name) => createProject(name, bench.directory, siteFiles));
   const programs = projects.filter(({ isProgram }) => isProgram);
   for (const release of releases) await install(bench, release, programs);

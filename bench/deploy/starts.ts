@@ -20,6 +20,7 @@ export interface Starts {
   readonly withoutCodeMs: number;
 }
 
+/** Deletes the project's function. */
 export async function measureStarts(deployer: Deployer, project: Project): Promise<Starts> {
   const { cluster } = deployer;
   const document = await deployer.documentOf(project);
@@ -52,7 +53,12 @@ export async function measureStarts(deployer: Deployer, project: Project): Promi
     starts.push(await coldStart(`${project.name}-${i}`));
   }
   // The replicas keep the artifact for this revision, and no worker fetches it in advance.
-  await cluster.api.putFunction({ ...document, selector: { worker: 'none' } }, NO_TRIAL);
+  await cluster.api.putFunction(
+    { ...document, name: `${project.name}-kept`, selector: { worker: 'none' } },
+    NO_TRIAL,
+  );
+  // Its sandbox would be started again on the emptied workers.
+  await cluster.api.deleteFunction(project.name);
   await cluster.stopEach('worker');
   for (const tree of trees) rmSync(dirname(tree), { recursive: true });
   await Promise.all(cluster.ids('worker').map((id) => cluster.start(id)));
