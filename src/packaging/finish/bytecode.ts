@@ -94,8 +94,7 @@ async function downloadPython(
   onLine: BytecodeOptions['onLine'],
 ): Promise<string | undefined> {
   // The build's download has failed already, or the failure has another cause, such as a full disk.
-  if (surroundings.fallbackPython !== undefined || (await hasPython(version)))
-    return undefined;
+  if (surroundings.fallbackPython !== undefined || (await hasPython(version))) return undefined;
   try {
     const { home } = await pythonBuild([version], OWN_PLATFORM, toolShell(surroundings, { onLine }));
     return join(home, 'bin/python3');
