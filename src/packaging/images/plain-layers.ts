@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { blobPath, PIECES } from '../../sandbox/images/layer-pieces.ts';
+import { blobPath, PIECES } from '../../os/layer-pieces.ts';
 import { headOf } from '../files/source.ts';
 import { splitLayer } from './split-layer.ts';
 

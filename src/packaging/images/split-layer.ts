@@ -13,7 +13,7 @@ import {
   MAX_CUT_BYTES,
   MAX_KEPT_BYTES,
   type Layer,
-} from '../../sandbox/images/layer-pieces.ts';
+} from '../../os/layer-pieces.ts';
 
 const BLOCK_BYTES = 512;
 /** Offsets in a header. Its checksum lies between the time and the type. */

@@ -16,7 +16,7 @@ import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { readImageFile } from './image-files.ts';
 import { ROOTFS } from './image-program.ts';
-import { blobPath, storedPaths } from './layer-pieces.ts';
+import { blobPath, storedPaths } from '../../os/layer-pieces.ts';
 import { PartLayout, TOP_FILES, type PartFiles, type PartSource } from './part-layout.ts';
 import { applyLayers, completeImage, LAYOUT } from './pull.ts';
 import { diskUsage, outputOf, type ToolOptions } from './tools.ts';

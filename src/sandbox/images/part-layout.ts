@@ -7,7 +7,7 @@ import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { assemble, type AssemblyOptions } from '../artifacts/assembly.ts';
-import { joinLayer, storedPaths, type Layer } from './layer-pieces.ts';
+import { joinLayer, storedPaths, type Layer } from '../../os/layer-pieces.ts';
 
 const BLOB = /^blobs\/sha256\/[0-9a-f]{64}$/;
 export const TOP_FILES: readonly string[] = ['oci-layout', 'index.json'];

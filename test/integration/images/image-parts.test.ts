@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Digest } from '../../../src/lib/ids.ts';
 import { imageProgram } from '../../../src/sandbox/images/image-program.ts';
 import { ImageStore } from '../../../src/sandbox/images/image-store.ts';
-import { cutRecord, PIECES } from '../../../src/sandbox/images/layer-pieces.ts';
+import { cutRecord, PIECES } from '../../../src/os/layer-pieces.ts';
 import { JAIL_USERS } from '../../../src/sandbox/jail/jail-users.ts';
 import { Folder } from '../../unit/cli/folder.ts';
 import { digestOf, Replicas, tarOf, type Entry } from '../../unit/sandbox/archives.ts';

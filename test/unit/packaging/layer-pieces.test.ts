@@ -3,13 +3,7 @@ import { readFileSync, rmSync, statSync } from 'node:fs';
 import { Pax } from 'tar';
 import { afterAll, expect, it } from 'vitest';
 import { splitLayer } from '../../../src/packaging/images/split-layer.ts';
-import {
-  blobPath,
-  joinLayer,
-  PIECES,
-  storedPaths,
-  type Layer,
-} from '../../../src/sandbox/images/layer-pieces.ts';
+import { blobPath, joinLayer, PIECES, storedPaths, type Layer } from '../../../src/os/layer-pieces.ts';
 import { Folder } from '../cli/folder.ts';
 import { digestOf, tarOf } from '../sandbox/archives.ts';
 import { noise } from './noise.ts';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { appendFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BatonError } from '../../lib/errors.ts';
+import { BatonError } from '../lib/errors.ts';
 
 /** An annotation of a layer: the SHA-256 of its cuts and of each piece, separated by commas. */
 export const PIECES = 'baton.pieces';
