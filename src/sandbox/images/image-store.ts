@@ -135,13 +135,11 @@ export class ImageStore {
   async forget(digest: Digest): Promise<void> {
     // A running sync must not vouch for the next directory of this name.
     await this.#unsynced.get(digest);
-    if (this.#users.has(digest) || !this.#usage.delete(digest)) return;
+    if (this.#users.has(digest) || !this.#usage.has(digest)) return;
+    const gone = this.#has(digest) ? this.#setAside(digest) : undefined;
+    this.#usage.delete(digest);
     this.#unsynced.delete(digest);
-    if (!this.#has(digest)) return;
-    await Promise.all([
-      rm(this.#setAside(digest), { recursive: true, force: true }),
-      this.#bases.release(digest),
-    ]);
+    await Promise.all([gone && rm(gone, { recursive: true, force: true }), this.#bases.release(digest)]);
   }
 
   /** Pulls that are underway end. */

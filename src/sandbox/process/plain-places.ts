@@ -169,8 +169,11 @@ class PlainPlace implements Place {
   }
 
   async takePort(): Promise<number> {
-    this.#port ??= await this.#places.ports.take(this.#places.portHost);
-    return this.#port;
+    if (this.#port !== undefined) return this.#port;
+    const port = await this.#places.ports.take(this.#places.portHost);
+    if (!this.#isOver) return (this.#port = port);
+    this.#places.ports.release(port);
+    throw new BatonError('canceled', 'killed during startup');
   }
 
   async findListener(port: number): Promise<ListenerHosts | undefined> {
