@@ -19,10 +19,10 @@ async function call(cluster: CallCluster, name: string, dataPlane: number): Prom
 }
 
 /** Runs the script when only the first data plane has the endpoint of the function that it gets. */
-async function play(seed: number, script: (cluster: CallCluster, name: string) => Promise<void>) {
+async function play(seed: number, script: (cluster: CallCluster, name: string) => Promise<void>, keys = {}) {
   const cluster = new CallCluster(seed, { workers: 4 });
   await cluster.run(async () => {
-    await Promise.all(NAMES.map((name) => cluster.deploy(name)));
+    await Promise.all(NAMES.map((name) => cluster.deploy(name, keys)));
     await Promise.all(NAMES.slice(0, 36).map((name) => call(cluster, name, 0)));
     for (const name of NAMES.slice(36)) {
       await call(cluster, name, 0);
@@ -33,6 +33,12 @@ async function play(seed: number, script: (cluster: CallCluster, name: string) =
   });
   expect(cluster.world.violations).toEqual([]);
 }
+
+it('the endpoints of functions with sessions reach all data planes at once', async () => {
+  await expect(play(1, () => Promise.resolve(), { loadBalancing: 'cookie' })).rejects.toThrow(
+    'every endpoint at once',
+  );
+});
 
 describe.each([1, 2])('with seed %i, a data plane without a request for a function', (seed) => {
   it('learns its endpoint with the next beacon, and then serves it without any replica', () =>

@@ -30,6 +30,8 @@ interface Entry {
   /** The period in which it was put: the entry is confirmed while that period lasts, so a new fence need not touch any entry. */
   readonly period: FencePeriod;
   refused: boolean;
+  /** It came as an early copy of this batch, so earlier snapshots lack it (ET6). */
+  readonly earlySeq?: number | undefined;
 }
 
 /** The time under one fence. */
@@ -198,7 +200,7 @@ export class EndpointReplica {
   onEarlyCopy(batch: EndpointBatch): TableUpdate {
     if (compareFence(batch.fence, this.#fence) !== 0 || prevSeqOf(batch) !== this.#seq) return NOTHING;
     const changes: EndpointChange[] = [];
-    for (const change of batch.changes) this.#apply(change, changes);
+    for (const change of batch.changes) this.#apply(change, changes, batch.seq);
     return { changes, pull: false, newFence: false, fenced: false };
   }
 
@@ -242,7 +244,10 @@ export class EndpointReplica {
 
   #removeWhatLacks(snapshot: SnapshotSince, changes: EndpointChange[]): void {
     const kept = new Set(snapshot.endpoints.map((endpoint) => endpoint.sandbox));
-    for (const sandbox of this.#entries.keys()) if (!kept.has(sandbox)) this.#remove(sandbox, changes);
+    for (const [sandbox, { period, earlySeq = 0 }] of this.#entries) {
+      const isNewer = period === this.#period && earlySeq > snapshot.seq;
+      if (!kept.has(sandbox) && !isNewer) this.#remove(sandbox, changes);
+    }
     const owned = new Set(snapshot.owners.map(({ revision }) => revision));
     for (const revision of [...this.#owners.keys()])
       if (!owned.has(revision)) this.#setOwner(revision, undefined, changes);
@@ -281,7 +286,7 @@ export class EndpointReplica {
     else this.#workers.delete(worker);
   }
 
-  #apply(change: EndpointChange, changes: EndpointChange[]): void {
+  #apply(change: EndpointChange, changes: EndpointChange[], earlySeq?: number): void {
     if (change.kind === 'withdraw') return this.#remove(change.sandbox, changes, change.why);
     if (change.kind === 'owner') return this.#setOwner(change.revision, change.owner, changes);
     const { endpoint } = change;
@@ -292,7 +297,7 @@ export class EndpointReplica {
       this.#digest.removeEndpoint(before.endpoint);
       this.#confirmed--;
     }
-    this.#set({ endpoint, period: this.#period, refused: false });
+    this.#set({ endpoint, period: this.#period, refused: false, earlySeq });
     this.#digest.addEndpoint(endpoint);
     this.#confirmed++;
     if (isNews) changes.push(change);

@@ -7,6 +7,7 @@
  */
 import { CAPABILITIES } from '../../model/capabilities.ts';
 import type { RevisionLoad } from '../../model/data-plane-report.ts';
+import { keepsCallers } from '../../model/function.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 
@@ -14,8 +15,9 @@ import type { LeaderState } from '../state.ts';
 export function putEndpoint(s: LeaderState, node: RevisionNode, placed: Placed): void {
   const endpoint = s.endpointOf(placed);
   const times = s.starts.take(placed.id);
-  // A rollout waits for all data planes.
-  if (times === undefined || s.rollouts.open.has(node.record.uid)) return s.writer.put(endpoint, times);
+  // A rollout waits for all data planes, and a session's next request may arrive at any.
+  const isForAll = s.rollouts.open.has(node.record.uid) || keepsCallers(node.spec.routing);
+  if (times === undefined || isForAll) return s.writer.put(endpoint, times);
   const live = s.liveDataPlanes();
   const waiting = live.filter(({ loads }) => loads.has(node.id));
   const mayDefer =
