@@ -13,6 +13,8 @@ export const PIECES = 'baton.pieces';
 export const MAX_KEPT_BYTES = 1_048_576;
 export const MAX_CUT_BYTES = 65_535;
 const RECORD_BYTES = 6;
+/** Bounds the work of a join. A tar needs at most two records for 512 bytes. */
+const MIN_MEAN_BYTES = 128;
 
 export interface Layer {
   readonly digest: string;
@@ -44,7 +46,7 @@ export async function joinLayer(layout: string, layer: Layer, pace: () => Promis
   if (layer.annotations?.[PIECES] === undefined) return;
   const [cuts = '', ...pieces] = storedPaths(layer).map((path) => join(layout, path));
   const blob = new BlobWriter(join(layout, 'joined'));
-  for await (const bytes of joined(new ByteReader([cuts]), new ByteReader(pieces))) {
+  for await (const bytes of joined(new ByteReader([cuts]), new ByteReader(pieces), layer.size)) {
     await blob.write(bytes);
     if (blob.size > layer.size) break;
     await pace();
@@ -55,9 +57,9 @@ export async function joinLayer(layout: string, layer: Layer, pace: () => Promis
 }
 
 /** Ends at an invalid record. */
-async function* joined(cuts: ByteReader, pieces: ByteReader): AsyncGenerator<Buffer> {
+async function* joined(cuts: ByteReader, pieces: ByteReader, size: number): AsyncGenerator<Buffer> {
   try {
-    for (;;) {
+    for (let count = 0; count < size / MIN_MEAN_BYTES; count++) {
       const record = await cuts.read(RECORD_BYTES);
       if (record.length < RECORD_BYTES || record.readUInt32BE(0) > MAX_KEPT_BYTES) return;
       const kept = await pieces.read(record.readUInt32BE(0));
