@@ -14,6 +14,8 @@ export function endOf(text: string, maxChars: number): string {
 /** The arguments that run a command line. */
 export const inShell = (line: string): readonly string[] => ['/bin/sh', '-c', line];
 
+export const shellQuoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+
 /** A line for any shell that runs this line in bash where there is one. */
 export const preferringBash = (line: string): string =>
-  `exec "$(command -v bash || echo /bin/sh)" -c '${line.replaceAll("'", String.raw`'\''`)}'`;
+  `exec "$(command -v bash || echo /bin/sh)" -c ${shellQuoted(line)}`;

@@ -125,6 +125,7 @@ function commandTo(command: ProposedCommand): Command {
       const completes = command.completes && {
         ...command.completes,
         settings: settingsTo(command.completes.settings),
+        finished: command.completes.finished ?? [],
       };
       return { $case: 'restoreRevision', value: { ...command, revision, completes } };
     }
@@ -197,6 +198,7 @@ function commandFrom(command: Command): MetadataCommand {
         tags: command.value.tags.map(({ name, number }) => ({ name, number })),
         ...verdictFrom(command.value.verdict),
         ...settledFrom(command.value.settled),
+        ...(command.value.finished !== undefined && { finished: command.value.finished }),
         ...reversible,
       };
     case 'deleteFunction':
@@ -263,6 +265,7 @@ function restoreFrom(message: wire.RestoreRevision, requestId: RequestId): Resto
       tags: completes.tags.map(({ name, number }) => ({ name, number })),
       previous: completes.previous,
       ...knownSettingsFrom(completes.settings),
+      ...(completes.finished.length > 0 && { finished: completes.finished }),
     },
   };
 }
@@ -301,6 +304,7 @@ function recordTo(record: FunctionRecord): wire.FunctionMessage {
   return {
     ...record,
     settings: settingsTo(record.settings),
+    finished: record.finished ?? [],
     revisions: record.revisions.map((revision) => ({ ...revision, spec: specTo(revision.spec) })),
   };
 }
@@ -319,6 +323,7 @@ function recordFrom(message: wire.FunctionMessage): FunctionRecord {
     ...knownSettingsFrom(message.settings),
     ...canaryFrom(message.canary),
     ...settledFrom(message.settled),
+    ...(message.finished.length > 0 && { finished: message.finished }),
   };
 }
 

@@ -223,6 +223,7 @@ it('a Procfile runs in bash, and its tasks do not repeat', async () => {
     'release: [[ a == a ]] && echo migrate{d,}',
     'seed: echo seed{ed,}',
     'import: echo imported',
+    'basename: true',
   ];
   folder.write({ [`${NAME}/Procfile`]: lines.join('\n') });
   const { code, stderr } = await deploy(NAME, {});
@@ -230,8 +231,12 @@ it('a Procfile runs in bash, and its tasks do not repeat', async () => {
   expect(stderr).toContain('migrated');
   expect(stderr).toContain('process import: exit 0; not restarted');
   expect((await run(NAME, 'seed')).stdout).toBe('seeded seed\n');
+  expect((await run(NAME, 'seed', 'a  $b')).stdout).toBe('seeded seed a  $b\n');
+  expect((await run(NAME, 'basename', 'a/program')).stdout).toBe('program\n');
   expect((await run(NAME, 'release')).stdout).toContain('migrated');
   expect((await logged(NAME, 'imported')).match(/imported|seeded/g)).toEqual(['imported']);
   await cluster.json('restart', NAME);
-  await until('a second run', async () => (await logsOf(NAME)).match(/imported/g)?.length === 2);
+  folder.write({ [`${NAME}/Procfile`]: [...lines, 'migrate: true'].join('\n') });
+  expect((await deploy(NAME, {})).stderr).toContain(`baton run ${NAME} import runs it once`);
+  expect((await logsOf(NAME)).match(/imported/g)).toHaveLength(1);
 });

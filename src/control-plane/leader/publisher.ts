@@ -13,6 +13,7 @@ import type { WorkerCommand } from '../../core/model/command.ts';
 import { encodeBeacon, encodeEndpointBatch } from '../../wire/broadcast-codec.ts';
 import { encodeCommand, encodeNotice } from '../../wire/worker-codec.ts';
 import { proposeVerdict } from '../functions/canaries.ts';
+import { proposeFinished } from '../tasks/finished-lines.ts';
 import { Alarm } from '../loop/alarm.ts';
 import type { SecretDelivery } from '../secrets/delivery.ts';
 import { FunctionFeed } from './function-feed.ts';
@@ -127,6 +128,8 @@ export class Publisher implements LeaderService {
         return raft.skipTerm(effect.term, effect.by);
       case 'trial':
         return this.#term.trials.settle(effect.trial, effect.result);
+      case 'line-finished':
+        return proposeFinished(raft, ports, effect);
       case 'canary-verdict':
         return proposeVerdict(raft, ports, effect);
       case 'routes-followed':

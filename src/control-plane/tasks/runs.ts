@@ -4,14 +4,14 @@ import type { RunRequest, RunsBackend, StartedRun } from '../../api/server/runs-
 import type { TaskPlan } from '../../core/leader/tasks/tasks.ts';
 import type { RunRow } from '../../core/leader/types.ts';
 import { canonical } from '../../core/metadata/canonical.ts';
-import { type ScalingSpec, mainRevision } from '../../core/model/function.ts';
+import { type FunctionSpec, mainRevision } from '../../core/model/function.ts';
 import { stampOf, withSecretsStamp } from '../../core/model/secret.ts';
 import { SHELL, type TaskReply, type TaskRequest } from '../../core/model/task.ts';
 import { reaches, type ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { shortened } from '../../lib/text.ts';
+import { inShell, shellQuoted, shortened } from '../../lib/text.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { refusal } from '../raft/refusals.ts';
 import type { Replica } from '../replica.ts';
@@ -99,13 +99,18 @@ function textOf(command: readonly string[]): string {
   return (program === '/bin/sh' && flag === '-c' ? line : command).join(' ') || 'sh';
 }
 
-/** As on Heroku, the name of a process stands for its command. With arguments it is a program, which may have the same name. */
-function argvOfRun(scaling: ScalingSpec, command: readonly string[]): readonly string[] {
-  const [name] = command;
+/** As on Heroku, the name of a process stands for its command. With arguments, a program of the same name wins, as in `celery inspect`. */
+function argvOfRun({ scaling, sandbox }: FunctionSpec, command: readonly string[]): readonly string[] {
+  const [name, ...args] = command;
   if (name === undefined) return SHELL;
-  if (command.length > 1) return command;
   const line = name === 'release' ? scaling.release : scaling.processes?.[name]?.command;
-  return line === undefined ? command : argvOf(scaling, name, line);
+  if (line === undefined) return command;
+  if (args.length === 0) return argvOf(scaling, name, line);
+  // An image may have no shell to look for the program.
+  if (sandbox.runtime === 'image') return command;
+  const ofProcess = argvOf(scaling, name, [line.trimEnd(), ...args.map(shellQuoted)].join(' '));
+  const ifProgram = 'case "$(command -v "$0")" in */*) exec "$0" "$@";; esac';
+  return [...inShell(`${ifProgram}; ${ofProcess.at(-1)}`), ...command];
 }
 
 function planOf(term: Leadership, request: RunRequest, key: string, by: ApiToken): TaskPlan {
@@ -138,7 +143,7 @@ function planOf(term: Leadership, request: RunRequest, key: string, by: ApiToken
     },
     spec: withSecretsStamp(revision.spec, stampOf(state.tables.secrets.of(name).live)),
     generation: revision.generation,
-    argv: argvOfRun(revision.spec.scaling, command),
+    argv: argvOfRun(revision.spec, command),
     env: terminal === undefined ? [] : [{ name: 'TERM', value: request.term }],
   };
 }

@@ -80,6 +80,8 @@ export type LeaderEffect =
       readonly generation: number;
       readonly verdict: CanaryVerdict;
     }
+  /** To be proposed (BP6). */
+  | { readonly kind: 'line-finished'; readonly name: FunctionName; readonly key: number }
   /** Every live data plane follows the function's routes; `laggards` did not within the wait. */
   | { readonly kind: 'routes-followed'; readonly wait: number; readonly laggards: readonly DataPlaneId[] }
   | {

@@ -62,6 +62,7 @@ export function deploy(
     revisions: revisions ?? [revision],
     previous: from?.previous ?? [],
     ...(settings && { settings }),
+    ...(current?.finished && { finished: current.finished }),
   };
   const whole = inheritSettled(current, withPrevious(from, next, command), clusterVersion);
   const record = pruned(whole, deployment.keep);

@@ -36,6 +36,7 @@ function usedBy(command: ProposedCommand): Used {
         command.isReversible && 'reversibleRoutes',
         command.verdict && 'canaries',
         command.settled && 'settledRoutes',
+        command.finished !== undefined && 'finishedLines',
       ];
     case 'delete-function':
       return ['functions'];
@@ -43,6 +44,7 @@ function usedBy(command: ProposedCommand): Used {
       return [
         'backups',
         command.revision.author && 'audit',
+        command.completes?.finished && 'finishedLines',
         ...usedByFunction(command.revision.spec, command.completes?.settings),
       ];
     case 'create-token':

@@ -21,6 +21,7 @@ import type {
 } from '../model/metadata.ts';
 import { ArtifactIndex } from './artifact-index.ts';
 import { withoutDefaults, type FunctionSettings } from '../model/settings.ts';
+import { withFinished } from '../model/procfile.ts';
 import type { PrefixRule } from '../model/token.ts';
 import { canonical } from './canonical.ts';
 import { deploy, reroute } from './changes.ts';
@@ -263,6 +264,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     if (command.kind === 'route-function') {
       if (current === undefined) return { outcome: { kind: 'not-found' } };
       if (command.settled !== undefined) return this.#settle(current, command.settled, index);
+      if (command.finished !== undefined)
+        return this.#amend(current, withFinished(current, command.finished), index);
       const record = reroute(current, command, index);
       if (typeof record === 'number') return { outcome: { kind: 'no-revision', number: record } };
       // Only a split is checked: a return to one revision and the verdict on a canary must always be possible.
@@ -290,7 +293,11 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
 
   #settle(current: FunctionRecord, settled: SettledRoutes, index: number): Executed {
     if (!acceptsSettled(current, settled)) return { outcome: { kind: 'done' } };
-    const settledRecord = { ...current, settled };
+    return this.#amend(current, { ...current, settled }, index);
+  }
+
+  /** Stores a fact that the leader has observed. It is no new generation. */
+  #amend(current: FunctionRecord, settledRecord: FunctionRecord, index: number): Executed {
     this.#remove(current);
     this.#put(settledRecord);
     this.#specIndex = index;

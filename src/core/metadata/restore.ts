@@ -35,6 +35,7 @@ function numbered({
   previous,
   revisions,
   settings,
+  finished,
 }: FunctionRecord): RestoredFunction {
   const numberOf = (wanted: RevisionId): number => revisions.find(({ id }) => id === wanted)?.number ?? 0;
   return {
@@ -43,6 +44,7 @@ function numbered({
     tags: tags.map(({ name, revision }) => ({ name, number: numberOf(revision) })),
     previous: previous.map(numberOf),
     ...(settings && { settings: asDeployed(settings) }),
+    ...(finished && { finished }),
   };
 }
 
@@ -51,11 +53,13 @@ export function withoutAuthor(entry: RestoreRevision): RestoreRevision {
   return { ...entry, revision };
 }
 
-/** Whether a backup of this function would have the same entry. A backup may lack the authors. */
+/** Whether a backup of this function would have the same entry. A backup may lack the authors, and lines may have finished since. */
 export function hasEntry(record: FunctionRecord, entry: RestoreRevision): boolean {
   const own = entriesOf(record)[entry.position];
   const given = { ...entry, requestId: NO_REQUEST, epoch: 0, id: undefined };
-  return own !== undefined && canonical(withoutAuthor(own)) === canonical(withoutAuthor(given));
+  const textOf = (one: RestoreRevision): string =>
+    canonical({ ...withoutAuthor(one), completes: { ...one.completes, finished: undefined } });
+  return own !== undefined && textOf(own) === textOf(given);
 }
 
 /**
@@ -86,7 +90,7 @@ export function withRestored(
 
 function completed(
   record: FunctionRecord,
-  { generation, routes, tags, previous, settings }: RestoredFunction,
+  { generation, routes, tags, previous, settings, finished }: RestoredFunction,
 ): FunctionRecord | undefined {
   const ids = new Map(record.revisions.map(({ id, number }) => [number, id]));
   const named = [...[...routes, ...tags].map(({ number }) => number), ...previous];
@@ -100,5 +104,6 @@ function completed(
     tags: tags.map(({ name, number }) => ({ name, revision: idOf(number) })),
     previous: previous.map(idOf),
     ...(settings && { settings }),
+    ...(finished && { finished }),
   };
 }

@@ -63,7 +63,7 @@ export interface SecretsChange {
 export interface Executed {
   readonly outcome: MetadataOutcome;
   readonly change?: FunctionChange | undefined;
-  /** Only the settled routes of this function have changed. */
+  /** Only the settled routes or the finished lines of this function have changed. */
   readonly settledRecord?: FunctionRecord;
   readonly tokenChange?: TokenChange;
   readonly keyChange?: KeyChange;

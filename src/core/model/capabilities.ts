@@ -55,6 +55,7 @@ export const CAPABILITIES = {
   shortRetention: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a leader counts an artifact's holders right before it proposes, so replicas may free a short disk early
   codeSweep: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // workers remove the code that no revision uses, unless a sandbox runs from it
   settledRoutes: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // the replicated state stores the routes that last served
+  finishedLines: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // the replicated state stores the Procfile lines that have finished
   defaultsKey: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // a revision stores the release whose defaults it has
   surveys: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // replicas compare their disks and links, and a sick leader hands over
   parts: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // an artifact is a list of archives, which revisions share

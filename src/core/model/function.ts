@@ -267,6 +267,8 @@ export interface FunctionRecord {
   readonly canary?: Canary;
   /** Absent until the routes first change. The command that settles them changes neither `generation` nor `specIndex`. */
   readonly settled?: SettledRoutes;
+  /** The keys of the Procfile lines that are not started again (procfile.ts). Absent if there are none. */
+  readonly finished?: readonly number[];
 }
 
 /** The part of a function's record that data planes receive. */

@@ -75,6 +75,8 @@ export interface RouteFunction extends TrafficChange {
   readonly verdict?: CanaryVerdict;
   /** From the leader: these routes have served. The other changes are empty. */
   readonly settled?: SettledRoutes;
+  /** From the leader: the Procfile line with this key has finished. The other changes are empty. */
+  readonly finished?: number;
 }
 
 export interface DeleteFunction extends Mutation {
@@ -131,6 +133,7 @@ export interface RestoredFunction {
   readonly routes: readonly { readonly number: number; readonly percent: number }[];
   readonly tags: RouteFunction['tags'];
   readonly previous: readonly number[];
+  readonly finished?: readonly number[];
   readonly settings?: FunctionSettings;
 }
 

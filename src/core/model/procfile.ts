@@ -3,8 +3,9 @@
  * release with processes stores it, and because a revision without them must run as it did.
  */
 import type { ProcfileFacts } from '../../lib/formats.ts';
+import { hashLane } from '../../lib/lanes.ts';
 import { inShell, preferringBash } from '../../lib/text.ts';
-import type { ScalingSpec } from './function.ts';
+import type { FunctionRecord, ScalingSpec } from './function.ts';
 
 /** @param name of a process, or `release` */
 export function argvOf(scaling: ScalingSpec, name: string, line: string): readonly string[] {
@@ -13,6 +14,23 @@ export function argvOf(scaling: ScalingSpec, name: string, line: string): readon
 
 export function isUncounted(scaling: ScalingSpec, name: string): boolean {
   return scaling.processes?.[name]?.count === 1 && isListed(scaling, 'uncounted', name);
+}
+
+/** Identifies a process in all revisions. An edited command is another line. */
+export function lineKey({ processes }: ScalingSpec, name: string): number {
+  return hashLane(`${name}: ${processes?.[name]?.command}`) >>> 0;
+}
+
+export function hasLine({ revisions }: FunctionRecord, key: number): boolean {
+  return revisions.some(({ spec: { scaling } }) =>
+    Object.keys(scaling.processes ?? {}).some((name) => lineKey(scaling, name) === key),
+  );
+}
+
+/** Adds a finished line, and drops those that no revision has any more. */
+export function withFinished({ finished = [], ...record }: FunctionRecord, key: number): FunctionRecord {
+  const kept = [...new Set([...finished, key])].filter((one) => hasLine(record, one));
+  return kept.length === 0 ? record : { ...record, finished: kept };
 }
 
 function isListed({ packaging }: ScalingSpec, fact: keyof ProcfileFacts, name: string): boolean {

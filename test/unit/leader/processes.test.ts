@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { TaskPlan } from '../../../src/core/leader/tasks/tasks.ts';
+import { backupEntries, withRestored } from '../../../src/core/metadata/restore.ts';
 import { mainRevision } from '../../../src/core/model/function.ts';
 import { functionName, workerId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
+import { decodeMetadataCommand, encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
 import { Stage, SUSPICION_MS } from './stage.ts';
 
 const jobs = (count: number, command = 'work') => ({ scaling: { processes: { jobs: { command, count } } } });
@@ -248,5 +250,78 @@ describe('a restart', () => {
     stage.leader.restart(stage.record('shop'), stage.nowMs, 'ci');
     stage.run(1_000);
     expect(stage.commands.slice(1)).toEqual(['w1 drain template-1-w1', expect.stringContaining('w1 create')]);
+  });
+});
+
+describe('a Procfile line without a count', () => {
+  const line = (command = 'work', max = 5) => ({
+    scaling: { ...jobs(1, command).scaling, max, packaging: '{"uncounted":["jobs"]}' },
+  });
+
+  function running(options = {}): Stage {
+    const stage = staged(['w1'], options);
+    stage.put('shop', 0, line());
+    stage.run(1_000);
+    return stage;
+  }
+
+  function exited(stage: Stage): Stage {
+    stage.workers.get(workerId('w1'))!.core.onGone(idsOf(stage)[0]!, 'exit 0', '');
+    stage.run(1_000);
+    return stage;
+  }
+
+  it('stays finished through a new leader, a restart, new secrets, a new revision and a rollback', () => {
+    let stamp = 1;
+    const stage = exited(running({ secretsStampOf: () => stamp }));
+    const changeSecrets = (): void => {
+      stamp++;
+      stage.leader.secretsChanged(stage.record('shop').uid, stage.nowMs);
+    };
+    for (const change of [
+      () => stage.failover(),
+      () => stage.leader.restart(stage.record('shop'), stage.nowMs, 'ci'),
+      changeSecrets,
+      () => stage.put('shop', 0, line('work', 6)),
+      () => stage.route('shop', { 1: 100 }),
+    ]) {
+      change();
+      stage.reconciled();
+      expect(creates(stage)).toHaveLength(1);
+    }
+    expect(stateOf(stage)?.reason).toMatch(/baton run shop jobs .* --scale jobs=1/);
+  });
+
+  it.each([
+    ['a count', jobs(1)],
+    ['another command', line('work more')],
+  ])('starts again with %s', (_what, next) => {
+    const stage = exited(running());
+    stage.put('shop', 0, next);
+    stage.run(1_000);
+    expect(instances(stage)).toHaveLength(1);
+  });
+
+  it('stays finished while its commit fails, which is repeated', () => {
+    const stage = running();
+    stage.losesProposals = true;
+    exited(stage).run(5_000);
+    stage.losesProposals = false;
+    stage.run(5_000);
+    stage.failover();
+    expect(creates(stage.reconciled())).toHaveLength(1);
+  });
+
+  it('is restarted if it exits after a long time, early in a term', () => {
+    const stage = running();
+    stage.run(limits.processProvenMs);
+    stage.failover();
+    expect(instances(exited(stage.reconciled()))).toHaveLength(1);
+  });
+
+  it('stays finished in a backup', () => {
+    const [entry] = backupEntries([exited(running()).record('shop')]);
+    const read = decodeMetadataCommand(encodeMetadataCommand(entry!));
+    expect(read.kind === 'restore-revision' && withRestored(undefined, read, 1)?.finished).toHaveLength(1);
   });
 });

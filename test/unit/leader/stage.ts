@@ -76,6 +76,8 @@ export class Stage {
   unfollowed: readonly FunctionUid[] = [];
   /** The next command stores it. */
   clusterVersion = 0;
+  /** The leader's proposals of finished lines fail. */
+  losesProposals = false;
   /** What the data plane has measured since its last report. */
   times: readonly RevisionTimes[] = [];
   /** By id; processes without one report no info. */
@@ -272,6 +274,13 @@ export class Stage {
     this.#change({ kind: 'route-function', name, routes: 'keep', tags: [], settled: { specIndex, routes } });
   }
 
+  #finish(name: FunctionRecord['name'], finished: number): void {
+    if (this.losesProposals) return;
+    const requestId = { base: 0, nonce: `${++this.#requests}` };
+    const unchanged = { ifGeneration: undefined, routes: 'keep', tags: [] } as const;
+    this.#apply({ kind: 'route-function', requestId, name, finished, ...unchanged });
+  }
+
   #change(command: Unidentified<FunctionCommand>): void {
     const requestId = { base: 0, nonce: `${++this.#requests}` };
     this.#apply({ ...command, requestId, ifGeneration: undefined });
@@ -335,6 +344,7 @@ export class Stage {
       } else if (effect.kind === 'notice') this.workers.get(effect.worker)?.core.onNotice(effect.notice, 0);
       else if (effect.kind === 'event') this.events.push(effect);
       else if (effect.kind === 'routes-followed') this.laggards.push(effect.laggards);
+      else if (effect.kind === 'line-finished') this.#finish(effect.name, effect.key);
       else if (effect.kind === 'trial') this.trials.push(effect.result);
       else if (effect.kind === 'endpoints') {
         const { changes } = effect.batch;

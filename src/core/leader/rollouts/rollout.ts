@@ -57,7 +57,7 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
   advanceRollouts(s);
 }
 
-/** The record differs only in its settled routes. */
+/** The record differs only in its settled routes or its finished lines. */
 export function settleRoutes(s: LeaderState, record: FunctionRecord): void {
   edit(s).revisions.put(record);
   for (const node of s.revisions.touchedOf(record)) edit(node).record = record;

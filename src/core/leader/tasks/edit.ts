@@ -6,7 +6,7 @@ import type { ProcessRecord, TaskNode } from './task-node.ts';
 export function edit(owned: TaskTables): Editable<TaskTables>;
 export function edit(
   owned: TaskNode,
-): Editable<TaskNode, 'uid' | 'target' | 'processes' | 'restarted' | 'evictedMs'>;
+): Editable<TaskNode, 'uid' | 'target' | 'processes' | 'uncommitted' | 'restarted' | 'evictedMs'>;
 export function edit(owned: ProcessRecord): Editable<ProcessRecord>;
 export function edit(owned: object): unknown {
   return owned;

@@ -7,7 +7,8 @@
  *        broken revision does not stop them all;
  *   BP4  an instance on a drained worker is stopped only if another worker has room;
  *   BP5  early exits are restarted with a growing pause, on another worker if possible. Exits that come together count as one;
- *   BP6  a Procfile's line without a count is finished after an early exit with status 0: only a new revision, new secrets, a restart or a new leader starts it again.
+ *   BP6  a Procfile's line without a count is finished after an early exit with status 0. The leader commits that, so only a count or
+ *        another command starts it again.
  */
 import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -23,7 +24,7 @@ import { tasksOf } from './agenda.ts';
 import { edit } from './edit.ts';
 import type { ProcessRecord, TaskNode } from './task-node.ts';
 import { EVICTION_MS, startTask, stopTask, workerFor, type TaskPlan } from './tasks.ts';
-import { argvOf, isUncounted } from '../../model/procfile.ts';
+import { argvOf, hasLine, isUncounted, lineKey } from '../../model/procfile.ts';
 
 const FIRST_BACKOFF_MS = 250;
 /** BP3. */
@@ -32,13 +33,17 @@ const SETTLED_MS = 3_000;
 const RETRY_MS = 250;
 /** This many early exits in a row are a crash loop. */
 const LOOP_FAILURES = 2;
-const FINISHED = 'exit 0; not restarted, because it has no count';
+const PROPOSE_AGAIN_MS = 2_000;
+
+const finishedReason = (fn: FunctionName, name: string): string =>
+  `exit 0; not restarted, because it has no count; baton run ${fn} ${name} runs it once, and deploy --scale ${name}=1 keeps it running`;
 
 /** Call this for each function at the start of a term, and when it is changed or deleted. */
 export function noteFunction(s: LeaderState, record: FunctionRecord): void {
   const hasProcesses = mainRevision(record).spec.scaling.processes !== undefined;
   const node = hasProcesses ? tasksOf(s, record.name) : s.tasks.byFunction.get(record.name);
   if (node === undefined) return;
+  if (node.uid !== record.uid) edit(node).uncommitted.clear();
   edit(node).uid = record.uid;
   edit(s.tasks).supervised.add(node);
 }
@@ -74,8 +79,23 @@ const wantedBy = (target: RevisionNode | undefined): ReadonlyMap<string, Process
 
 /** BP6. */
 function countOf(node: TaskNode, target: RevisionNode, name: string): number {
-  const isFinished = node.target === keyOf(target) && node.processes.get(name)?.isFinished === true;
-  return isFinished ? 0 : (target.spec.scaling.processes?.[name]?.count ?? 0);
+  const { scaling } = target.spec;
+  if (!isUncounted(scaling, name)) return scaling.processes?.[name]?.count ?? 0;
+  const key = lineKey(scaling, name);
+  return node.uncommitted.has(key) || target.record.finished?.includes(key) === true ? 0 : 1;
+}
+
+/** BP6. */
+function commitFinished(s: LeaderState, node: TaskNode): void {
+  const record = s.revisions.function(node.uid);
+  for (const [key, dueMs] of node.uncommitted) {
+    if (record === undefined || record.finished?.includes(key) === true || !hasLine(record, key)) {
+      edit(node).uncommitted.delete(key);
+    } else if (s.nowMs >= dueMs) {
+      edit(node).uncommitted.set(key, s.nowMs + PROPOSE_AGAIN_MS);
+      s.effect({ kind: 'line-finished', name: node.name, key });
+    }
+  }
 }
 
 /** @returns false: it must be looked at again, even if nothing is reported */
@@ -84,7 +104,8 @@ function supervise(s: LeaderState, node: TaskNode): boolean {
   const wanted = wantedBy(target);
   if (keyOf(target) !== node.target) edit(node).processes.clear();
   edit(node).target = keyOf(target);
-  let isSettled = true;
+  commitFinished(s, node);
+  let isSettled = node.uncommitted.size === 0;
   for (const placed of node.placed) {
     const why = whyUnwanted(s, placed, wanted);
     if (why !== undefined) stopTask(s, placed, why);
@@ -213,9 +234,17 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
     target && spec && whyOutdated(node, placed, planOf(target, task.name, spec)) === undefined;
   const record = recordOf(node, task.name);
   if (isCurrent === true && upMs(s, placed) < limits.processProvenMs) {
-    if (reason === 'exit 0' && target !== undefined && isUncounted(target.spec.scaling, task.name)) {
-      Object.assign(edit(record), { isFinished: true, failures: 0 });
-      return s.sandboxEvent('process-exited', placed, FINISHED);
+    // An instance from an earlier term may have run for days.
+    const isAgeKnown = placed.readySinceMs !== s.startedMs;
+    if (
+      reason === 'exit 0' &&
+      isAgeKnown &&
+      target !== undefined &&
+      isUncounted(target.spec.scaling, task.name)
+    ) {
+      edit(record).failures = 0;
+      edit(node).uncommitted.set(lineKey(target.spec.scaling, task.name), s.nowMs);
+      return s.sandboxEvent('process-exited', placed, finishedReason(node.name, task.name));
     }
     Object.assign(edit(record), { reason, log: status?.log ?? '', avoided: placed.worker });
     if (s.nowMs >= record.backoffUntilMs) {
@@ -274,7 +303,12 @@ export function processRows(s: LeaderState, node: TaskNode | undefined): Process
       upMs: running.length === 0 ? 0 : Math.floor(Math.min(...running.map((one) => upMs(s, one)))),
       failures,
       state,
-      reason: count < spec.count ? FINISHED : failures > 0 && state !== 'waiting' ? reason : lack,
+      reason:
+        count < spec.count
+          ? finishedReason(node.name, name)
+          : failures > 0 && state !== 'waiting'
+            ? reason
+            : lack,
       log: failures > 0 ? log : '',
     };
   });

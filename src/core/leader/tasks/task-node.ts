@@ -9,8 +9,6 @@ export interface ProcessRecord {
   readonly backoffUntilMs: number;
   readonly reason: string;
   readonly log: string;
-  /** BP6. */
-  readonly isFinished?: boolean;
   /** The worker of the last failure. */
   readonly avoided: WorkerNode | undefined;
   /** Why no instance can start or move; empty: nothing is in the way. */
@@ -26,6 +24,8 @@ export class TaskNode {
   /** The revision and the secrets that `processes` belong to. */
   readonly target: string = '';
   readonly processes: ReadonlyMap<string, ProcessRecord> = new Map();
+  /** BP6. The keys of finished lines that are not committed yet, each with the time of its next proposal. */
+  readonly uncommitted: ReadonlyMap<number, number> = new Map();
   /** The instances that `baton restart` replaces. */
   readonly restarted: ReadonlySet<SandboxId> = new Set();
   /** When idle sandboxes were last withdrawn for one of its tasks. */

@@ -79,6 +79,7 @@ export interface FunctionMessage {
   readonly settings?: string | undefined;
   readonly canary?: Canary | undefined;
   readonly settled?: SettledRoutes | undefined;
+  readonly finished: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -171,6 +172,7 @@ export interface RouteFunction {
   readonly isReversible?: boolean | undefined;
   readonly verdict?: CanaryVerdict | undefined;
   readonly settled?: SettledRoutes | undefined;
+  readonly finished?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -211,6 +213,7 @@ export interface RestoredFunction {
   readonly previous: readonly number[];
   /** JSON. */
   readonly settings?: string | undefined;
+  readonly finished: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1011,6 +1014,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     settings: undefined,
     canary: undefined,
     settled: undefined,
+    finished: [],
     _unknownFields: {},
   };
 }
@@ -1053,6 +1057,13 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.settled !== undefined) {
       SettledRoutes.encode(message.settled, writer.uint32(1930).fork()).join();
+    }
+    if (message.finished.length !== 0) {
+      writer.uint32(1938).fork();
+      for (const v of message.finished) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1175,6 +1186,24 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
 
             message.settled = SettledRoutes.decode(reader, reader.uint32());
             continue;
+          }
+          case 242: {
+            if (tag === 1936) {
+              message.finished.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 1938) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.finished.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -2054,6 +2083,7 @@ function createBaseRouteFunction(): RouteFunction {
     isReversible: undefined,
     verdict: undefined,
     settled: undefined,
+    finished: undefined,
     _unknownFields: {},
   };
 }
@@ -2086,6 +2116,9 @@ export const RouteFunction: MessageFns<RouteFunction> = {
     }
     if (message.settled !== undefined) {
       SettledRoutes.encode(message.settled, writer.uint32(1930).fork()).join();
+    }
+    if (message.finished !== undefined) {
+      writer.uint32(1936).uint32(message.finished);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2181,6 +2214,14 @@ export const RouteFunction: MessageFns<RouteFunction> = {
             }
 
             message.settled = SettledRoutes.decode(reader, reader.uint32());
+            continue;
+          }
+          case 242: {
+            if (tag !== 1936) {
+              break;
+            }
+
+            message.finished = reader.uint32();
             continue;
           }
         }
@@ -2560,7 +2601,7 @@ export const RevokeToken: MessageFns<RevokeToken> = {
 };
 
 function createBaseRestoredFunction(): RestoredFunction {
-  return { generation: 0, routes: [], tags: [], previous: [], settings: undefined, _unknownFields: {} };
+  return { generation: 0, routes: [], tags: [], previous: [], settings: undefined, finished: [], _unknownFields: {} };
 }
 
 export const RestoredFunction: MessageFns<RestoredFunction> = {
@@ -2583,6 +2624,13 @@ export const RestoredFunction: MessageFns<RestoredFunction> = {
     }
     if (message.settings !== undefined) {
       writer.uint32(802).string(message.settings);
+    }
+    if (message.finished.length !== 0) {
+      writer.uint32(1938).fork();
+      for (const v of message.finished) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2657,6 +2705,24 @@ export const RestoredFunction: MessageFns<RestoredFunction> = {
 
             message.settings = reader.string();
             continue;
+          }
+          case 242: {
+            if (tag === 1936) {
+              message.finished.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 1938) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.finished.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {

@@ -1,0 +1,25 @@
+/** Commits that a Procfile's line has finished (BP6). */
+import type { LeaderEffect } from '../../core/leader/types.ts';
+import { CAPABILITIES } from '../../core/model/capabilities.ts';
+import { explain } from '../../lib/errors.ts';
+import type { ControlPlanePorts } from '../config.ts';
+import type { RaftDriver } from '../raft/raft-driver.ts';
+
+/** The leader repeats the effect until it is stored, so a failure is only logged. */
+export function proposeFinished(
+  raft: RaftDriver,
+  { logger }: Pick<ControlPlanePorts, 'logger'>,
+  { name, key }: Extract<LeaderEffect, { kind: 'line-finished' }>,
+): void {
+  // The command would record the cluster's version, and end the chance to downgrade (CV2).
+  if (raft.state.clusterVersion < CAPABILITIES.finishedLines.replica) return;
+  const record = raft.state.get(name);
+  if (record === undefined) return;
+  const requestId = { base: raft.state.appliedIndex, nonce: `finished-${record.uid}-${key}` };
+  const change = { name, ifGeneration: undefined, routes: 'keep', tags: [], finished: key } as const;
+  raft
+    .propose({ kind: 'route-function', requestId, ...change }, '')
+    .catch((error: unknown) =>
+      logger.warn({ function: name, error: explain(error) }, 'cannot commit that a process has finished'),
+    );
+}
