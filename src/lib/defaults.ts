@@ -39,6 +39,10 @@ export const DEFAULTS = {
     release: '0.6',
     text: 'any declared server outranks a framework, and a script gets its packages',
   },
+  loadTimeout: {
+    release: '0.6',
+    text: 'a trial with an open port fails at most a minute after its startTimeoutMs',
+  },
   netlifyRules: { release: '0.6', text: 'all redirects and headers of netlify.toml apply' },
 } as const;
 

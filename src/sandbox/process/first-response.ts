@@ -78,7 +78,7 @@ export async function untilResponding(
 ): Promise<void> {
   const { lifecycle, place } = program;
   const { beganMs, limitMs } = program.timeout ?? { beganMs: clock.now(), limitMs: 0 };
-  const load = new LoadLimit(limitMs, trial && spec.startTimeoutMs !== undefined);
+  const load = new LoadLimit(limitMs, trial && spec.startTimeoutMs !== undefined, spec.defaults);
   const endMs = (): number => beganMs + load.limitMs;
   const report = (): void => {
     const nowMs = clock.now();

@@ -1,8 +1,11 @@
 /** How long a program may load behind its open port. One whose workers crash and are restarted is not loading, and gets less time. */
+import { hasDefault } from '../../lib/defaults.ts';
 import { limits } from '../../lib/limits.ts';
 import { childrenOf } from './proc.ts';
 
 const CRASHING_MS = 45_000;
+/** In 0.4, the start timeout ended when the port opened, so existing values leave no time for the load. */
+const OVERRUN_MS = 60_000;
 const MIN_CRASHES = 3;
 
 export class LoadLimit {
@@ -11,9 +14,11 @@ export class LoadLimit {
   #pids: readonly number[] = [];
   #crashes = 0;
 
-  /** @param isStrict a crashing program gets no more than its start timeout */
-  constructor(startTimeoutMs: number, isStrict: boolean) {
-    this.#loadingMs = Math.max(startTimeoutMs, limits.loadMs);
+  /** @param isStrict it is a trial, and the function has set the timeout @param defaults the function's release */
+  constructor(startTimeoutMs: number, isStrict: boolean, defaults: string | undefined) {
+    const isBound = isStrict && hasDefault(defaults, 'loadTimeout');
+    const longestMs = Math.max(startTimeoutMs, limits.loadMs);
+    this.#loadingMs = isBound ? Math.min(longestMs, startTimeoutMs + OVERRUN_MS) : longestMs;
     this.#crashingMs = isStrict ? startTimeoutMs : Math.max(startTimeoutMs, CRASHING_MS);
   }
 

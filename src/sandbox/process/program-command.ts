@@ -22,7 +22,7 @@ export interface Program {
 export function programOf(request: StartRequest, places: Places, port: number): Program {
   const { command, suspicion } =
     request.spec.runtime === 'image' ? inImage(request, places, port) : inArtifact(request, places, port);
-  return { command: { ...command, env: withForwarding(command.env, request, places) }, suspicion };
+  return { command: withForwarding(command, request, places), suspicion };
 }
 
 /** The command with which a shim loads a JavaScript function. */

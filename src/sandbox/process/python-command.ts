@@ -1,6 +1,6 @@
 /** Gives a Python program the worker's modules for clones, hooks and the caller's address (../../runtime/sitecustomize.py). */
 import { existsSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import { hasDefault } from '../../lib/defaults.ts';
@@ -13,6 +13,10 @@ const PYTHON = /\b(?:python[\d.]*|uvicorn|gunicorn|fastapi|flask|waitress)\b|\.p
 const PYTHON_FILES = ['.venv', 'venv', 'requirements.txt', 'pyproject.toml'];
 /** The command lists the addresses that its server trusts. */
 const OWN_PROXIES = /--forwarded-allow-ips[= '"]+[^= '"*]/;
+/** In the arguments of other programs, an assignment may be code or data. */
+const SHELLS = new Set(['sh', 'bash', 'dash', 'env']);
+const SETS_PATH = /(?<=^|[\s;&('"])PYTHONPATH=(?=['"]?[\w$./])/g;
+const PLAIN_PATH = /^[\w@+./-]+$/;
 const MODULES = [
   'sitecustomize.py',
   'baton_servers.py',
@@ -54,18 +58,32 @@ export function withPythonModules(
  * takes the first address of a list that a caller behind a trusted proxy has begun. An image gets only the variable.
  */
 export function withForwarding(
-  env: Command['env'],
+  command: Command,
   { spec, artifactDir }: StartRequest,
   places: Places,
-): Command['env'] {
-  if (!hasDefault(spec.defaults, 'callerInPython') || 'FORWARDED_ALLOW_IPS' in env) return env;
+): Command {
+  const { env } = command;
+  if (!hasDefault(spec.defaults, 'callerInPython') || 'FORWARDED_ALLOW_IPS' in env) return command;
   const trusting = {
     FORWARDED_ALLOW_IPS: [...new Set(['127.0.0.1', '::1', ...places.peers])].join(),
     ...env,
   };
-  if (spec.runtime === 'image' || OWN_PROXIES.test(spec.command.join(' '))) return trusting;
+  if (spec.runtime === 'image' || OWN_PROXIES.test(spec.command.join(' ')))
+    return { ...command, env: trusting };
   const isPython = looksLikePython(spec) || PYTHON_FILES.some((name) => existsSync(join(artifactDir, name)));
-  return isPython ? { BATON_FORWARDED: '1', ...withModules(trusting, places) } : trusting;
+  if (!isPython) return { ...command, env: trusting };
+  const patched = withModules(trusting, places);
+  const [modules = ''] = patched['PYTHONPATH']?.split(delimiter) ?? [];
+  const argv = SHELLS.has(basename(command.argv[0] ?? ''))
+    ? keepingOnPath(command.argv, modules)
+    : command.argv;
+  return { ...command, argv, env: { BATON_FORWARDED: '1', ...patched } };
+}
+
+/** For `PYTHONPATH=. gunicorn`. A directory without special characters means the same inside any quotes. */
+function keepingOnPath(argv: readonly string[], directory: string): readonly string[] {
+  if (!PLAIN_PATH.test(directory)) return argv;
+  return argv.map((word) => word.replaceAll(SETS_PATH, `$&${directory}${delimiter}`));
 }
 
 function withModules(env: Command['env'], places: Places): Command['env'] {

@@ -39,17 +39,18 @@ describe.runIf(hasPython())('a Python server', () => {
   afterAll(() => bench.remove());
 
   test.each([
-    'gunicorn caller_app:wsgi --bind $HOST:$PORT',
-    'uvicorn caller_app:asgi --lifespan off --host $HOST --port $PORT',
+    'PYTHONPATH="$OWN" python3 -m gunicorn caller_app:wsgi --bind $HOST:$PORT',
+    'python3 -m gunicorn caller_app:wsgi --bind $HOST:$PORT',
+    'python3 -m uvicorn caller_app:asgi --lifespan off --host $HOST --port $PORT',
   ])('sees the caller behind a data plane of any address, and behind a proxy: %s', async (line) => {
     const env = [
       { name: 'PYTHONDONTWRITEBYTECODE', value: '1' },
-      { name: 'PYTHONPATH', value: [installedServers(), SOURCES].join(delimiter) },
+      ...['PYTHONPATH', 'OWN'].map((name) => ({
+        name,
+        value: [installedServers(), SOURCES].join(delimiter),
+      })),
     ];
-    const { address } = await bench.start(
-      {},
-      { ...program('python3', '-m', ...line.split(' ')), env, defaults: '0.6' },
-    );
+    const { address } = await bench.start({}, { ...program('sh', '-c', line), env, defaults: '0.6' });
     const localAddress = process.platform === 'linux' ? '127.0.0.9' : undefined;
     const seen = async (headers: Record<string, string>): Promise<string> =>
       (await call(address, { headers, localAddress })).body;

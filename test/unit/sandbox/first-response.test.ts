@@ -7,6 +7,7 @@ import { sandboxId } from '../../../src/lib/ids.ts';
 import type { StartRequest } from '../../../src/ports/sandbox-driver.ts';
 import { untilReady } from '../../../src/sandbox/process/program-start.ts';
 import { CheckHistory } from '../../../src/sandbox/process/check-history.ts';
+import { LoadLimit } from '../../../src/sandbox/process/load-limit.ts';
 import { SandboxLifecycle } from '../../../src/sandbox/process/sandbox-lifecycle.ts';
 import { startRequest } from './fixtures.ts';
 
@@ -43,4 +44,13 @@ test.each([
   ['waits in another generation', 5, { generation: 77 }, 1],
 ])('a later start %s', async (_what, loadMs, second, checks) => {
   expect(await checksOfSecondStart(loadMs, second)).toBe(checks);
+});
+
+test.each([
+  ['a minute more than its own timeout', 5_000, true, '0.6', 65_000],
+  ['a long timeout as it is', 600_000, true, '0.6', 600_000],
+  ['five minutes without its own timeout', 5_000, false, '0.6', 300_000],
+  ['five minutes with older defaults', 5_000, true, '0.4', 300_000],
+])('a load behind an open port gets %s', (_what, timeoutMs, isOwn, defaults, limitMs) => {
+  expect(new LoadLimit(timeoutMs, isOwn, defaults).limitMs).toBe(limitMs);
 });
