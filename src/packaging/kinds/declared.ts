@@ -118,7 +118,11 @@ export function lastingCalls(calls: readonly Call[]): readonly Call[] {
 
 /** The lasting calls of the declared command, without known file servers and the tools of frameworks. */
 export function declaredServers(project: Project): readonly Call[] {
-  const servers = lastingCalls(expandedCalls(project)).filter((call) => {
+  const calls = expandedCalls(project);
+  const lasting = lastingCalls(calls);
+  const mayLast = (call: Call): boolean =>
+    lasting.includes(call) || (followsAnyServer(project) && mayServeFirst(project, call));
+  const servers = calls.filter(mayLast).filter((call) => {
     const [program = '', verb] = call.words;
     const isOfBuildpack = BUILDPACK_SERVERS.has(program) && !project.has(program);
     const isMissingScript =
@@ -134,6 +138,15 @@ export function declaredServers(project: Project): readonly Call[] {
   return kind === 'node' ? servers.filter(namesOwnFile) : servers;
 }
 
+/** The project's own program in `bin/web; vite preview` may never exit. */
+function mayServeFirst(
+  project: Project,
+  { words: [program = ''], directory, isPrecondition }: Call,
+): boolean {
+  const isOwn = program.includes('/') && !program.includes('node_modules/');
+  return isPrecondition !== true && isOwn && project.has(join(directory, program));
+}
+
 export function followsAnyServer({ request }: Project): boolean {
   return hasDefault(request.defaults?.release ?? LATEST_DEFAULTS, 'declaredServers');
 }
@@ -143,7 +156,10 @@ function isFileServer(call: Call): boolean {
   const [, first, second] = call.words;
   return (
     FILE_SERVERS.has(tool) ||
-    (tool.startsWith('python') && first === '-m' && second === 'http.server') ||
+    (tool.startsWith('python') &&
+      first === '-m' &&
+      second === 'http.server' &&
+      !call.words.includes('--cgi')) ||
     (tool === 'pm2' && first === 'serve')
   );
 }

@@ -33,6 +33,8 @@ export interface Call {
   readonly directory: string;
   /** The next command runs beside it or instead of it, as after `&`, `|` and `||`. Otherwise it only prepares the next. */
   readonly isParallel: boolean;
+  /** It precedes `&&`, so it is meant to exit. */
+  readonly isPrecondition?: boolean;
 }
 
 interface Word {
@@ -52,10 +54,10 @@ export interface Replacement {
 /** In the order of the line, including those in `sh -c` and `eval`. */
 export function callsIn(line: string, start = '.'): readonly Call[] {
   let directory = start;
-  return commandsIn(parse(line), false).flatMap(({ command, isParallel }) => {
+  return commandsIn(parse(line), false).flatMap(({ command, ...position }) => {
     const words = wordsOf(command).map(({ value }) => value);
     if (words[0] === 'cd') directory = join(directory, words[1] ?? '');
-    const call = { words, directory, isParallel };
+    const call = { words, directory, ...position };
     const inner = words[0] === 'eval' ? words.slice(1).join(' ') : words[scriptIndex(words)];
     if (inner !== undefined) return callsWithin(call, inner);
     return words.length === 0 ? [] : [call];
@@ -63,8 +65,8 @@ export function callsIn(line: string, start = '.'): readonly Call[] {
 }
 
 /** The calls of a line that another call runs. */
-export function callsWithin({ directory, isParallel }: Call, line: string): readonly Call[] {
-  const calls = callsIn(line, directory);
+export function callsWithin({ directory, isParallel, isPrecondition }: Call, line: string): readonly Call[] {
+  const calls = callsIn(line, directory).map((call) => (isPrecondition ? { isPrecondition, ...call } : call));
   return calls.map((call) => (isParallel && call === calls.at(-1) ? { ...call, isParallel } : call));
 }
 
@@ -162,9 +164,8 @@ function spliced(line: string, words: readonly Word[], text: string): string {
   return line.slice(0, words[0]?.pos) + text + line.slice(words.at(-1)?.end);
 }
 
-interface Found {
+interface Found extends Pick<Call, 'isParallel' | 'isPrecondition'> {
   readonly command: Command;
-  readonly isParallel: boolean;
 }
 
 function commandsIn(node: SyntaxNode, isParallel: boolean): readonly Found[] {
@@ -174,7 +175,10 @@ function commandsIn(node: SyntaxNode, isParallel: boolean): readonly Found[] {
     const isLast = i === children.length - 1;
     if (node.type === 'Statement') return commandsIn(child, isParallel || node.background === true);
     if (isLast) return commandsIn(child, isParallel);
-    if (node.type === 'AndOr') return commandsIn(child, node.operators[i] === '||');
+    if (node.type === 'AndOr')
+      return node.operators[i] === '||'
+        ? commandsIn(child, true)
+        : commandsIn(child, false).map((found) => ({ isPrecondition: true, ...found }));
     return commandsIn(
       child,
       node.type === 'Pipeline' || node.type === 'Case' || (node.type === 'If' && i > 0),

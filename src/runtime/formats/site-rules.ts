@@ -18,7 +18,9 @@ export class Rules {
 
   constructor({ headers, redirects }: SiteRules) {
     this.#headers = headers.map((rule) => [new RegExp(rule.pattern, 's'), rule]);
-    this.#redirects = redirects.map((rule) => [new RegExp(rule.pattern, 's'), rule]);
+    // A rule that denies must not fail open for a file's name in another case.
+    const flagsOf = ({ isForced, status }: RedirectRule): string => (isForced && status >= 400 ? 'is' : 's');
+    this.#redirects = redirects.map((rule) => [new RegExp(rule.pattern, flagsOf(rule)), rule]);
   }
 
   /**

@@ -83,6 +83,7 @@ describe('wrappers, quotes and redirects do not change the kind', () => {
     ['vite', 'vite preview', false],
     ['vite', 'npx --yes serve@14 dist', false],
     ['vite', 'python3 -m http.server', false],
+    ['vite', 'python3 -m http.server --cgi', true],
     ['vite', 'yarn own', false],
     ['webpack', 'bin/web', true],
     ['webpack', 'webpack serve', false],
@@ -123,6 +124,9 @@ it.each([
   ['bin/web & vite preview', 'procfile'],
   ['concurrently -n a,b "npm:api" "vite preview"', 'procfile'],
   ['cd backend && npm start', 'procfile'],
+  ['bin/web; vite preview', 'procfile'],
+  ['npm run api; vite preview', 'procfile'],
+  ['npm run api && vite preview', 'site'],
   ['codegen && vite preview', 'site'],
 ])('beside Vite, %s is built, and of the kind %s', async (line, kind) => {
   const plan = await projectPlan(

@@ -134,6 +134,11 @@ describe('a rule that hides a file', () => {
     expect(await get('/')).toMatchObject({ status: 200, text: 'home' });
   });
 
+  it('ignores the case of its name', async () => {
+    const get = await site({ 'Up.html': 'secret', _redirects: '/up.html / 404!\n/DOCS/* / 404!' });
+    for (const path of ['/Up.html', '/Up', '/docs/']) expect(await get(path)).toMatchObject({ status: 404 });
+  });
+
   it('is not a redirect to another path of that file', async () => {
     const get = await site({ _redirects: '/about.html /about 301!\n/index.html https://shop.test/ 301!' });
     for (const path of ['/about', '/']) expect(await get(path)).toMatchObject({ status: 200 });
