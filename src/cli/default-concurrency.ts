@@ -29,8 +29,7 @@ export function withDefaultConcurrency({ document, inForce, isGiven, path, defau
   // The cluster does not store who set a key, so any other value counts as the user's.
   const wasDefault = inForce !== undefined && before === gunicornCapacity(inForce);
   const isLimited = Number(document['concurrency'] ?? 0) > 0;
-  const hasTarget = (document['target'] ?? defaultTarget(0)) !== defaultTarget(0);
-  if (isGiven || hasTarget || (isLimited && !wasDefault)) return unchanged();
+  if (isGiven || hasTarget(document) || (isLimited && !wasDefault)) return unchanged();
   const capacity = gunicornCapacity(document, path);
   if (capacity === undefined) {
     if (!isLimited) return unchanged();
@@ -39,22 +38,38 @@ export function withDefaultConcurrency({ document, inForce, isGiven, path, defau
     const notice = `concurrency=${before} was the limit for gunicorn, and is no longer set`;
     return { document: { ...document, concurrency: 0 }, notices: [notice] };
   }
-  const serves = `gunicorn serves ${capacity === 1 ? 'one request' : `${capacity} requests`} at a time`;
   // It may keep state in its one sandbox, or its limit was removed on purpose.
   const wasUnlimited =
     inForce === undefined
       ? !hasDefault(defaults.release, 'gunicornLimit')
       : before === 0 && runsGunicorn(inForce);
-  if (wasUnlimited && !gainsDefault(defaults, 'gunicornLimit'))
-    return unchanged(
-      `warning: ${serves}, and others wait; set concurrency=${capacity} to start sandboxes for them`,
-    );
-  const threads =
-    capacity === 1 ? '; if the application is thread-safe, add --env GUNICORN_CMD_ARGS=--threads=8' : '';
-  const notices = capacity === before ? [] : [`${serves}, so it gets concurrency=${capacity}${threads}`];
-  if (before === 0 && Number(document['max'] ?? 0) === 0)
-    notices.push('more requests start more sandboxes; if it keeps state in memory or in files, set max=1');
+  if (wasUnlimited && !gainsDefault(defaults, 'gunicornLimit')) return unchanged();
+  const notices = capacity === before ? [] : [`${serves(capacity)}, so it gets concurrency=${capacity}`];
   return { document: { ...document, concurrency: capacity }, notices };
+}
+
+/** @param document as it was deployed */
+export function concurrencyHint(document: Document, path: string | undefined): string | undefined {
+  const capacity = gunicornCapacity(document, path);
+  const limit = Number(document['concurrency'] ?? 0);
+  if (capacity === undefined) return undefined;
+  if (limit === 0 && !hasTarget(document))
+    return `warning: ${serves(capacity)}, and others wait; set concurrency=${capacity} to start sandboxes for them`;
+  if (limit !== capacity) return undefined;
+  const advice = [
+    Number(document['max'] ?? 0) === 0 &&
+      'more requests start more sandboxes; if it keeps state in memory or in files, set max=1',
+    capacity === 1 && 'if the application is thread-safe, add --env GUNICORN_CMD_ARGS=--threads=8',
+  ];
+  return advice.filter(Boolean).join('; ') || undefined;
+}
+
+function serves(capacity: number): string {
+  return `gunicorn serves ${capacity === 1 ? 'one request' : `${capacity} requests`} at a time`;
+}
+
+function hasTarget({ target = defaultTarget(0) }: Document): boolean {
+  return target !== defaultTarget(0);
 }
 
 function runsGunicorn({ command = [] }: Document): boolean {

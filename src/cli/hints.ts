@@ -4,6 +4,8 @@ import type { PutFunctionReply } from '../api/client/client.ts';
 import type { Hints } from '../packaging/kinds/hints.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Context } from './context.ts';
+import { concurrencyHint } from './default-concurrency.ts';
+import { djangoFormsHint } from './host-warnings.ts';
 import { recordHints, shownHints } from './shown-hints.ts';
 import { printable } from './terminal.ts';
 
@@ -17,6 +19,7 @@ type Reply = Pick<
   | 'generation'
   | 'unchanged'
   | 'urls'
+  | 'routeUrls'
   | 'applicationUrl'
   | 'trialStartMs'
   | 'notCloned'
@@ -26,7 +29,8 @@ type Reply = Pick<
 export interface Advised {
   readonly reply: Reply;
   readonly document: Document;
-  readonly packaged?: Pick<Packaged, 'hints' | 'kind'> | undefined;
+  readonly path?: string | undefined;
+  readonly packaged?: Pick<Packaged, 'hints' | 'kind' | 'hostSettings'> | undefined;
   /** Those of the command. */
   readonly hints?: Hints;
 }
@@ -63,15 +67,17 @@ export function tellCauses(
 }
 
 /** The most important first. */
-function hintsOf({ reply, document, packaged, hints }: Advised): Hints {
+function hintsOf({ reply, document, path, packaged, hints }: Advised): Hints {
   const { affinity, ...ofCode } = packaged?.hints ?? {};
   if (document['web'] === false) return { ...ofCode, ...hints };
   return {
     idle: idleHint(document),
+    forms: djangoFormsHint(packaged?.hostSettings, reply),
     affinity:
       document['affinityHeader'] === undefined && Number(document['max']) !== 1 ? affinity : undefined,
     ...ofCode,
     ...hints,
+    concurrency: concurrencyHint(document, path),
     resolver: packaged?.kind === 'site' ? undefined : resolverHint(reply),
     pausing: pausingHint(reply, document),
     clones: clonesHint(reply),

@@ -28,25 +28,30 @@ export function missingHostWarnings(
   ];
 }
 
-/** https://docs.djangoproject.com/en/stable/ref/settings/#allowed-hosts and #csrf-trusted-origins */
+/** https://docs.djangoproject.com/en/stable/ref/settings/#allowed-hosts */
 export function djangoWarnings(settings: HostSettings | undefined, reply: Urls): readonly string[] {
-  // An older cluster reports only the URLs by path.
-  const [byPath] = reply.urls;
-  const first = reply.applicationUrl ?? reply.routeUrls[0] ?? (byPath && (hostUrl(byPath) ?? byPath));
+  const first = settings && firstUrl(reply);
   if (settings === undefined || first === undefined) return [];
-  const { allowedHosts, trustedOrigins, hasProxyHeader } = settings;
-  const { hostname, host, origin, protocol } = new URL(first);
-  const warnings: string[] = [];
-  if (!allowedHosts.some((pattern) => pattern === '*' || isSameDomain(hostname, pattern)))
-    warnings.push(`warning: Django returns 400 at ${origin}; add "${hostname}" to ALLOWED_HOSTS`);
-  const isTrusted = trustedOrigins.some(
+  const { hostname, origin } = new URL(first);
+  if (settings.allowedHosts.some((pattern) => pattern === '*' || isSameDomain(hostname, pattern))) return [];
+  return [`warning: Django returns 400 at ${origin}; add "${hostname}" to ALLOWED_HOSTS`];
+}
+
+/** https://docs.djangoproject.com/en/stable/ref/settings/#csrf-trusted-origins */
+export function djangoFormsHint(settings: HostSettings | undefined, reply: Urls): string | undefined {
+  const first = settings && firstUrl(reply);
+  if (settings === undefined || first === undefined) return undefined;
+  const { host, origin, protocol } = new URL(first);
+  const isTrusted = settings.trustedOrigins.some(
     (one) => one.startsWith('https://') && isSameDomain(host, one.replace(/^https:\/\/\*?/, '')),
   );
-  if (protocol === 'https:' && !hasProxyHeader && !isTrusted)
-    warnings.push(
-      `warning: Django may reject forms behind HTTPS with 403; add "${origin}" to CSRF_TRUSTED_ORIGINS`,
-    );
-  return warnings;
+  if (protocol !== 'https:' || settings.hasProxyHeader || isTrusted) return undefined;
+  return `warning: Django may reject forms behind HTTPS with 403; add "${origin}" to CSRF_TRUSTED_ORIGINS`;
+}
+
+/** An older cluster reports only the URLs by path. */
+function firstUrl({ applicationUrl, routeUrls, urls: [byPath] }: Urls): string | undefined {
+  return applicationUrl ?? routeUrls[0] ?? (byPath && (hostUrl(byPath) ?? byPath));
 }
 
 /** As `django.utils.http.is_same_domain`: a pattern with a leading dot matches the domain and all names below it. */

@@ -15,6 +15,7 @@ type Document = Described['document'];
 
 interface Worker {
   readonly state: string;
+  readonly isolation?: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly machine?: Machine | undefined;
 }
@@ -50,7 +51,9 @@ export function clusterSurroundings(
         platform: platform ?? (isLocal ? own.platform : own.platform.replace(/^\w+/, 'linux')),
       };
     };
+    const selected = selectedBy(document, rows);
     return {
+      isJailed: selected.length > 0 && selected.every(({ isolation }) => isolation?.startsWith('jail')),
       workers: commonMachine(rows, document, platform) ?? (await assumed()),
       variables: variablesOf(document),
       secrets: [...new Set([...(stored ?? []), ...(listedSecrets(document) ?? [])])],
@@ -69,12 +72,7 @@ export function commonMachine(
   document: Document,
   platform: string | undefined,
 ): Machine | undefined {
-  const selector = Object.entries((document['selector'] ?? {}) as Readonly<Record<string, string>>);
-  const machines = workers
-    .filter(
-      ({ state, labels }) => state !== 'dead' && selector.every(([key, value]) => labels[key] === value),
-    )
-    .flatMap(({ machine }) => machine ?? []);
+  const machines = selectedBy(document, workers).flatMap(({ machine }) => machine ?? []);
   const platforms = [...new Set(machines.map((machine) => machine.platform))];
   const [first] = machines.toSorted(
     (one, other) => Number.parseInt(one.node, 10) - Number.parseInt(other.node, 10),
@@ -93,6 +91,13 @@ export function commonMachine(
   const target = platform ?? first.platform;
   const libraries = commonLibraries(machines.filter((one) => one.platform === target));
   return { platform: target, node: first.node, pythons, ...(libraries && { libraries }) };
+}
+
+function selectedBy(document: Document, workers: readonly Worker[]): readonly Worker[] {
+  const selector = Object.entries((document['selector'] ?? {}) as Readonly<Record<string, string>>);
+  return workers.filter(
+    ({ state, labels }) => state !== 'dead' && selector.every(([key, value]) => labels[key] === value),
+  );
 }
 
 /** The oldest C library, and each library that one of the machines lacks. */

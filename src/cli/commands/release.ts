@@ -67,8 +67,7 @@ export async function putDocument(
 
 function stateText({ function: owner, name, count, running, reason }: ProcessState): string {
   if (count > 0) return `${counted(running, 'instance')} running`;
-  if (reason === '') return `0 instances running; baton run ${owner} ${name} runs it once`;
-  return `${reason}; it runs again with the next revision, secret, restart or leader, unless you add --scale ${name}=0`;
+  return reason || `0 instances running; baton run ${owner} ${name} runs it once`;
 }
 
 /** The deployment then gets the outcome from the leader, whatever was seen here. */

@@ -1,4 +1,7 @@
-/** Warns of a project that keeps state in files. Each sandbox has its own files, and they end with it. Jails also report the files that they discard. */
+/**
+ * Warns of a project that keeps state in files. Each sandbox has its own files, and they end with it. Jails report the files that they
+ * discard, so source text counts only for workers without jails.
+ */
 import { basename, join, relative } from 'node:path';
 import { listed } from './file-choice.ts';
 import type { Surroundings } from '../kinds/project.ts';
@@ -25,11 +28,13 @@ const DATABASE_SERVER = /^(?:postgres|postgis|mysql|mariadb|mssql|sqlserver|cock
  */
 export async function stateWarnings(
   path: string,
-  surroundings: () => Promise<Pick<Surroundings, 'variables' | 'secrets'> | undefined>,
+  surroundings: () => Promise<Pick<Surroundings, 'variables' | 'secrets' | 'isJailed'> | undefined>,
 ): Promise<readonly string[]> {
-  const all = signsOfState(path);
+  const { ofFiles, ofSource } = signsOfState(path);
+  if (ofFiles.length + ofSource.length === 0) return [];
   const isOfSqlite = (sign: string): boolean => /sqlite|\.db$/.test(sign);
-  const { variables = {}, secrets = [] } = (all.some(isOfSqlite) ? await surroundings() : undefined) ?? {};
+  const { variables = {}, secrets = [], isJailed = false } = (await surroundings()) ?? {};
+  const all = [...new Set([...ofFiles, ...(isJailed ? [] : ofSource)])];
   const hasServer =
     secrets.some((name) => DATABASE_VARIABLE.test(name)) ||
     Object.entries(variables).some(
@@ -42,7 +47,7 @@ export async function stateWarnings(
   ];
 }
 
-function signsOfState(path: string): readonly string[] {
+function signsOfState(path: string): Readonly<Record<'ofFiles' | 'ofSource', readonly string[]>> {
   const isDirectory = statOf(path)?.isDirectory() === true;
   const { files, directories } = isDirectory ? ownFiles(path) : { files: [path], directories: [] };
   const own = files.filter((file) => !isForDevelopment(relative(path, file)));
@@ -51,11 +56,8 @@ function signsOfState(path: string): readonly string[] {
     .slice(0, MAX_READ_FILES)
     .map(referencesIn);
   const goModule = join(path, 'go.mod');
-  const signs = new Set([
-    ...[
-      ...Object.keys(manifestOf(path).dependencies ?? {}),
-      ...code.flatMap(({ imports }) => imports),
-    ].filter((name) => STORES.has(name)),
+  const ofFiles = [
+    ...Object.keys(manifestOf(path).dependencies ?? {}).filter((name) => STORES.has(name)),
     ...(own.includes(goModule)
       ? (headTextOf(goModule, 65_536)
           .replaceAll(/.*\/\/ indirect/g, '')
@@ -64,11 +66,14 @@ function signsOfState(path: string): readonly string[] {
     ...own
       .filter((file) => /\.(?:db|sqlite3?)$/.test(file) && headOf(file).startsWith('SQLite format 3'))
       .map((file) => basename(file)),
+    ...directories.map((directory) => `${relative(path, directory)}/`).filter((name) => UPLOADS.test(name)),
+  ];
+  const ofSource = [
+    ...code.flatMap(({ imports }) => imports).filter((name) => STORES.has(name)),
     ...code
       .flatMap(({ paths }) => paths.flatMap(({ parts }) => parts))
       .filter((part) => DATABASE_PATH.test(part))
       .map((part) => part.replace(/^(?:\.\.?\/)+/, '')),
-    ...directories.map((directory) => `${relative(path, directory)}/`).filter((name) => UPLOADS.test(name)),
-  ]);
-  return [...signs];
+  ];
+  return { ofFiles, ofSource };
 }

@@ -1,7 +1,8 @@
 /** The commands that projects name themselves: a Procfile, and the start script of package.json. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, extname, join, resolve } from 'node:path';
-import { LISTEN_ON_PORT, listeningModule } from '../node/listening-module.ts';
+import { LISTEN_ON_PORT } from '../node/listen-on-port.ts';
+import { listeningModule } from '../node/listening-module.ts';
 import { MODULE_EXTENSIONS } from '../node/manifest.ts';
 import { workspaceOf } from '../files/project-root.ts';
 import { pythonEnvironment } from '../python/python.ts';

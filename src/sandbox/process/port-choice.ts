@@ -51,11 +51,11 @@ export function portWarning(
 }
 
 /**
- * The only port that a late program has opened, from the worker's reason (start-timeout.ts). Only jails suggest --port. A port on loopback
+ * The only port that a late program has opened, from the worker's reason (start-timeout.ts). A port on loopback
  * does not count, since it may be a debugger's.
  */
 export function observedPort(reason: string): number | undefined {
-  const [, places = ''] = /listens on (.+?), but did not listen on \$PORT .*\(--port\b/.exec(reason) ?? [];
+  const [, places = ''] = /listens on (.+?), but did not listen on \$PORT /.exec(reason) ?? [];
   const ports = new Set(places.split(', ').map((place) => place.replace(/^(?:0\.0\.0\.0|\[::\]):/, '')));
   return ports.size === 1 ? portNumber([...ports][0]) : undefined;
 }

@@ -1,6 +1,7 @@
 /** The gunicorn that baton chooses gets a concurrency limit that matches its capacity. */
 import { expect, it, onTestFinished } from 'vitest';
 import {
+  concurrencyHint,
   withDefaultConcurrency,
   type Deployment,
   type Limited,
@@ -47,8 +48,8 @@ it.each([
 });
 
 it('a new limit comes with a hint for applications that keep state, unless max is set', () => {
-  expect(deployed(CHOSEN).notices.join()).toContain('set max=1');
-  expect(deployed({ ...CHOSEN, max: 1 }).notices.join()).not.toContain('set max=1');
+  expect(concurrencyHint(LIMITED, undefined)).toContain('set max=1');
+  expect(concurrencyHint({ ...LIMITED, max: 1 }, undefined)).not.toContain('set max=1');
 });
 
 it('the user’s own command, limit or target stays as it is', () => {
@@ -60,8 +61,9 @@ it('the user’s own command, limit or target stays as it is', () => {
 it('a function that runs gunicorn without a limit keeps doing so, with a warning', () => {
   expect(deployed(CHOSEN, { inForce: { ...CHOSEN, concurrency: 0 } })).toEqual({
     document: CHOSEN,
-    notices: [expect.stringContaining('set concurrency=1')],
+    notices: [],
   });
+  expect(concurrencyHint(CHOSEN, undefined)).toContain('set concurrency=1');
 });
 
 it('the limit follows later deployments', () => {

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
+import { movedServer } from '../../../src/cli/commands/observed-port.ts';
 import { tellHints, type Advised } from '../../../src/cli/hints.ts';
 import { redeploy } from '../../../src/cli/host-warnings.ts';
 import { observedPort } from '../../../src/sandbox/process/port-choice.ts';
@@ -24,6 +25,7 @@ function linesFor(facts: Partial<Advised['reply']>, keys = {}, hints = {}): stri
     generation: 1,
     unchanged: false,
     urls: ['http://127.0.0.1/function/api'],
+    routeUrls: [],
     ...facts,
   };
   const document = { runtime: 'javascript', ...keys };
@@ -108,4 +110,14 @@ test.each([
   expect(
     observedPort(`listens on ${places}, but did not listen on $PORT (1) within 1 ms; set (--port)`),
   ).toBe(port);
+});
+
+test.each([
+  [['node', 'server.js'], true],
+  [['sh', '-c', 'export PATH; exec node server.js'], true],
+  [['python3', 'server.py'], false],
+])('without jails, the server of %j is moved to $PORT, once: %s', (command, isMoved) => {
+  const keys = movedServer({ command })?.keys ?? { command };
+  expect(JSON.stringify(keys).includes('--import')).toBe(isMoved);
+  expect(movedServer(keys)).toBeUndefined();
 });

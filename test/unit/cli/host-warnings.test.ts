@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { djangoWarnings, missingHostWarnings } from '../../../src/cli/host-warnings.ts';
+import { djangoFormsHint, djangoWarnings, missingHostWarnings } from '../../../src/cli/host-warnings.ts';
 
 const at = (applicationUrl: string) => ({ applicationUrl, urls: [], routeUrls: [] });
 const NONE = { allowedHosts: [], trustedOrigins: [], hasProxyHeader: false };
@@ -33,12 +33,12 @@ describe('Django', () => {
   );
 
   it('gets the origin for its forms behind HTTPS, unless it trusts the origin or the proxy', () => {
-    const warnings = (more: object): readonly string[] =>
-      djangoWarnings({ ...NONE, allowedHosts: ['*'], ...more }, at('https://shop.example.com'));
-    expect(warnings({ trustedOrigins: ['http://shop.example.com'] })).toEqual([
-      expect.stringContaining('add "https://shop.example.com" to CSRF_TRUSTED_ORIGINS'),
-    ]);
-    expect(warnings({ trustedOrigins: ['https://*.example.com'] })).toEqual([]);
-    expect(warnings({ hasProxyHeader: true })).toEqual([]);
+    const hint = (more: object): string | undefined =>
+      djangoFormsHint({ ...NONE, ...more }, at('https://shop.example.com'));
+    expect(hint({ trustedOrigins: ['http://shop.example.com'] })).toContain(
+      'add "https://shop.example.com" to CSRF_TRUSTED_ORIGINS',
+    );
+    expect(hint({ trustedOrigins: ['https://*.example.com'] })).toBeUndefined();
+    expect(hint({ hasProxyHeader: true })).toBeUndefined();
   });
 });

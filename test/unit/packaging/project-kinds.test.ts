@@ -357,6 +357,14 @@ describe('state in files', () => {
     expect(await warningsOf(files)).toEqual([expect.stringContaining(`(${sign})`)]);
   });
 
+  it('is not guessed from source text if jails observe it', async () => {
+    const { path } = requestFor({ 'db.py': 'import sqlite3', 'shop.db': 'SQLite format 3\0' });
+    const jails = { variables: {}, secrets: [], isJailed: true };
+    expect(await stateWarnings(path, () => Promise.resolve(jails))).toEqual([
+      expect.stringContaining('(shop.db)'),
+    ]);
+  });
+
   it('is not that of tests', async () => {
     expect(await warningsOf({ 'tests/db.py': 'import sqlite3', 'app.py': '' })).toEqual([]);
   });
