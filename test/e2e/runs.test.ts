@@ -235,7 +235,7 @@ it('a Procfile runs in bash, and its tasks do not repeat', async () => {
   expect((await run(NAME, 'basename', 'a/program')).stdout).toBe('program\n');
   expect((await run(NAME, 'release')).stdout).toContain('migrated');
   expect((await logged(NAME, 'imported')).match(/imported|seeded/g)).toEqual(['imported']);
-  await cluster.json('restart', NAME);
+  expect((await cluster.run('restart', NAME)).stderr).toContain('process import: exit 0; not restarted');
   folder.write({ [`${NAME}/Procfile`]: [...lines, 'migrate: true'].join('\n') });
   expect((await deploy(NAME, {})).stderr).toContain(`baton run ${NAME} import runs it once`);
   expect((await logsOf(NAME)).match(/imported/g)).toHaveLength(1);

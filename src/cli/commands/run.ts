@@ -215,7 +215,9 @@ async function restart(context: Context, given: string): Promise<void> {
     working(context.terminal, async () => {
       context.terminal.ticker?.show(`${name}: restarting`);
       const restarted = await client.call('restartFunction', { name });
-      await demandRunningProcesses(context, client, name);
+      for (const process of await demandRunningProcesses(context, client, name))
+        if (process.count === 0 && process.reason !== '')
+          context.progress(printable(`${name}: process ${process.name}: ${process.reason}`));
       return restarted;
     }),
   );

@@ -26,6 +26,7 @@ import {
   type Tag,
 } from '../model/function.ts';
 import type { PutFunction, RouteFunction } from '../model/metadata.ts';
+import { stillFinished } from '../model/procfile.ts';
 import { settingsAfter } from '../model/settings.ts';
 import { canonical, canonicalSpec } from './canonical.ts';
 import { inheritSettled } from './settled-routes.ts';
@@ -52,6 +53,8 @@ export function deploy(
   if (current !== undefined && listed.length > 0 && clusterVersion >= CAPABILITIES.triggerLineage.replica)
     settings = { ...settings, triggers: withLineage(current, listed, revision) };
   const { from, ...traffic } = trafficAfter(current, revision, command);
+  let finished = current?.finished ?? [];
+  if (command.percent === 100) finished = stillFinished(finished, revision.spec.scaling);
   const next: FunctionRecord = {
     uid: current?.uid ?? functionUid(id),
     name,
@@ -62,7 +65,7 @@ export function deploy(
     revisions: revisions ?? [revision],
     previous: from?.previous ?? [],
     ...(settings && { settings }),
-    ...(current?.finished && { finished: current.finished }),
+    ...(finished.length > 0 && { finished }),
   };
   const whole = inheritSettled(current, withPrevious(from, next, command), clusterVersion);
   const record = pruned(whole, deployment.keep);

@@ -33,6 +33,15 @@ export function withFinished({ finished = [], ...record }: FunctionRecord, key: 
   return kept.length === 0 ? record : { ...record, finished: kept };
 }
 
+/** The finished lines after a revision takes all traffic. A line that it removes or scales up begins anew. */
+export function stillFinished(finished: readonly number[], scaling: ScalingSpec): readonly number[] {
+  return finished.filter((key) =>
+    Object.entries(scaling.processes ?? {}).some(
+      ([name, { count }]) => lineKey(scaling, name) === key && (count === 0 || isUncounted(scaling, name)),
+    ),
+  );
+}
+
 function isListed({ packaging }: ScalingSpec, fact: keyof ProcfileFacts, name: string): boolean {
   if (packaging?.includes(fact) !== true) return false;
   try {

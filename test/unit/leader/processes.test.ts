@@ -302,6 +302,14 @@ describe('a Procfile line without a count', () => {
     expect(instances(stage)).toHaveLength(1);
   });
 
+  it('keeps running when a later count is removed', () => {
+    const stage = exited(running());
+    stage.put('shop', 0, jobs(1));
+    stage.put('shop', 0, line());
+    stage.run(1_000);
+    expect(instances(stage)).toHaveLength(1);
+  });
+
   it('stays finished while its commit fails, which is repeated', () => {
     const stage = running();
     stage.losesProposals = true;
