@@ -32,6 +32,7 @@ export interface Load {
   readonly bodyBytes: number;
   /** Each request is a POST of this body. */
   readonly json?: string;
+  readonly scheme?: 'https';
 }
 
 export interface LoadResult {
@@ -59,8 +60,12 @@ export class LoadGenerator {
   }
 
   /** @throws BatonError `unavailable` when wrk fails */
-  async run(address: string, { connections, bodyBytes, json }: Load, seconds: number): Promise<LoadResult> {
-    const url = `http://${address}/${bodyBytes}`;
+  async run(
+    address: string,
+    { connections, bodyBytes, json, scheme }: Load,
+    seconds: number,
+  ): Promise<LoadResult> {
+    const url = `${scheme ?? 'http'}://${address}/${bodyBytes}`;
     const flags = ['-t', '1', '-c', `${connections}`, '-d', `${seconds}s`, '-s', this.#script];
     const body = json === undefined ? [] : ['--', json];
     try {

@@ -5,10 +5,10 @@
  * another built checkout with `--before DIR`. A third measures records, metrics and tracing in the same way (tracing.ts).
  * A fourth measures a whole request to a jailed handler, with and without TLS, and with `--before` too (whole.ts).
  * A fifth compares the runtime of handlers with Hono's Node server (runtime/measure.ts).
- * A sixth measures the cost of TLS between a data plane and a worker (tls.ts).
- * `--only proxies`, `access`, `tracing`, `whole`, `runtime` or `tls` runs one part; `--routes N` shrinks the second.
+ * A sixth measures the cost of TLS between a data plane and a worker (tls.ts). A seventh compares one data plane with three on a port (data-planes.ts).
+ * `--only proxies`, `access`, `tracing`, `whole`, `runtime`, `tls` or `data-planes` runs one part; `--routes N` shrinks the second.
  *
- * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule, the runtime or TLS costs more than wanted; or a request failed.
+ * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule, the runtime or TLS costs more than wanted; three data planes serve too little; or a request failed.
  *
  * Not measured: other hosts, uploads, many functions at once.
  */
@@ -20,6 +20,7 @@ import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson, type Bench } from '../lib/program.ts';
 import { demandPrograms } from '../lib/programs.ts';
 import { accessTable, measureAccess, meetsTarget } from './access.ts';
+import { dataPlanesTable, measureDataPlanes } from './data-planes.ts';
 import { LoadGenerator } from './load.ts';
 import { measure } from './measure.ts';
 import { startProxies, type Target } from './proxies.ts';
@@ -30,6 +31,8 @@ import { measureTls, meetsTlsTarget, tlsTable } from './tls.ts';
 import { measureTracing } from './tracing.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
 import { measureWhole, wholeTable } from './whole.ts';
+
+const PARTS = ['proxies', 'access', 'tracing', 'whole', 'runtime', 'tls', 'data-planes'];
 
 await runBench('bench:warm', async (bench) => {
   const flags = flagsOf({
@@ -47,8 +50,8 @@ await runBench('bench:warm', async (bench) => {
   const warmUp = whole('warm-up', flags['warm-up']);
   const { json, svg } = resultFiles(flags);
   const { only, before } = flags;
-  if (only !== undefined && !['proxies', 'access', 'tracing', 'whole', 'runtime', 'tls'].includes(only))
-    throw new BatonError('invalid-argument', '--only: write proxies, access, tracing, whole, runtime or tls');
+  if (only !== undefined && !PARTS.includes(only))
+    throw new BatonError('invalid-argument', `--only: write one of ${PARTS.join(', ')}`);
   const runs = (part: string): boolean => (only ?? part) === part;
   const options = { before, routes: count('routes', flags.routes), rounds: times, seconds, warmUp };
   demandPrograms('nginx', ...(runs('proxies') ? ['haproxy'] : []), 'wrk');
@@ -58,6 +61,7 @@ await runBench('bench:warm', async (bench) => {
   const path = runs('whole') ? await measureWhole(bench, options) : undefined;
   const runtime = runs('runtime') ? await measureRuntime(bench, options) : [];
   const tls = runs('tls') ? await measureTls(bench, options) : [];
+  const planes = runs('data-planes') ? await measureDataPlanes(bench, options) : undefined;
   const machine = describeMachine(bench.directory);
   if (proxies !== undefined) process.stdout.write(warmTable(proxies, machine));
   if (access.length > 0) process.stdout.write(`\n${accessTable('routes and access', access)}`);
@@ -65,16 +69,27 @@ await runBench('bench:warm', async (bench) => {
   if (path !== undefined) process.stdout.write(`\n${wholeTable(path)}`);
   if (runtime.length > 0) process.stdout.write(`\n${runtimeTable(runtime)}`);
   if (tls.length > 0) process.stdout.write(`\n${tlsTable(tls)}`);
+  if (planes !== undefined) process.stdout.write(`\n${dataPlanesTable(planes)}`);
   const ok =
+    planes?.ok !== false &&
     proxies?.ok !== false &&
     path?.ok !== false &&
     [...access, ...tracing].every(meetsTarget) &&
     runtime.every(meetsRuntimeTarget) &&
     tls.every(meetsTlsTarget);
-  const rows = [...(proxies?.rows ?? []), ...access, ...tracing, ...(path?.rows ?? []), ...runtime, ...tls];
+  const rows = [
+    proxies?.rows ?? [],
+    access,
+    tracing,
+    path?.rows ?? [],
+    runtime,
+    tls,
+    planes?.rows ?? [],
+  ].flat();
   writeJson(json, {
     ...proxies,
     ...path,
+    ...planes,
     ok,
     rows,
     rounds: times,

@@ -25,7 +25,8 @@ import { ClusterLink, refusalOf } from './cluster-link.ts';
 import { natsConfOf, type Documents } from './documents.ts';
 import { completeFounding } from './founding.ts';
 import { publicKeysOf } from './keys.ts';
-import { hostCommand, type HostPaths } from './paths.ts';
+import { hostCommand, keeperSocket, type HostPaths } from './paths.ts';
+import { PortKeeper } from './port-keeper.ts';
 import {
   acceptedSettingsFile,
   receivedFile,
@@ -69,6 +70,7 @@ export class Agent {
   #applied: Received | undefined;
   #status: AgentStatus;
   #isDuplicated = false;
+  #keeper: PortKeeper | undefined;
   #tending: Promise<void> | undefined;
   /** Closes the connection to this host's NATS server, whose stop would wait for it. */
   readonly #retiring = new AbortController();
@@ -94,6 +96,7 @@ export class Agent {
   /** Until the signal aborts, or the host is removed. */
   async run(): Promise<void> {
     const { paths, record, logger, signal, version } = this.#options;
+    this.#keepPorts();
     this.#report({});
     logger.info({ version }, 'agent is up');
     const work = async (): Promise<void> => {
@@ -113,12 +116,27 @@ export class Agent {
       if (!signal.aborted) throw error;
     } finally {
       this.#link.close();
+      this.#keeper?.close();
     }
     if (signal.aborted) await this.#tending;
   }
 
   get #isRemoved(): boolean {
     return this.#status.state === 'removed';
+  }
+
+  #keepPorts(): void {
+    const { paths, record, logger } = this.#options;
+    try {
+      this.#keeper = new PortKeeper({
+        path: keeperSocket(paths),
+        gid: record.account?.gid,
+        clock: systemClock,
+        onGivenUp: (addresses) => logger.warn({ addresses }, 'no data plane has started; closing the ports'),
+      });
+    } catch (error) {
+      logger.warn(fieldsOf(error), 'cannot keep the ports open while a data plane restarts');
+    }
   }
 
   /** HA4 */
@@ -151,6 +169,7 @@ export class Agent {
       }
       failures.end();
       this.#applied = received;
+      if (!config.run.includes('data-plane')) this.#keeper?.release();
       this.#tendNats();
       const certificatesUntil = new Date(certificates.expiresMs).toISOString();
       logger.info({ version: config.version, run: config.run, certificatesUntil }, 'configuration applied');

@@ -2,6 +2,7 @@
 import type { HostConfig, ReplicaHostConfig } from '../../src/api/client/client.ts';
 import { isLoopback } from '../../src/config/common.ts';
 import { joinHostPort } from '../../src/lib/host-port.ts';
+import { dataPlaneIdsOf } from '../../src/lib/ids.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import {
   controlPlaneFile,
@@ -86,7 +87,8 @@ export function natsConfOf(
   const users = (prefix: string, key: 'replica' | 'dataPlane' | 'worker'): NatsUser[] =>
     replica.users.flatMap((user) => {
       const password = user.passwords?.[key] ?? '';
-      return password === '' ? [] : [{ id: prefix + user.number, password }];
+      const ids = key === 'dataPlane' ? dataPlaneIdsOf(user.number, user.dataPlanes) : [prefix + user.number];
+      return password === '' ? [] : ids.map((id) => ({ id, password }));
     });
   return {
     cluster,

@@ -1,5 +1,6 @@
 /** Waits until a host's processes serve, and explains why they do not. */
 import { systemClock } from '../../src/adapters/system/clock.ts';
+import type { DataPlaneFile } from '../../src/config/data-plane.ts';
 import { readDocument } from '../../src/config/parse.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { joinHostPort } from '../../src/lib/host-port.ts';
@@ -7,14 +8,21 @@ import { limits } from '../../src/lib/limits.ts';
 import { until } from '../../src/lib/waiting.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { Identity } from '../../src/tls/identity.ts';
-import { PORTS, type Unit } from '../deployment/site.ts';
+import { PORTS } from '../deployment/site.ts';
 import { getText } from '../get.ts';
 import { untilJetStreamLeads } from '../nats/lone-server.ts';
 import { natsConfOf, nearHost } from './documents.ts';
 import { withProgress, type Surroundings } from './machine.ts';
 import { servicesOf } from './manager.ts';
 import { natsPid } from './nats-reload.ts';
-import { configFile, tlsDirectory, unitsOf, type HostPaths } from './paths.ts';
+import {
+  configFile,
+  isDataPlane,
+  processesOf,
+  tlsDirectory,
+  type HostPaths,
+  type HostProcess,
+} from './paths.ts';
 import { demandNotRemoved, receivedFile, statusFile, type AgentStatus, type HostRecord } from './record.ts';
 import type { Service } from './services.ts';
 
@@ -37,10 +45,11 @@ type Check = () => Promise<Unmet | undefined> | Unmet | undefined;
 
 const nameOf = (service: Service): string => (service === 'host' ? 'the agent' : service);
 
-async function isReady(paths: HostPaths, record: HostRecord, unit: Unit): Promise<boolean> {
+export async function isReady(paths: HostPaths, record: HostRecord, unit: HostProcess): Promise<boolean> {
   if (unit === 'nats') return natsPid(paths) !== undefined && hasQueue(paths, record);
   const isReplica = unit === 'control-plane';
-  const { admin } = readDocument(configFile(paths, unit)) as { admin?: { host: string; port: number } };
+  const keys = readDocument(configFile(paths, unit)) as Partial<Pick<DataPlaneFile, 'admin' | 'sharedPorts'>>;
+  const admin = keys.sharedPorts?.ownAdmin ?? keys.admin;
   const host = admin === undefined || admin.host === record.listenHost ? nearHost(record) : admin.host;
   const url = `${isReplica ? 'https' : 'http'}://${joinHostPort(host, admin?.port ?? PORTS.http)}/readyz`;
   const identity = isReplica ? new Identity(filesIn(tlsDirectory(paths, unit))) : undefined;
@@ -60,7 +69,7 @@ async function hasQueue(paths: HostPaths, record: HostRecord): Promise<boolean> 
   );
 }
 
-function readiness(paths: HostPaths, record: HostRecord, unit: Unit): Check {
+function readiness(paths: HostPaths, record: HostRecord, unit: HostProcess): Check {
   return async () =>
     (await isReady(paths, record, unit)) ? undefined : { service: unit, line: `${unit} to become ready` };
 }
@@ -78,9 +87,19 @@ function agentCheck(paths: HostPaths, isMet: (status: AgentStatus) => boolean): 
 export function untilServing(at: Surroundings, record: HostRecord, staleRun?: string): Promise<void> {
   const isActive = ({ run, state }: AgentStatus): boolean =>
     run !== staleRun && (state === 'active' || state === 'restarting');
-  const ready = unitsOf(record.isReplica).map((unit) => readiness(at.paths, record, unit));
+  const ready = processesOf(record).map((unit) => readiness(at.paths, record, unit));
   const patienceMs = (): number => (at.machine.isBusy() ? limits.hostBusyWaitMs : limits.hostWaitMs);
   return untilAllPass(at, record, [agentCheck(at.paths, isActive), ...ready], patienceMs);
+}
+
+/** For processes that have just been restarted. */
+export function untilReady(
+  at: Surroundings,
+  record: HostRecord,
+  names: readonly HostProcess[],
+): Promise<void> {
+  const checks = names.map((name) => readiness(at.paths, record, name));
+  return untilAllPass(at, record, checks, () => limits.hostHealthMs, names);
 }
 
 /** Restarts one process. The agent is healthy once it has applied its configuration. */
@@ -91,7 +110,7 @@ export async function restartUntilHealthy(
 ): Promise<void> {
   const { paths } = at;
   const staleRun = statusFile.read(paths)?.run;
-  const after = service === 'data-plane' ? ' after its running asynchronous calls' : '';
+  const after = isDataPlane(service) ? ' after its running asynchronous calls' : '';
   await withProgress(at.progress, `restarting ${nameOf(service)}${after}`, () =>
     servicesOf(at, record).restart(service),
   );
@@ -109,7 +128,7 @@ async function untilAllPass(
   record: HostRecord,
   checks: readonly Check[],
   patienceMs: () => number,
-  watched: readonly Service[] = ['host', ...unitsOf(record.isReplica)],
+  watched: readonly Service[] = ['host', ...processesOf(record)],
 ): Promise<void> {
   const services = servicesOf(at, record);
   const failure = async (service: Service, message: string): Promise<BatonError> =>

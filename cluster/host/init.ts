@@ -32,6 +32,7 @@ const DEFAULT_LIFETIME_MS = 90 * 86_400_000;
 export interface InitOptions extends Pick<HostRecord, 'address' | 'usesSystemd' | 'isolation'> {
   readonly name: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
+  readonly dataPlanes?: number | undefined;
   /** The directory of a cluster with static files. */
   readonly adopt?: string | undefined;
 }
@@ -68,7 +69,12 @@ export async function initHost(at: Surroundings, options: InitOptions): Promise<
       ? founding
       : adoptingFirst(at, kind, { address, name, directory: adopt, ...lifetime });
   const isRepeated = recordFile.read(paths)?.publicAddress === address;
-  const record = await setUp(at, kind, isRepeated ? undefined : address, enrolment);
+  const record = await setUp(
+    at,
+    kind,
+    { address: isRepeated ? undefined : address, dataPlanes: options.dataPlanes },
+    enrolment,
+  );
   const config = receivedFile.read(paths)?.config;
   if (name !== undefined && name !== config?.cluster)
     throw alreadySetUp(paths, `for the cluster ${config?.cluster}`);

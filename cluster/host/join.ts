@@ -18,6 +18,7 @@ export interface JoinOptions extends Pick<HostRecord, 'usesSystemd' | 'isolation
   /** The address of a replica host. */
   readonly server: string;
   readonly token: string;
+  readonly dataPlanes?: number | undefined;
   /** Undefined: this host's address on its connection to the server. */
   readonly address: string | undefined;
 }
@@ -53,11 +54,11 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
     },
   });
   const kind = { origin: 'join', usesSystemd, isolation, isReplica, isAdopted } as const;
-  const { address } = options;
+  const { address, dataPlanes } = options;
   const enrolment = isAdopted
     ? adoptingNext(at, kind, { address, joining, dryRun: (planned) => request(planned, true) })
     : joining(address);
-  const record = await setUp(at, kind, address, enrolment);
+  const record = await setUp(at, kind, { address, dataPlanes }, enrolment);
   const config = receivedFile.read(paths)?.config;
   const trusted = certificatesIn(record.authority + (config?.authorities ?? '')).map(fingerprintOf);
   if (!trusted.includes(fingerprint))

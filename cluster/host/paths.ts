@@ -1,6 +1,8 @@
 /** The places of a host's files. Releases of different versions share them, so they never change. */
 import { join, resolve } from 'node:path';
 import { DEFAULT_KEY_FILE } from '../../src/config/key-file.ts';
+import { limits } from '../../src/lib/limits.ts';
+import { pauseFileOf } from '../../src/os/kept-ports.ts';
 import type { Unit } from '../deployment/site.ts';
 
 export interface HostPaths {
@@ -53,26 +55,58 @@ function pathsOf(
   return { config, state, installation, agent: join(state, 'host'), current: join(installation, 'current') };
 }
 
+export type DataPlaneService = 'data-plane' | `data-plane-${number}`;
+/** A process with a configuration file. */
+export type HostProcess = Unit | DataPlaneService;
+
+/** @param position 1 for the first */
+export const dataPlaneAt = (position: number): DataPlaneService =>
+  position === 1 ? 'data-plane' : `data-plane-${position}`;
+
+/** All that a host can have. */
+export const DATA_PLANES: readonly DataPlaneService[] = Array.from(
+  { length: limits.dataPlanesPerHost },
+  (_, i) => dataPlaneAt(i + 1),
+);
+
+export const isDataPlane = (name: string): name is DataPlaneService => name.startsWith('data-plane');
+
+/** The role of a process. */
+export const unitOf = (name: HostProcess): Unit => (isDataPlane(name) ? 'data-plane' : name);
+
 /** In the order in which they start. */
 export const UNITS: readonly Unit[] = ['nats', 'control-plane', 'data-plane', 'worker'];
 /** The data plane's last requests need the worker's sandboxes, and all need NATS. */
-export const STOP_ORDER: readonly Unit[] = ['data-plane', 'worker', 'control-plane', 'nats'];
+export const STOP_ORDER: readonly HostProcess[] = [...DATA_PLANES, 'worker', 'control-plane', 'nats'];
 
 export const unitsOf = (isReplica: boolean): readonly Unit[] =>
   isReplica ? UNITS : ['data-plane', 'worker'];
 
-export const configFile = ({ config }: HostPaths, unit: Unit): string =>
+/** Its units, with each of its data planes. */
+export function processesOf(host: {
+  readonly isReplica: boolean;
+  readonly dataPlanes?: number;
+}): HostProcess[] {
+  return unitsOf(host.isReplica).flatMap<HostProcess>((unit) =>
+    unit === 'data-plane' ? DATA_PLANES.slice(0, host.dataPlanes ?? 1) : unit,
+  );
+}
+
+export const configFile = ({ config }: HostPaths, unit: HostProcess): string =>
   join(config, unit === 'nats' ? 'nats.conf' : `${unit}.yaml`);
 
 export const tlsDirectory = ({ config }: HostPaths, unit: Unit): string => join(config, 'tls', unit);
 
-export const stateDirectory = ({ state }: HostPaths, unit: Unit): string => join(state, unit);
+export const stateDirectory = ({ state }: HostPaths, unit: HostProcess): string => join(state, unit);
 
 export const settingsFile = ({ config }: HostPaths): string => join(config, 'settings.yaml');
 export const contextFile = ({ config }: HostPaths): string => join(config, 'context.yaml');
 export const peersFile = ({ config }: HostPaths): string => join(config, 'tls/peers');
 export const secretsKeyFile = ({ config }: HostPaths): string => join(config, DEFAULT_KEY_FILE);
 export const clusterKeyFile = ({ config }: HostPaths): string => join(config, 'keys/cluster.key');
+
+/** Leads to port-keeper.ts. The data planes cannot enter the agent's directory. */
+export const keeperSocket = ({ state }: HostPaths): string => join(state, 'ports.sock');
 
 /** Has the log and the pid of each process, without systemd. */
 export const logsDirectory = ({ state }: HostPaths): string => join(state, 'processes');
@@ -84,6 +118,9 @@ export function filesOfHost(paths: HostPaths): string[] {
       [configFile, tlsDirectory, stateDirectory].map((pathOf) => pathOf(paths, unit)),
     ),
     ...[contextFile, peersFile, secretsKeyFile, clusterKeyFile, logsDirectory].map((pathOf) => pathOf(paths)),
+    ...DATA_PLANES.slice(1).flatMap((name) => [configFile(paths, name), stateDirectory(paths, name)]),
+    keeperSocket(paths),
+    pauseFileOf(keeperSocket(paths)),
     `${contextFile(paths)}.lock`,
   ];
 }

@@ -25,6 +25,10 @@ export interface HostRecord {
   readonly isAdopted?: boolean;
   /** It serves ports 443 and 80 unless its settings differ. Absent: it was adopted, or set up without root or by release 0.3. */
   readonly isPublic?: boolean;
+  /** Absent: one. */
+  readonly dataPlanes?: number;
+  /** The number that `init` or `join` changes to, once the host serves. */
+  readonly plannedDataPlanes?: number;
   readonly address: string;
   /** The address that `init` was given, if NAT maps it to `address`. */
   readonly publicAddress?: string;

@@ -7,7 +7,7 @@ import { sleep } from '../../src/lib/waiting.ts';
 import { restartUntilHealthy, untilServing } from './health.ts';
 import { steady, type Surroundings } from './machine.ts';
 import { servicesOf } from './manager.ts';
-import { hostCommand, logsDirectory, settingsFile, UNITS } from './paths.ts';
+import { hostCommand, logsDirectory, processesOf, settingsFile, unitOf } from './paths.ts';
 import {
   acceptedSettingsFile,
   failedSettingsFile,
@@ -67,7 +67,7 @@ async function start(at: Surroundings, record: HostRecord): Promise<Supervisor |
     const hasRun = statusFile.read(paths)?.isApplied === true;
     if (!hasRun) await services.install();
     const wanted = hasRun ? (receivedFile.read(paths)?.config?.run ?? []) : [];
-    await services.start(['host', ...UNITS.filter((unit) => wanted.includes(unit))]);
+    await services.start(['host', ...processesOf(record).filter((name) => wanted.includes(unitOf(name)))]);
     return undefined;
   }
   const pid = await supervisorPid(paths);

@@ -1,8 +1,8 @@
 /** The manager of a host's processes: systemd, or the supervisor of `--no-systemd`. */
-import type { Unit } from '../deployment/site.ts';
+import type { HostProcess } from './paths.ts';
 
 /** `host` is the agent. */
-export type Service = Unit | 'host';
+export type Service = HostProcess | 'host';
 
 /** Each method can be repeated. */
 export interface Services {

@@ -10,7 +10,7 @@ import { restartUntilHealthy, untilServing } from './health.ts';
 import { publicKeysOf } from './keys.ts';
 import { steady, type Surroundings } from './machine.ts';
 import { servicesOf } from './manager.ts';
-import { unitsOf, type HostPaths } from './paths.ts';
+import { DATA_PLANES, processesOf, type HostPaths } from './paths.ts';
 import {
   acceptedSettingsFile,
   memberRecord,
@@ -112,6 +112,9 @@ async function restartAt(
     receivedFile.write(paths, wanted);
     const settings = acceptedSettingsFile.read(paths) ?? {};
     await writeHostFiles(paths, updateRecord(paths, place), { ...wanted, settings });
+    // A data plane that still listens at the previous host would block the ports of the others. The agent starts them again.
+    if (place.listenHost !== before.listenHost)
+      await Promise.all(DATA_PLANES.slice(0, before.dataPlanes ?? 1).map((name) => services.stop(name)));
     if (before.isReplica) {
       at.progress('restarting nats …');
       await services.restart('nats');
@@ -120,7 +123,6 @@ async function restartAt(
     await services.start(['host']);
   }
   const record = { ...before, ...place };
-  for (const unit of unitsOf(record.isReplica))
-    if (unit !== 'nats') await restartUntilHealthy(at, record, unit);
+  for (const unit of processesOf(record)) if (unit !== 'nats') await restartUntilHealthy(at, record, unit);
   await untilServing(at, record);
 }

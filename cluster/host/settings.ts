@@ -33,8 +33,8 @@ const REPLACEABLE =
   /^(?:[\w-]+\.(?:admin\.|queue\.elastic$)|worker\.(?:ports\.|callerUrl$)|data-plane\.(?:caller\.port|public|advertiseUrl)$)/;
 /** The cluster's certificate stays first: functions and clients that call the host's address trust only the cluster's authority. */
 const APPENDED = 'data-plane.caller.tls';
-/** Absent from the generated files, since the processes' defaults are needed. */
-const RESERVED = /^(?:control-plane\.secretsKeyFile|worker\.listenHost)$/;
+/** Absent from the generated files, since the processes' defaults are needed, or added after the settings. */
+const RESERVED = /^(?:control-plane\.secretsKeyFile|worker\.listenHost|data-plane\.sharedPorts)$/;
 
 const section = z.record(z.string(), z.unknown(), 'not a map of keys').nullish();
 const sections = z.strictObject({ 'control-plane': section, 'data-plane': section, worker: section });

@@ -11,6 +11,8 @@ import { newHostSecret } from '../../src/api/client/credentials.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { demandFreePorts, demandSystem, listenHostFor, warnOfPublicPorts } from './checks.ts';
 import { refusalOf } from './cluster-link.ts';
+import { ownPortsAt, RELAY_PORT } from './data-plane-files.ts';
+import { defaultDataPlanes, demandRoomFor, furtherPorts } from './data-planes.ts';
 import type { Documents } from './documents.ts';
 import { erase } from './erase.ts';
 import { makePrivateDirectory, writePrivate } from './files.ts';
@@ -38,15 +40,22 @@ export interface Enrolment {
   enrol(record: HostRecord, settings: Documents): Promise<void>;
 }
 
-/** @param address undefined: any @returns at once on a host that is set up */
+/** Undefined: any. */
+interface Asked {
+  readonly address: string | undefined;
+  readonly dataPlanes: number | undefined;
+}
+
+/** @returns at once on a host that is set up */
 export async function setUp(
   at: Surroundings,
   kind: HostKind,
-  address: string | undefined,
+  { address, dataPlanes }: Asked,
   enrolment: Enrolment,
 ): Promise<HostRecord> {
   const { paths } = at;
   demandSystem(at, kind);
+  if (dataPlanes !== undefined) demandRoomFor(dataPlanes, kind.isReplica, '--data-planes');
   const before = recordFile.read(paths);
   if (before !== undefined) demandSame(paths, before, { ...kind, address: address ?? before.address });
   if (before?.stage === 'member') return before;
@@ -63,10 +72,12 @@ export async function setUp(
     ...kind,
     ...place,
     listenHost,
+    plannedDataPlanes: dataPlanes ?? (kind.isAdopted === true ? 1 : defaultDataPlanes(kind.isReplica)),
   };
   const first = existsSync(settingsFile(paths)) ? undefined : enrolment.settings?.(record);
   const { settings, ports, publicPorts } = checkSettings(paths, record, first);
-  await enrolment.check(record, () => demandFreePorts(listenHost, ports));
+  const needed = [...ports, RELAY_PORT, ownPortsAt(1).admin, ...furtherPorts(1, dataPlanes ?? 1)];
+  await enrolment.check(record, () => demandFreePorts(listenHost, needed));
   if (kind.isAdopted !== true) await warnOfPublicPorts(at, listenHost, publicPorts);
   if (kind.isolation === 'none')
     at.progress('warning: without jails, functions can read this host’s credentials');

@@ -17,7 +17,7 @@ import { sendSignal, startDetached, stopProcess, type Command } from '../process
 import { keepRunning, type Exited, type RestartPolicy } from '../restarts.ts';
 import { makePrivateDirectory } from './files.ts';
 import { memoryEnvironment } from './memory.ts';
-import { configFile, logsDirectory, STOP_ORDER, type HostPaths } from './paths.ts';
+import { configFile, DATA_PLANES, logsDirectory, STOP_ORDER, unitOf, type HostPaths } from './paths.ts';
 import type { Service } from './services.ts';
 import { serviceDirectory, socketPath, type SupervisorReply } from './supervised.ts';
 
@@ -83,7 +83,9 @@ export class Supervisor {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    for (const name of ALL) await this.#operate('stop', name);
+    await this.#operate('stop', 'host');
+    await Promise.all(DATA_PLANES.map((name) => this.#operate('stop', name)));
+    for (const name of STOP_ORDER) await this.#operate('stop', name);
     clearInterval(this.#rotation);
     this.#server.close();
     this.#guardian.stdin.end();
@@ -213,7 +215,7 @@ function commandOf(paths: HostPaths, name: Service): Command {
   }
   const config = ['--config', configFile(paths, name)];
   const env = memoryEnvironment(name, existsSync(configFile(paths, 'control-plane')));
-  if (name !== 'nats') return { file: baton, args: [name, ...config], env: { NODE_OPTIONS, ...env } };
+  if (name !== 'nats') return { file: baton, args: [unitOf(name), ...config], env: { NODE_OPTIONS, ...env } };
   const path = `PATH=${join(current, 'bin')}:${process.env['PATH'] ?? '/usr/bin:/bin'}`;
   return {
     file: '/usr/bin/env',

@@ -6,7 +6,7 @@ import type { Host } from '../provision/host.ts';
 import { remove, removeIfEmpty, textOf, writeIfChanged } from './files.ts';
 import { attempt, LAST_LINES, run } from './machine.ts';
 import { memoryEnvironment } from './memory.ts';
-import { STOP_ORDER, unitsOf, type HostPaths } from './paths.ts';
+import { DATA_PLANES, processesOf, STOP_ORDER, unitOf, type HostPaths } from './paths.ts';
 import type { HostRecord } from './record.ts';
 import type { Service, Services } from './services.ts';
 
@@ -22,20 +22,22 @@ export const unitName = (service: Service): string => `baton-${service}.service`
 const templateOf = (name: string): string =>
   readFileSync(join(packageRoot(), 'deploy/systemd', name), 'utf8');
 
+type Installed = Pick<HostRecord, 'isReplica' | 'isolation' | 'dataPlanes'>;
+
 export class Systemd implements Services {
   readonly #machine: Host;
   readonly #paths: HostPaths;
-  readonly #record: Pick<HostRecord, 'isReplica' | 'isolation'>;
+  readonly #record: Installed;
 
-  constructor(machine: Host, paths: HostPaths, record: Pick<HostRecord, 'isReplica' | 'isolation'>) {
+  constructor(machine: Host, paths: HostPaths, record: Installed) {
     this.#machine = machine;
     this.#paths = paths;
     this.#record = record;
   }
 
   async install(): Promise<void> {
-    const { isReplica, isolation } = this.#record;
-    const files = (['host', ...unitsOf(isReplica)] as const).map((service) => ({
+    const { isolation, dataPlanes = 1 } = this.#record;
+    const files = (['host', ...processesOf(this.#record)] as const).map((service) => ({
       name: unitName(service),
       text: this.#unitText(service),
     }));
@@ -46,8 +48,17 @@ export class Systemd implements Services {
       mkdirSync(dirname(path), { recursive: true });
       writeIfChanged(path, HEADER + text, 0o644);
     }
+    for (const service of DATA_PLANES.slice(dataPlanes)) {
+      if (!this.#isOurs(unitName(service))) continue;
+      await this.stop(service);
+      remove(join(this.#paths.units, unitName(service)));
+    }
     // Also without a change: an earlier attempt may have ended here.
     await this.#systemctl('daemon-reload');
+  }
+
+  #isOurs(name: string): boolean {
+    return textOf(join(this.#paths.units, name))?.startsWith(HEADER) === true;
   }
 
   #unitText(service: Service): string {
@@ -57,7 +68,8 @@ export class Systemd implements Services {
       ...memoryEnvironment(service, this.#record.isReplica),
     };
     const lines = Object.entries(env).map(([name, value]) => `Environment=${name}=${value}\n`);
-    return templateOf(join(service === 'host' ? 'host' : '', unitName(service)))
+    return templateOf(service === 'host' ? join('host', unitName(service)) : unitName(unitOf(service)))
+      .replaceAll(/(?<=(?:--config \/etc\/|StateDirectory=)baton\/)data-plane/g, service)
       .replaceAll('/opt/baton/', () => `${current}/`)
       .replaceAll('/usr/local/bin/baton', () => `${current}/bin/baton`)
       .replace('[Service]\n', () => `[Service]\n${lines.join('')}`);
@@ -65,11 +77,10 @@ export class Systemd implements Services {
 
   async uninstall(): Promise<void> {
     const { units } = this.#paths;
-    const isOurs = (name: string): boolean => textOf(join(units, name))?.startsWith(HEADER) === true;
-    const services = (['host', ...STOP_ORDER] as const).filter((service) => isOurs(unitName(service)));
+    const services = (['host', ...STOP_ORDER] as const).filter((service) => this.#isOurs(unitName(service)));
     for (const service of services) await this.stop(service);
     const names = services.map(unitName);
-    for (const name of [...names, WITHOUT_JAILS].filter(isOurs)) remove(join(units, name));
+    for (const name of [...names, WITHOUT_JAILS]) if (this.#isOurs(name)) remove(join(units, name));
     removeIfEmpty(dirname(join(units, WITHOUT_JAILS)));
     await this.#systemctl('daemon-reload');
     // It fails for units that have not failed, which systemd has already forgotten.

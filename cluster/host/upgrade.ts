@@ -3,18 +3,21 @@
  *
  *   UP1  nothing is drained or restarted before the new release has run, and the leader has agreed;
  *   UP2  once the link is switched, the command ends with all processes on the new release, or on the last healthy one;
- *   UP3  the worker is uncordoned however the command ends. If it is killed, the leader does that later.
+ *   UP3  the worker is uncordoned however the command ends. If it is killed, the leader does that later;
+ *   UP4  the only worker stops while no data plane serves. A running request could not call another function any more.
  */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { orderOf } from '../../src/lib/defaults.ts';
 import { BatonError, explain, isBatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
+import { pauseFileOf } from '../../src/os/kept-ports.ts';
 import { ClusterLink, untilDone } from './cluster-link.ts';
 import { namesIn, remove, setLink } from './files.ts';
-import { restartUntilHealthy } from './health.ts';
-import { attempt, steady, type Surroundings } from './machine.ts';
+import { restartUntilHealthy, untilReady } from './health.ts';
+import { attempt, steady, withProgress, type Surroundings } from './machine.ts';
 import { servicesOf } from './manager.ts';
 import { natsPid } from './nats-reload.ts';
-import { hostCommand, unitsOf, type HostPaths } from './paths.ts';
+import { DATA_PLANES, hostCommand, keeperSocket, type HostPaths, type HostProcess } from './paths.ts';
 import { memberRecord, receivedFile, withHostLock, type HostRecord } from './record.ts';
 import { batonIn, makeCurrent, natsServerIn, previousLink, pruneReleases, releasesOf } from './release.ts';
 import { stageRelease } from './stage.ts';
@@ -44,6 +47,10 @@ export async function upgradeHost(at: Surroundings, given: string, isForced: boo
     try {
       const release = await stageRelease(at, given, record.isReplica);
       const [from, to] = await Promise.all([versionOf(at, healthy), versionOf(at, release)]);
+      if ((record.dataPlanes ?? 1) > 1 && orderOf(to) < orderOf('0.6'))
+        throw new BatonError('unsupported', `baton ${to} runs only one data plane on a host`, {
+          hint: `first run ${hostCommand(paths, 'set-data-planes 1')}`,
+        });
       await prepareRestart(at, change);
       at.signal.addEventListener('abort', () =>
         at.progress('the restarts have begun, and are completed first'),
@@ -114,8 +121,34 @@ async function switchOver(
 /** The agent goes first, since it writes the files and units of its release. */
 async function restartAll(at: Surroundings, record: HostRecord): Promise<void> {
   await restartUntilHealthy(at, record, 'host');
-  for (const unit of unitsOf(record.isReplica))
-    if (unit !== 'nats' || !runsCurrentNats(at.paths)) await restartUntilHealthy(at, record, unit);
+  if (record.isReplica) {
+    if (!runsCurrentNats(at.paths)) await restartUntilHealthy(at, record, 'nats');
+    await restartUntilHealthy(at, record, 'control-plane');
+  }
+  const dataPlanes = DATA_PLANES.slice(0, record.dataPlanes ?? 1);
+  const isOnlyHost = receivedFile.read(at.paths)?.config?.replica?.users.length === 1;
+  if (isOnlyHost) return restartWhileCallersWait(at, record, dataPlanes);
+  for (const name of [...dataPlanes, 'worker'] as const) await restartUntilHealthy(at, record, name);
+}
+
+/** UP4. Nothing stays stopped if this command is killed. */
+async function restartWhileCallersWait(
+  at: Surroundings,
+  record: HostRecord,
+  dataPlanes: readonly HostProcess[],
+): Promise<void> {
+  const services = servicesOf(at, record);
+  const pause = pauseFileOf(keeperSocket(at.paths));
+  writeFileSync(pause, '');
+  try {
+    await withProgress(at.progress, 'restarting data-plane after its running asynchronous calls', () =>
+      Promise.all(dataPlanes.map((name) => services.restart(name))),
+    );
+    await withProgress(at.progress, 'restarting worker', () => services.restart('worker'));
+  } finally {
+    remove(pause);
+  }
+  await untilReady(at, record, [...dataPlanes, 'worker']);
 }
 
 function runsCurrentNats(paths: HostPaths): boolean {

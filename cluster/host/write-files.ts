@@ -15,7 +15,8 @@ import { joinHostPort } from '../../src/lib/host-port.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { PORTS } from '../deployment/site.ts';
 import { renderNatsConf } from '../nats/render.ts';
-import { natsConfOf, replicaHosts, type Documents, type Section } from './documents.ts';
+import { dataPlaneFiles, RELAY_PORT } from './data-plane-files.ts';
+import { natsConfOf, nearHost, replicaHosts, type Documents } from './documents.ts';
 import { jsonText, textOf, writePrivate } from './files.ts';
 import { FIELD_OF } from './keys.ts';
 import { pidFileFor } from './nats-reload.ts';
@@ -29,6 +30,7 @@ import {
   tlsDirectory,
   unitsOf,
   type HostPaths,
+  type HostProcess,
 } from './paths.ts';
 import type { HostRecord } from './record.ts';
 import { withSettings } from './settings.ts';
@@ -45,10 +47,9 @@ const HEADER = '# Written by baton host, which replaces it. Your own settings be
 const lines = (texts: readonly string[]): string => texts.map((text) => `${text}\n`).join('');
 
 export async function writeHostFiles(paths: HostPaths, record: HostRecord, wanted: Wanted): Promise<void> {
-  const { config, certificates, settings } = wanted;
+  const { config, certificates } = wanted;
   const { replica } = config;
   const units = unitsOf(replica !== undefined);
-  const documents = Object.entries(withSettings(paths, record, config, settings));
   const files: File[] = [
     ...units.map((unit): File => [filesIn(tlsDirectory(paths, unit)).ca, config.authorities]),
     [peersFile(paths), lines(config.peers)],
@@ -57,13 +58,35 @@ export async function writeHostFiles(paths: HostPaths, record: HostRecord, wante
       certificates.chains?.[FIELD_OF[unit]] ?? '',
     ]),
     ...(replica === undefined ? [] : [...keyFiles(paths, replica), natsFile(paths, record, wanted, replica)]),
-    ...documents.map(([name, keys]): File => [configFile(paths, name as Section), HEADER + jsonText(keys)]),
+    ...configurations(paths, record, wanted).map(([name, keys]): File => [
+      configFile(paths, name),
+      HEADER + jsonText(keys),
+    ]),
   ];
   for (const [path, text] of files) writePrivate(path, text, record.account?.gid);
   if (replica === undefined) return;
   // NATS does not create the directory of its pid file. Under systemd, StateDirectory gives it to the unit's user.
   mkdirSync(stateDirectory(paths, 'nats'), { recursive: true, mode: 0o700 });
   await writeContext(paths, record, config);
+}
+
+function configurations(
+  paths: HostPaths,
+  record: HostRecord,
+  { config, settings }: Wanted,
+): (readonly [HostProcess, object])[] {
+  const {
+    'control-plane': replica,
+    'data-plane': dataPlane = {},
+    worker,
+  } = withSettings(paths, record, config, settings);
+  const own: { callerUrl?: unknown } = settings.worker ?? {};
+  const callerUrl = own.callerUrl ?? `tls://${joinHostPort(nearHost(record), RELAY_PORT)}`;
+  return [
+    ...(replica === undefined ? [] : [['control-plane', replica] as const]),
+    ...dataPlaneFiles(paths, record, config.number, dataPlane),
+    ['worker', { ...worker, callerUrl }],
+  ];
 }
 
 /** Lets root's commands on this host reach the cluster. */

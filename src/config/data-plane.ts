@@ -43,6 +43,18 @@ export interface PublicKey {
   readonly advertiseHttpPort?: number | undefined;
 }
 
+/** `baton host` writes it. */
+export interface SharedPortsKey {
+  /** The Unix socket of the agent, which keeps `caller`, `public`, `admin` and `relay` open. */
+  readonly keeper: string;
+  /** Like `caller`, for the host's own worker. */
+  readonly relay: Listen;
+  /** Like `admin`, for this data plane alone. */
+  readonly ownAdmin: Listen;
+  /** The `ownAdmin` of the host's other data planes, by id. */
+  readonly siblings: Readonly<Record<string, Listen>>;
+}
+
 export interface DataPlaneFile {
   readonly cluster: ClusterId;
   readonly dataPlane: DataPlaneId;
@@ -58,6 +70,7 @@ export interface DataPlaneFile {
   readonly peer: Listen;
   /** For `/metrics` and the health checks; left out: the listener for callers serves `/metrics`. */
   readonly admin: Listen | undefined;
+  readonly sharedPorts: SharedPortsKey | undefined;
   /** How others reach this host; left out: the listening hosts. */
   readonly advertiseHost: string | undefined;
   /** The origin under which callers reach it, where that is not `advertiseHost` with the port of `caller`. */
@@ -144,6 +157,14 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       public: publicField,
       peer: listenField,
       admin: orUndefined(listenField),
+      sharedPorts: orUndefined(
+        z.strictObject({
+          keeper: pathField(context),
+          relay: listenField,
+          ownAdmin: listenField,
+          siblings: z.record(z.string(), listenField),
+        }),
+      ),
       advertiseHost: orUndefined(z.string().min(1).max(253)),
       advertiseUrl: orUndefined(originField),
       domain: z.string().max(200).regex(DOMAIN, 'not a domain name').default(DEFAULT_DOMAIN),

@@ -103,6 +103,20 @@ export interface JoinRecord {
   record(): void;
 }
 
+/** The further listeners of a data plane whose ports belong to its host. */
+export interface HostListeners {
+  /** For the calls of the host's own functions. */
+  readonly relay: ListenAddress;
+  readonly relayFront: HttpFront;
+  /** Like `admin`, but only this data plane serves it. */
+  readonly ownAdmin: ListenAddress;
+  readonly ownAdminFront: HttpFront;
+  /** Other data planes are configured for the same ports. */
+  hasSiblings(): boolean;
+  /** Of all data planes of the host that respond. It never rejects. */
+  metrics(): Promise<string>;
+}
+
 export interface DataPlanePorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -115,6 +129,7 @@ export interface DataPlanePorts {
   readonly peerFront: HttpFront;
   /** Needed if `admin` is set. */
   readonly adminFront?: HttpFront | undefined;
+  readonly host?: HostListeners | undefined;
   readonly upstream: Upstream;
   /** Resolves with the reason why a connection failed. Undefined: none is tested. */
   readonly checkConnection?: (check: ConnectionCheck) => Promise<string | undefined>;

@@ -39,6 +39,7 @@ import { Lookups } from './leader/lookups.ts';
 import { MalformedMessages } from './monitoring/malformed.ts';
 import { DataPlaneMetrics, type DataPlaneFigures } from './monitoring/metrics.ts';
 import { PeerWatch } from './peers/peer-watch.ts';
+import { Listeners } from './reception/listeners.ts';
 import { PeerReception } from './reception/peer-reception.ts';
 import { Reception } from './reception/reception.ts';
 import { Reporter } from './leader/reporter.ts';
@@ -72,6 +73,7 @@ export class DataPlane {
   readonly #reception: Reception;
   readonly #peerReception: PeerReception;
   readonly #public: PublicListeners | undefined;
+  readonly #listeners: Listeners;
   readonly #calls: Calls;
   readonly #requests: RequestLog;
   readonly #checks: ConnectionChecks;
@@ -92,7 +94,6 @@ export class DataPlane {
   #stopping = false;
   /** Requests that would have to wait are refused. */
   #turnsAway = false;
-  callerPort = 0;
   peerPort = 0;
 
   constructor(config: DataPlaneConfig, ports: DataPlanePorts) {
@@ -223,6 +224,11 @@ export class DataPlane {
       serve: (request) => this.#reception.onCaller(request),
       onChange: () => this.#reporter?.infoSoon(),
     });
+    this.#listeners = new Listeners(config, ports, this.#reception, this.#public);
+  }
+
+  get callerPort(): number {
+    return this.#listeners.callerPort;
   }
 
   figures(): DataPlaneFigures {
@@ -284,15 +290,13 @@ export class DataPlane {
 
   /** Resolves once requests are served, at first from the table file if there is one. @throws BatonError `io` */
   async start(): Promise<void> {
-    const { clock, bus, front, peerFront, adminFront } = this.#ports;
-    const { caller, callerScheme, peer, admin, reportIntervalMs } = this.#config;
+    const { clock, bus, peerFront } = this.#ports;
+    const { caller, callerScheme, peer, reportIntervalMs } = this.#config;
     await Promise.all([this.#tables.load(), this.#access.keySets.load(), this.#public?.certificates.load()]);
     if (this.#tables.synced) this.#startupGate.close(this.#config.startupGateMs);
     this.#run();
-    this.callerPort = (await front.listen(caller, (request) => this.#reception.onCaller(request))).port;
+    if (!this.#listeners.areShared) await this.#listeners.open();
     this.peerPort = (await peerFront.listen(peer, (request) => this.#peerReception.onPeer(request))).port;
-    if (admin !== undefined) await adminFront?.listen(admin, (request) => this.#reception.onAdmin(request));
-    await this.#public?.listen();
     this.#reporter = new Reporter({
       clock,
       bus,
@@ -318,6 +322,11 @@ export class DataPlane {
     this.#calls.start();
     this.#requests.start(this.#counters.history);
     this.#reporter.start();
+    if (!this.#listeners.isOpen)
+      await this.#listeners.openWhenAble(
+        () => this.#tables.synced,
+        () => this.#confirmed,
+      );
   }
 
   /** A leader that knows this incarnation has sent all functions and endpoints. Before that, the tables may be as old as their file. */
@@ -349,15 +358,16 @@ export class DataPlane {
     this.#isFinishing = true;
     if (this.#config.isEphemeral === true) this.#reporter?.announceLeaving();
     await this.#calls.finish(onWait);
+    if (this.#ports.host !== undefined) await this.#listeners.prepareStop(this.#config.drainGraceMs);
     this.#stopping = true;
-    const { clock, front, peerFront, upstream } = this.#ports;
+    const { clock, peerFront, upstream } = this.#ports;
     const { drainGraceMs } = this.#config;
     const endMs = clock.now() + drainGraceMs;
     const lastWord = clock.after(drainGraceMs - Math.min(LAST_WORD_MS, drainGraceMs / 2), () =>
       this.#turnAway(),
     );
     const drained = this.#calls.drain(drainGraceMs);
-    const closed = Promise.all([front.close(drainGraceMs), this.#public?.close(drainGraceMs)]);
+    const closed = this.#listeners.closeForCallers(drainGraceMs);
     // Peers forward requests to the owner while it is reachable, so the peer listener closes later and lets them finish.
     await within(this.#ports.clock, drainGraceMs / 2, closed);
     this.#reporter?.onPeerListenerClosed();
@@ -374,7 +384,7 @@ export class DataPlane {
     this.#access.rateLimits.stop();
     this.#asking?.cancel();
     await this.#tables.stop();
-    await Promise.all([upstream.close(), this.#ports.adminFront?.close(0), this.#ports.tracer?.close()]);
+    await Promise.all([upstream.close(), this.#listeners.closeForMonitoring(), this.#ports.tracer?.close()]);
   }
 
   /** Refuses all waiting requests, now and from now on. */

@@ -47,6 +47,29 @@ export function histogramSamples(
   return [...buckets, [labels, sum, '_sum'], [labels, count, '_count']];
 }
 
+/** Joins the texts of several processes, and adds a label that tells them apart. The format wants each family once, with all its samples. */
+export function mergedExposition(
+  label: string,
+  texts: Iterable<readonly [value: string, text: string]>,
+): string {
+  const families = new Map<string, string>();
+  for (const [value, text] of texts) {
+    const pair = `${label}="${escaped(value)}"`;
+    for (const block of text.split(/^(?=# HELP )/m)) {
+      const [head, name] = /^# HELP (\S+).*\n# TYPE .*\n/.exec(block) ?? [];
+      if (head === undefined || name === undefined) continue;
+      const samples = block
+        .slice(head.length)
+        .replaceAll(
+          /^(\w+)([{ ])/gm,
+          (_all, series: string, next) => `${series}{${pair}${next === '{' ? ',' : '} '}`,
+        );
+      families.set(name, (families.get(name) ?? head) + samples);
+    }
+  }
+  return [...families.values()].join('');
+}
+
 interface Process {
   cpuUsage(): { readonly user: number; readonly system: number };
   readonly memoryUsage: { rss(): number };

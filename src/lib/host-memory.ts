@@ -9,6 +9,16 @@ export const NEIGHBORS_VARIABLE = 'BATON_NEIGHBORS_MEMORY_MIB';
 /** The agent and a data plane; on a replica host also a replica and NATS. */
 export const neighborsMiB = (isReplica: boolean): number => (isReplica ? 352 : 128);
 
+/** A further data plane, under load. */
+export const DATA_PLANE_MIB = 128;
+
+/** Further data planes must fit into the quarter that the worker does not offer. On a replica host of the size above, that is full. */
+export function dataPlanesWithin(hostMiB: number, isReplica: boolean): number {
+  if (hostMiB < SMALL_HOST_MIB) return 1;
+  const spareMiB = (hostMiB - SMALL_HOST_MIB) / 4 + neighborsMiB(true) - neighborsMiB(isReplica);
+  return 1 + Math.floor(spareMiB / DATA_PLANE_MIB);
+}
+
 /** The default of deploy/run-nats.sh (docs/operate/queue.md#memory). */
 export const NATS_MEMORY_MIB = 512;
 

@@ -89,3 +89,11 @@ export function digest(text: string, path = 'digest'): Digest {
 export function isProcessName(text: string): boolean {
   return /^[A-Za-z][\w-]{0,31}$/.test(text) && !['web', 'release', 'run'].includes(text);
 }
+
+/** The data planes of host 3 are `dp3`, `dp3-2`, `dp3-3` and so on. */
+export function dataPlaneIdsOf(host: number, count = 1): DataPlaneId[] {
+  return Array.from(
+    { length: count },
+    (_, i) => (i === 0 ? `dp${host}` : `dp${host}-${i + 1}`) as DataPlaneId,
+  );
+}

@@ -423,6 +423,8 @@ export const limits = {
   hostWaitMs: 300_000,
   hostBusyWaitMs: 3_600_000,
   hostHealthMs: 90_000,
+  dataPlanesPerHost: 16,
+  keptPortsMs: 15_000,
   hostLogBytes: 67_108_864,
 
   logLineBytes: 65_536,

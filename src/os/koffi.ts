@@ -10,6 +10,7 @@ import { BatonError } from '../lib/errors.ts';
 export interface Koffi {
   /** @param path null: the symbols of this process, which include the C library and libuv */
   load(path: null): { func(prototype: string): unknown };
+  address(memory: ArrayBufferView): bigint;
   /** Of the last synchronous call in this thread. */
   errno(): number;
   /** Calls back while a descriptor is readable, and keeps the process running until it is closed. */

@@ -46,6 +46,8 @@ export interface HttpFront {
     address: { host: string; port: number },
     handler: (request: InboundRequest) => void,
   ): Promise<{ port: number }>;
+  /** `close` gives no grace to the requests that run now. @returns a test of whether they have all ended */
+  markRunning?(): () => boolean;
   /** Stops accepting, lets what runs finish for `graceMs`, then breaks it off. */
   close(graceMs: number): Promise<void>;
 }

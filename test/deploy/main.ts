@@ -1,5 +1,5 @@
 /**
- * `npm run test:deploy -- [--list] [--failed] [--only schemas,compose,systemd,static,https,disaster,cgroup2] [--cache DIR]`: tries what is in deploy/. Exit code 1: a part failed.
+ * `npm run test:deploy -- [--list] [--failed] [--only schemas,compose,systemd,ports,static,https,disaster,cgroup2] [--cache DIR]`: tries what is in deploy/. Exit code 1: a part failed.
  * `--cache` keeps the Debian systems for the next run.
  *
  * Parts with machines run in pid and mount namespaces of their own. However such a part ends, the kernel removes its processes, mounts and
@@ -20,6 +20,7 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   schemas: ['python3', 'kubectl'],
   compose: [...FOR_MACHINES, 'micromamba'],
   systemd: FOR_MACHINES,
+  ports: FOR_MACHINES,
   static: FOR_MACHINES,
   https: [...FOR_MACHINES, 'pebble', 'curl', 'go', 'chromium', 'certutil'],
   disaster: FOR_MACHINES,

@@ -135,7 +135,7 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
   }
 
   async function expectNoneKilled(): Promise<void> {
-    const now: Record<string, number> = host.pids();
+    const now: Record<string, number | undefined> = host.pids();
     const killed = Object.entries(pids).flatMap(([name, pid]) => (now[name] === pid ? [] : [name]));
     print('peak anonymous MiB', peakMiB);
     print('killed processes', killed);

@@ -2,7 +2,8 @@
  * The cgroup of all processes of one host, including its jails
  * (https://docs.kernel.org/admin-guide/cgroup-v1/freezer-subsystem.html, https://docs.kernel.org/admin-guide/cgroup-v2.html).
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { shellWord } from '../../host/paths.ts';
 
@@ -25,9 +26,28 @@ function ownFolder(controller: string): string {
   return join(ROOT, controller, own?.[2] ?? '');
 }
 
+const isVersion2 = (): boolean => existsSync(join(ROOT, 'cgroup.controllers'));
+
+/** Gives a process of this cgroup a CPU quota. @returns a function that lifts it */
+export function limitCpu(pid: number, cores: number): () => Promise<void> {
+  const home = ownFolder(isVersion2() ? '' : 'cpu');
+  const folder = join(isVersion2() ? ROOT : home, `baton-quota-${pid}`);
+  mkdirSync(folder);
+  // Of the default period, 100 ms.
+  writeFileSync(
+    join(folder, isVersion2() ? 'cpu.max' : 'cpu.cfs_quota_us'),
+    `${Math.round(cores * 100_000)}`,
+  );
+  writeFileSync(join(folder, 'cgroup.procs'), `${pid}`);
+  return () => {
+    if (existsSync(`/proc/${pid}`)) writeFileSync(join(home, 'cgroup.procs'), `${pid}`);
+    return rmdir(folder);
+  };
+}
+
 export class HostCgroup {
   readonly #name: string;
-  readonly #kind: keyof typeof FREEZERS = existsSync(join(ROOT, 'cgroup.controllers')) ? 'v2' : 'v1';
+  readonly #kind: keyof typeof FREEZERS = isVersion2() ? 'v2' : 'v1';
   /** As shell words. */
   readonly #folders: string;
   readonly #freezerFile: string;

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { sleep } from '../../../src/lib/waiting.ts';
-import { hostPaths, UNITS, type HostPaths } from '../../host/paths.ts';
+import { DATA_PLANES, hostPaths, UNITS, type HostPaths } from '../../host/paths.ts';
 import type { Service } from '../../host/services.ts';
 import { serviceDirectory } from '../../host/supervised.ts';
 import { batonProgram, packageRoot } from '../../package-root.ts';
@@ -79,7 +79,10 @@ export class TestHost {
   }
 
   get setupFlags(): readonly string[] {
-    return ['--no-systemd', '--address', this.address, '--isolation', this.#options.isolation ?? 'none'];
+    const { isolation = 'none', program } = this.#options;
+    // The default depends on the machine. Earlier releases lack the flag.
+    const dataPlanes = program === undefined ? ['--data-planes', '1'] : [];
+    return ['--no-systemd', '--address', this.address, '--isolation', isolation, ...dataPlanes];
   }
 
   /** Any command, with this host's `--dir`. On a replica host it reaches the cluster. */
@@ -112,7 +115,9 @@ export class TestHost {
 
   /** Of the processes that are alive. */
   pids(): Partial<Record<Service, number>> {
-    const found = SERVICES.map((name) => [name, processOf(serviceDirectory(this.paths, name))?.pid] as const);
+    const found = [...SERVICES, ...DATA_PLANES.slice(1)].map(
+      (name) => [name, processOf(serviceDirectory(this.paths, name))?.pid] as const,
+    );
     return Object.fromEntries(found.filter(([, pid]) => pid !== undefined));
   }
 

@@ -94,18 +94,25 @@ export const changeHost: Call<'changeHost'> = {
   checksOwnCredential: true,
   isRepeated: true,
   // A restart changes nothing lasting, and an upgrade must be able to go back after it.
-  audit: ({ action }, progress) => {
+  audit: ({ action, dataPlanes }, progress) => {
+    if (action === 'set-data-planes')
+      return { token: '(host)', action, detail: `${dataPlanes} on ${progress?.address}` };
     if (action === 'set-address') return { token: '(host)', action: 'set-host-address' };
     const detail = `host number ${Number.parseInt(progress?.receipt ?? '', 10)}`;
     return action === 'leave' ? { token: '(host)', action: 'remove-host', detail } : undefined;
   },
   http: [],
-  handle({ hostSecret, action, force, address = '' }, { backend }) {
+  handle({ hostSecret, action, force, address = '', dataPlanes = 0 }, { backend }) {
+    if (action === 'set-data-planes') {
+      if (dataPlanes < 1 || dataPlanes > limits.dataPlanesPerHost)
+        throw invalidField('dataPlanes', 'out of range', `use 1 to ${limits.dataPlanesPerHost}`);
+      return backend.hosts.setDataPlanes(hashOfHostSecret(hostSecret), dataPlanes);
+    }
     if (action === 'set-address')
       return backend.hosts.setAddress(hashOfHostSecret(hostSecret), hostAddress(address, 'address'));
     const known = ACTIONS.find((one) => one === action);
     if (known === undefined)
-      throw invalidField('action', 'unknown', `use ${ACTIONS.join(', ')}, set-address`);
+      throw invalidField('action', 'unknown', `use ${ACTIONS.join(', ')}, set-address, set-data-planes`);
     return backend.hosts.change(hashOfHostSecret(hostSecret), known, force);
   },
 };

@@ -57,6 +57,7 @@ export interface HostsBackend {
   removal(receipt: string): api.HostProgress;
   change(secretHash: string, action: HostAction, isForced: boolean): Promise<api.HostProgress>;
   setAddress(secretHash: string, address: string): Promise<api.HostProgress>;
+  setDataPlanes(secretHash: string, count: number): Promise<api.HostProgress>;
   rotateAuthority(by: ApiToken): Promise<api.AuthorityState>;
   /** Gives the replica hosts a new key for secrets, once per request id. Does nothing in a cluster without a table of hosts. */
   addSecretsKey(requestId: RequestId, by: ApiToken): Promise<void>;

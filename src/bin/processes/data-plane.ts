@@ -26,6 +26,7 @@ import { beginProcess } from './lifecycle.ts';
 import { followServers } from './nats-servers.ts';
 import { publicFrontOf } from './public-front.ts';
 import { callStoreOf } from './queue.ts';
+import { SharedPorts } from './shared-ports.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
 
 /** Callers may be far away, behind proxies, or slow. */
@@ -38,7 +39,9 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
     id: file.dataPlane,
   });
   const identity = identityOf(file, { peer: file.peer.host }, logger, 'data-plane');
-  const lists = followServers(path, file, loadDataPlaneFile, logger);
+  const host = file.sharedPorts && new SharedPorts(file.dataPlane, file.sharedPorts);
+  const shared = host?.kept;
+  const lists = followServers(path, file, loadDataPlaneFile, logger, (next) => host?.onFile(next));
   const bus = natsBus(
     {
       ...file.nats,
@@ -60,6 +63,7 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
   const isTrustedProxy = withinRanges(file.trustedProxies);
   const proxyProtocolFrom = file.proxyProtocol ? isTrustedProxy : undefined;
   const forCallers = {
+    shared,
     proxyProtocolFrom,
     onMalformedProxyHeader: throttledWarning(
       systemClock,
@@ -112,7 +116,12 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
         streamsPerConnection: limits.connectionsPerAddress,
       }),
       // Some balancers send the header with their health checks too.
-      adminFront: file.admin && new SocketFront({ portSetting: 'admin.port', proxyProtocolFrom }),
+      adminFront: file.admin && new SocketFront({ portSetting: 'admin.port', proxyProtocolFrom, shared }),
+      host: host?.listeners({
+        certificates,
+        bodyIdleMs: callerIdleMs,
+        idleTimeoutMs: file.callerKeepAliveMs,
+      }),
       upstream: new SocketUpstream({ idleMs: file.sandboxIdleMs, identity }),
       checkConnection: connectionChecker(identity),
       tableFile: new FileTable(join(file.stateDir, 'tables')),
@@ -130,11 +139,16 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
       processMetrics: nodeMetrics(),
     },
   );
+  await shared?.untilUnpaused();
   await dataPlane.start();
+  shared?.announceUp();
   logger.info({ caller: dataPlane.callerPort, peer: dataPlane.peerPort }, 'data plane is up');
+  // The only data plane of a host gives a grace to its running requests, and another to those that came meanwhile.
+  const graceMs = file.drainGraceMs * (host === undefined ? 1 : 2);
   await untilStopped(async (extend) => {
     await dataPlane.stop((running) => extend(`waiting for running asynchronous calls: ${running}`));
     await Promise.all([bus.close(), callStore.close()]);
-  }, file.drainGraceMs);
+    shared?.close();
+  }, graceMs);
   process.exit(0);
 }

@@ -1,7 +1,8 @@
-/** The `baton host` commands that work on this machine: init, join, leave, upgrade, reload, run, set-address and recover (docs/operate/hosts.md). */
+/** The `baton host` commands that work on this machine: init, join, leave, upgrade, reload, run, set-address, set-data-planes and recover (docs/operate/hosts.md). */
 import { Option } from 'commander';
 import { atAdoptedLeader } from '../../../cluster/host/adopt.ts';
 import { Agent } from '../../../cluster/host/agent.ts';
+import { completeDataPlanes, setDataPlanes } from '../../../cluster/host/data-planes.ts';
 import { initHost, invitationsOf, type Invitations } from '../../../cluster/host/init.ts';
 import { joinHost } from '../../../cluster/host/join.ts';
 import { leaveHost } from '../../../cluster/host/leave.ts';
@@ -23,15 +24,16 @@ import { hostAddress } from '../../api/client/credentials.ts';
 import { readDocument } from '../../config/parse.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
-import { isLabel } from '../../lib/ids.ts';
+import { dataPlaneIdsOf, isLabel } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Context } from '../context.ts';
-import { duration, usage } from '../flags.ts';
+import { duration, usage, wholeNumber } from '../flags.ts';
 import { ageText } from '../output.ts';
 import type { UserCommand } from '../user-command.ts';
 
 interface SetupFlags {
   readonly address?: string;
+  readonly dataPlanes?: number;
   readonly systemd: boolean;
   readonly isolation: HostRecord['isolation'];
 }
@@ -53,6 +55,11 @@ interface ForceFlag {
 
 const withSetupFlags = (command: UserCommand): UserCommand =>
   command
+    .option(
+      '--data-planes <n>',
+      'data planes on this host’s ports (default: one for every four cores)',
+      wholeNumber('--data-planes'),
+    )
     .option('--no-systemd', 'run in the foreground; with --dir, all files are below that directory')
     .addOption(
       new Option('--isolation <mode>', 'whether functions run in jails')
@@ -91,6 +98,7 @@ export function addLocalHostCommands(host: UserCommand): void {
     onThisHost(context, (at) => join(at, context, server, flags)),
   );
   addMemberCommands(host);
+  addDataPlanesCommand(host);
   addRepairCommands(host);
   addInternalCommands(host);
 }
@@ -137,6 +145,19 @@ function addMemberCommands(host: UserCommand): void {
             ? 'nothing to remove: this is not a host of a cluster\n'
             : `${left.address} has left, and its data is deleted${kept}\n`,
         );
+      }),
+    );
+}
+
+function addDataPlanesCommand(host: UserCommand): void {
+  host
+    .command('set-data-planes')
+    .description('change the number of data planes on this host’s ports, while it serves')
+    .argument('<n>', 'each uses one core')
+    .runs((context, given: string) =>
+      onThisHost(context, async (at) => {
+        await setDataPlanes(at, wholeNumber('N')(given), 'N');
+        printServing(at, context);
       }),
     );
 }
@@ -236,8 +257,17 @@ async function init(at: Surroundings, context: Context, flags: InitFlags): Promi
       `use a time from ${ageText(least)} to ${ageText(most)}`,
     );
   const address = hostAddress(flags.address, '--address');
-  const record = await initHost(at, { address, name, certificateLifetimeMs, usesSystemd, isolation, adopt });
+  const record = await initHost(at, {
+    address,
+    name,
+    certificateLifetimeMs,
+    usesSystemd,
+    isolation,
+    adopt,
+    dataPlanes: flags.dataPlanes,
+  });
   const onServing = async (): Promise<void> => {
+    await completeDataPlanes(at, flags.dataPlanes);
     const invite = (): Promise<Invitations> => invitationsOf(at.paths, record);
     const invitations = await (record.isAdopted === true ? atAdoptedLeader(at, invite) : invite());
     const summary = summaryOf(at);
@@ -262,8 +292,13 @@ async function join(at: Surroundings, context: Context, server: string, flags: J
     isReplica: flags.replica === true,
     usesSystemd: flags.systemd,
     isolation: flags.isolation,
+    dataPlanes: flags.dataPlanes,
   });
-  await runHost(at, record, { isPatient: false, onServing: () => printServing(at, context) });
+  const onServing = async (): Promise<void> => {
+    await completeDataPlanes(at, flags.dataPlanes);
+    printServing(at, context);
+  };
+  await runHost(at, record, { isPatient: false, onServing });
 }
 
 interface Summary {
@@ -276,7 +311,11 @@ interface Summary {
 
 function summaryOf({ paths }: Surroundings): Summary {
   const { cluster = '', address = '', number = 0, replica } = receivedFile.read(paths)?.config ?? {};
-  const processes = [...(replica ? ['n', 'r'] : []), 'dp', 'w'].map((prefix) => prefix + number);
+  const processes = [
+    ...(replica ? [`n${number}`, `r${number}`] : []),
+    ...dataPlaneIdsOf(number, recordFile.read(paths)?.dataPlanes),
+    `w${number}`,
+  ];
   const { caller, advertiseUrl } = readDocument(configFile(paths, 'data-plane')) as {
     caller: { port: number };
     advertiseUrl?: string;

@@ -12,7 +12,7 @@ import {
   type CallsReport,
 } from '../../core/model/call.ts';
 import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
-import { dataPlaneOf } from '../../core/model/host.ts';
+import { dataPlanesOf } from '../../core/model/host.ts';
 import { explain } from '../../lib/errors.ts';
 import type { DataPlaneId, FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { encodeCallOrders } from '../../wire/call-codec.ts';
@@ -238,7 +238,7 @@ export class CallIndex {
         raft.state.tables.hosts
           .list()
           .filter((host) => isRestarting(host, wallMs))
-          .map(dataPlaneOf),
+          .flatMap(dataPlanesOf),
       );
       scheduler.rollCall(
         leader.dataPlanes().flatMap(({ id, live }) => (live && !restarting.has(id) ? [id] : [])),

@@ -17,7 +17,7 @@ import {
   type Wait,
 } from '../../core/hosts/steps.ts';
 import {
-  dataPlaneOf,
+  dataPlanesOf,
   replicaOf,
   workerOf,
   type Host,
@@ -43,7 +43,7 @@ const PEERS_RELOAD_MS = 1_000;
 /** A clock that is years ahead for less than this does not create an authority from the future. */
 const REPLACEMENT_DUE_MS = 3_600_000;
 
-const processesOf = (host: RemovedHost): string[] => [workerOf(host), dataPlaneOf(host)];
+const processesOf = (host: RemovedHost): string[] => [workerOf(host), ...dataPlanesOf(host)];
 
 interface Attempt {
   isRunning: boolean;

@@ -46,7 +46,11 @@ export class HostConfigs {
       routes: layout.natsHosts.filter(({ number }) => number !== host.number).map(placeOf),
       routeKeys: layout.routeKeys,
       clientKeys: layout.clientKeys,
-      users: layout.admitted.map((one) => ({ number: one.number, passwords: this.#vault.passwords(one) })),
+      users: layout.admitted.map((one) => ({
+        number: one.number,
+        passwords: this.#vault.passwords(one),
+        dataPlanes: one.dataPlanes,
+      })),
       issuer: this.#vault.issuer(cluster),
     };
     return { replica, ...config };

@@ -5,6 +5,7 @@ import { hashOfSecret } from '../../api/resources/token-secret.ts';
 import type { HostAction, HostsBackend, InitialHosts, JoinRequest } from '../../api/server/hosts-backend.ts';
 import {
   decideAddress,
+  decideDataPlanes,
   decideJoin,
   decideToken,
   demandClaimedReplicas,
@@ -14,14 +15,17 @@ import {
   unknownHost,
   validToken,
 } from '../../core/hosts/admission.ts';
-import { decideRemoval } from '../../core/hosts/steps.ts';
+import { decideRemoval, laggardsOf } from '../../core/hosts/steps.ts';
 import { isServingReplica, replicaOf, type Host } from '../../core/model/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
+import { dataPlaneIdsOf } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type { HostCrypto } from '../../ports/host-crypto.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { Leadership } from '../leader/leadership.ts';
+import { ProcessNames } from '../monitoring/process-names.ts';
 import { HostsDriver } from './driver.ts';
 import { endRestart, prepareRestart } from './restarts.ts';
 import { addSecretsKey, initHosts } from './setup.ts';
@@ -211,6 +215,17 @@ export class Hosts implements HostsBackend {
     return this.#progressOf(term, knownHost(term, secretHash), undefined);
   }
 
+  async setDataPlanes(secretHash: string, count: number): Promise<api.HostProgress> {
+    const term = this.#term();
+    this.#demandSingle(term, knownHost(term, secretHash).number);
+    await term.edit(ROOT, () => decideDataPlanes(term.table, knownHost(term, secretHash), count));
+    const host = knownHost(term, secretHash);
+    const stopped = dataPlaneIdsOf(host.number, limits.dataPlanesPerHost).slice(count);
+    term.leader.forget(stopped);
+    await term.leadership.service(ProcessNames).remove(stopped);
+    return this.#progressOf(term, host, laggardsOf(term.facts())(host.version));
+  }
+
   /** A copy of a host must not remove or move the original. */
   #demandSingle({ agents, table }: HostsTerm, number: number): void {
     if (!agents.isDuplicated(number, this.#parts.clock.now())) return;
@@ -225,6 +240,7 @@ export class Hosts implements HostsBackend {
       state: stateOf(term.table.get(host.number) ?? host, this.#parts.clock.wall()),
       waitsFor: waitsFor ?? '',
       receipt: '',
+      address: host.address,
       replica: host.isReplica,
       replicas: replicaAddresses(term.table, host.number),
     };

@@ -1,7 +1,7 @@
 /** Prepares and ends the restart of a host. Each function takes one step, and returns the condition that it waits for; undefined: done. */
 import { demandSafeRestart, isRestarting } from '../../core/hosts/restart.ts';
 import { drainWait, queueServersOf } from '../../core/hosts/steps.ts';
-import { dataPlaneOf, natsServerOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
+import { dataPlanesOf, natsServerOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
 import { ROOT } from '../../core/model/token.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
@@ -94,7 +94,8 @@ export async function endRestart(term: HostsTerm, host: Host): Promise<string | 
   const { leader, parts } = term;
   const { restart } = host;
   if (restart === undefined) return undefined;
-  const [worker, dataPlane, replica] = [workerOf(host), dataPlaneOf(host), replicaOf(host)];
+  const worker = workerOf(host);
+  const replica = replicaOf(host);
   if (!leader.isWorkerAlive(worker)) return `worker ${worker} to report`;
   const now = leader.cordonOf(worker);
   const { cordon } = restart;
@@ -103,8 +104,9 @@ export async function endRestart(term: HostsTerm, host: Host): Promise<string | 
     return `worker ${worker} to end its drain`;
   // An abandoned restart ends here. The other hosts' restarts make these checks again.
   if (isRestarting(host, parts.clock.wall())) {
-    if (!leader.dataPlanes().some(({ id, live }) => live && id === dataPlane))
-      return `data plane ${dataPlane} to report`;
+    const heard = leader.dataPlanes();
+    const silent = dataPlanesOf(host).find((own) => !heard.some(({ id, live }) => live && id === own));
+    if (silent !== undefined) return `data plane ${silent} to report`;
     if (host.isReplica && !parts.replica.driver().status().reachable.includes(replica))
       return `replica ${replica} to respond`;
     if (host.isReplica && (await laggingServers(term)).includes(natsServerOf(host)))

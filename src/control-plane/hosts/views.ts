@@ -4,7 +4,7 @@ import { authorityWaitsFor } from '../../core/hosts/authority.ts';
 import { isRestarting } from '../../core/hosts/restart.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
 import {
-  dataPlaneOf,
+  dataPlanesOf,
   isServingReplica,
   natsServerOf,
   replicaOf,
@@ -36,7 +36,7 @@ export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined
     certificateExpiresMs: report?.certificateExpiresMs || undefined,
     processes: [
       ...(host.isReplica ? [replicaOf(host), natsServerOf(host)] : []),
-      dataPlaneOf(host),
+      ...dataPlanesOf(host),
       workerOf(host),
     ],
     waitsFor: host.state === 'active' ? '' : waitsFor,

@@ -1,7 +1,7 @@
 /** Asks the data planes for a function's history, and notices those that the leader does not list. */
 import type { Histories } from '../../api/server/backend.ts';
 import type { HistoryQuery } from '../../core/metrics/function-history.ts';
-import { dataPlaneOf, isLeaving, isWaiting } from '../../core/model/host.ts';
+import { dataPlanesOf, isLeaving, isWaiting } from '../../core/model/host.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { functionHistories } from './request-records.ts';
 
@@ -11,8 +11,10 @@ export async function histories(term: Leadership, query: HistoryQuery): Promise<
   const listed = new Set<string>(heard.map(({ id }) => id));
   const unheard = raft.state.tables.hosts
     .list()
-    .filter((host) => !isWaiting(host) && !isLeaving(host) && !listed.has(dataPlaneOf(host)))
-    .map((host) => ({ id: dataPlaneOf(host), live: false }));
+    .filter((host) => !isWaiting(host) && !isLeaving(host))
+    .flatMap(dataPlanesOf)
+    .filter((id) => !listed.has(id))
+    .map((id) => ({ id, live: false }));
   const termStartMs = ports.clock.wall() - leader.reconstruction().ageMs;
   const lostUntilMs = raft.state.tables.processes
     .list()

@@ -182,6 +182,19 @@ export function decideAddress(table: HostsView, host: Host, address: string): De
   };
 }
 
+/** Undefined: it has this number already. @throws BatonError `conflict` */
+export function decideDataPlanes(table: HostsView, host: Host, dataPlanes: number): Decision | undefined {
+  if (dataPlanes === (host.dataPlanes ?? 1)) return undefined;
+  const action = `change the data planes of ${host.address}`;
+  if (host.state !== 'active')
+    throw new BatonError('conflict', `cannot ${action}: it is ${host.state}`, {
+      hint: 'wait until baton host list shows it as active',
+    });
+  demandClaimedReplicas(table, action);
+  // Every NATS server needs a user for each.
+  return { edit: { isShared: true, hosts: [{ ...host, dataPlanes }] } };
+}
+
 function demandRoom(hosts: readonly Host[], { isReplica }: Applicant): void {
   if (hosts.length >= limits.hosts)
     throw new BatonError('no-capacity', `the cluster has ${limits.hosts} hosts, which is the limit`, {

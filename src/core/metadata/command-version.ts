@@ -73,7 +73,10 @@ function usedBy(command: ProposedCommand): Used {
     case 'edit-https':
       return command.edit.orders?.some(({ isRequested }) => isRequested) ? ['earlyRenewal'] : ['https'];
     case 'edit-hosts':
-      return ['hosts'];
+      return [
+        'hosts',
+        command.edit.hosts?.some(({ dataPlanes }) => dataPlanes !== undefined) && 'hostDataPlanes',
+      ];
     default:
       return unreachable(command, 'metadata command');
   }

@@ -149,9 +149,16 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
   #remove(number: number, version: number): void {
     const host = this.#rows.get(number);
     if (host === undefined) return;
-    const { address, isReplica, secretHash } = host;
+    const { address, isReplica, secretHash, dataPlanes } = host;
     this.#set(this.#rows, number, undefined);
-    this.#set(this.#removed, number, { number, address, isReplica, secretHash, version });
+    this.#set(this.#removed, number, {
+      number,
+      address,
+      isReplica,
+      secretHash,
+      version,
+      ...(dataPlanes !== undefined && { dataPlanes }),
+    });
     const [oldest] = this.#removed.values();
     if (oldest === undefined || this.#removed.size <= limits.removedHosts) return;
     this.#bySecret.delete(oldest.secretHash);

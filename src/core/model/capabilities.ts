@@ -61,6 +61,7 @@ export const CAPABILITIES = {
   parts: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // an artifact is a list of archives, which revisions share
   prefetch: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // workers fetch code before a sandbox needs it
   earlyEndpoints: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // a data plane with requests gets a new endpoint before the others
+  hostDataPlanes: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // a host has several data planes
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

@@ -1,5 +1,5 @@
 /** The hosts that `baton host` manages, as they are replicated (docs/internals/adr/0044-hosts.md). Times are of the wall clock. */
-import type { DataPlaneId, ReplicaId, WorkerId } from '../../lib/ids.ts';
+import { dataPlaneIdsOf, type DataPlaneId, type ReplicaId, type WorkerId } from '../../lib/ids.ts';
 import type { Cordon } from './command.ts';
 
 /** Ciphertext under the cluster key. */
@@ -41,6 +41,8 @@ export interface Host {
   /** Empty: no agent has claimed the host yet. */
   readonly secretHash: string;
   readonly passwords: Sealed;
+  /** Absent: one. They share a key and a password. */
+  readonly dataPlanes?: number;
   readonly restart?: HostRestart;
   /** While `stopping` or `retired`: when the removal continues without the agent's confirmation. */
   readonly stopByMs?: number;
@@ -49,7 +51,10 @@ export interface Host {
 }
 
 /** Kept for the progress of the removal, and for the reason of a refusal. */
-export type RemovedHost = Pick<Host, 'number' | 'address' | 'isReplica' | 'secretHash' | 'version'>;
+export type RemovedHost = Pick<
+  Host,
+  'number' | 'address' | 'isReplica' | 'secretHash' | 'dataPlanes' | 'version'
+>;
 
 export interface JoinToken {
   readonly hash: string;
@@ -105,7 +110,8 @@ type Numbered = Pick<Host, 'number'>;
 
 export const replicaOf = ({ number }: Numbered): ReplicaId => `r${number}` as ReplicaId;
 export const natsServerOf = ({ number }: Numbered): string => `n${number}`;
-export const dataPlaneOf = ({ number }: Numbered): DataPlaneId => `dp${number}` as DataPlaneId;
+export const dataPlanesOf = ({ number, dataPlanes }: Pick<Host, 'number' | 'dataPlanes'>): DataPlaneId[] =>
+  dataPlaneIdsOf(number, dataPlanes);
 export const workerOf = ({ number }: Numbered): WorkerId => `w${number}` as WorkerId;
 
 export function keyHashesOf({ nats, controlPlane, dataPlane, worker }: HostKeys): string[] {

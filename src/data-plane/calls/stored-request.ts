@@ -1,8 +1,9 @@
 /** A stored call in the shape of a caller's request, so that it takes the normal dispatch. It collects the response. */
 import type { CallRequest, CallResponse } from '../../core/model/call.ts';
 import { limits } from '../../lib/limits.ts';
-import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
+import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
+import { sourceOf } from '../http/byte-source.ts';
 
 /** These describe one transfer of the response. */
 const NOT_STORED: ReadonlySet<string> = new Set(['content-length', 'trailer', 'x-call-id']);
@@ -67,24 +68,4 @@ export class StoredRequest implements InboundRequest {
   abort(): void {
     this.#handlers.onBroken();
   }
-}
-
-function sourceOf(bytes: Uint8Array): ByteSource {
-  let paused: ByteSink | undefined;
-  let isCancelled = false;
-  return {
-    start: (sink) => {
-      if (isCancelled) return;
-      if (!sink.write(bytes)) paused = sink;
-      else if (!isCancelled) sink.end();
-    },
-    resume: () => {
-      const sink = paused;
-      paused = undefined;
-      if (!isCancelled) sink?.end();
-    },
-    cancel: () => {
-      isCancelled = true;
-    },
-  };
 }

@@ -43,6 +43,10 @@ export class CertificateCopy {
     this.#logger = logger;
   }
 
+  get isPulling(): boolean {
+    return this.#pulling !== undefined;
+  }
+
   /** A damaged file is ignored. */
   async load(): Promise<void> {
     try {

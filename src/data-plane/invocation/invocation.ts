@@ -177,7 +177,7 @@ export class Invocation {
       case 'not-owner':
         return this.#fail(reason);
       case 'rerouted':
-        return this.#reply.reroute();
+        return this.#body?.isCopied === true ? this.#fail('no-capacity') : this.#reply.reroute();
       default:
         return unreachable(reason, 'rejection');
     }
@@ -288,6 +288,7 @@ export class Invocation {
     const nowMs = clock.now();
     this.#reply.dispatchedMs = nowMs;
     metrics.forwarded.inc();
+    if (this.#body !== undefined) this.#body.keepsCopy = true;
     const queueMs = ticket.deadlineMs - nowMs;
     const attempt = { over: false };
     const send = observed.sent(nowMs, undefined, undefined);
@@ -326,8 +327,8 @@ export class Invocation {
           const isNotOwner = status === 421 && headerOf(headers, 'x-baton-error') === 'not-owner';
           if (!isNotOwner || this.#left) return this.#reply.respond(ticket, status, headers, body, true);
           body.cancel();
-          // The body is already read, so the request cannot be sent again. No sandbox has seen it.
-          if (this.#body?.started === true) return this.#fail('no-capacity');
+          // No sandbox has seen the request.
+          if (this.#body?.rewind() === false) return this.#fail('no-capacity');
           comeBack();
         },
         onFailure: (failure, error) => {

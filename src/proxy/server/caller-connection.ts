@@ -47,6 +47,8 @@ export interface Callers {
   readonly onHttp2: (socket: Socket) => void;
   /** The connection has changed to another protocol. */
   readonly onTunnel: (socket: Socket, tunnel: CallerTunnel) => void;
+  /** Another process serves the port after this one, so callers keep sending while it stops. */
+  readonly hasSuccessor: boolean;
   /** No new connection is accepted. */
   isShut: boolean;
 }
@@ -109,6 +111,10 @@ export class CallerConnection implements Carrier {
 
   get isEncrypted(): boolean {
     return this.#socket instanceof TLSSocket;
+  }
+
+  get running(): Iterable<Inbound> {
+    return this.#open;
   }
 
   get remoteAddress(): string {

@@ -13,6 +13,8 @@ import type { Outbox } from '../common/outbox.ts';
 import { reset } from '../common/reset.ts';
 
 export class CallerTunnel implements ByteSink {
+  /** It counts as one request. */
+  readonly running: readonly { abort(): void }[] = [{ abort: () => this.breakOff() }];
   /** What the caller sends. */
   readonly body: BodyPipe = new BodyPipe(
     (flowing) => this.#flow(flowing),

@@ -9,6 +9,7 @@
  *        connections in turn, so the others wait too while connections keep ending, for half of the grace at most;
  *   HC4  when the grace is over, all connections are closed.
  */
+import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type ServerOpts, type Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import { createServer as createTlsServer, Server as TlsServer, TLSSocket, type TlsOptions } from 'node:tls';
@@ -24,7 +25,8 @@ import { H2Windows } from '../common/h2-windows.ts';
 import { PROBE_MS } from '../client/tls-dial.ts';
 import { ProxiedConnection } from './proxied-connection.ts';
 import type { PublicCertificates } from './public-tls.ts';
-import type { Certificates } from './tls.ts';
+import { shareTickets, type SharedSockets } from './shared-sockets.ts';
+import { SESSION_CONTEXT, type Certificates } from './tls.ts';
 
 export interface FrontOptions extends CallerOptions {
   /** The setting to name when the port is taken. */
@@ -43,11 +45,17 @@ export interface FrontOptions extends CallerOptions {
   readonly onMalformedProxyHeader?: (fields: { readonly from: string }) => void;
   /** When it becomes true, callers are asked once to reconnect, so that their balancer can choose another host. */
   readonly isCutOff?: () => boolean;
+  /** Its socket outlives this process. */
+  readonly shared?: SharedSockets | undefined;
   /** When the front closes: how long an idle connection waits for its last request. */
   readonly lastCallMs: number;
 }
 
-type Connection = Pick<CallerConnection, 'check' | 'closeIfIdle' | 'breakOff'> & { retire?(): void };
+type Running = Pick<InboundRequest, 'abort'>;
+type Connection = Pick<CallerConnection, 'check' | 'closeIfIdle' | 'breakOff'> & {
+  retire?(): void;
+  readonly running?: Iterable<Running>;
+};
 
 export const FRONT_DEFAULTS: FrontOptions = {
   component: 'data-plane',
@@ -85,6 +93,8 @@ export class SocketFront implements HttpFront {
   /** When a connection last ended. */
   #endedMs = 0;
   #closed: Promise<void> | undefined = undefined;
+  /** The requests of {@link markRunning}. */
+  #earlier: ReadonlySet<Running> = new Set();
   /** The grace is over. */
   #isOver = false;
   /** A process starts without a leader. */
@@ -102,37 +112,33 @@ export class SocketFront implements HttpFront {
     return this.#connections.size;
   }
 
-  listen(
+  async listen(
     address: { host: string; port: number },
     handler: (request: InboundRequest) => void,
   ): Promise<{ port: number }> {
-    const { maxConnections, portSetting } = this.#options;
+    const { maxConnections, portSetting, shared } = this.#options;
     const callers = this.#callersOf(handler);
     const server = this.#withProxyProtocol(this.#createServer((socket) => this.#accept(callers, socket)));
     server.on('connection', () => callers.arrivals.accepted());
     server.maxConnections = maxConnections;
     this.#listening = { server, callers };
     this.#sweep(this.#sweepMs, (connection) => connection.check());
-    return new Promise((resolve, reject) => {
-      server.once('error', (cause) => {
-        clearInterval(this.#sweeping);
-        reject(
-          new BatonError('io', `cannot listen on ${address.host}:${address.port}`, {
-            fields: { path: portSetting },
-            hint:
-              (cause as NodeJS.ErrnoException).code === 'EACCES'
-                ? `give the process the capability CAP_NET_BIND_SERVICE, or set ${portSetting} to a port above 1023`
-                : `set ${portSetting} to a free port, or to 0`,
-            cause,
-          }),
-        );
+    const place = { port: address.port, host: address.host, backlog: BACKLOG };
+    server.on('error', () => undefined);
+    try {
+      await (shared?.listen(server, place) ?? once(server.listen(place), 'listening'));
+    } catch (cause) {
+      clearInterval(this.#sweeping);
+      throw new BatonError('io', `cannot listen on ${address.host}:${address.port}`, {
+        fields: { path: portSetting },
+        hint:
+          (cause as NodeJS.ErrnoException).code === 'EACCES'
+            ? `give the process the capability CAP_NET_BIND_SERVICE, or set ${portSetting} to a port above 1023`
+            : `set ${portSetting} to a free port, or to 0`,
+        cause,
       });
-      server.listen({ port: address.port, host: address.host, backlog: BACKLOG }, () => {
-        server.removeAllListeners('error');
-        server.on('error', () => undefined);
-        resolve({ port: (server.address() as AddressInfo).port });
-      });
-    });
+    }
+    return { port: (server.address() as AddressInfo).port };
   }
 
   /** Instead of {@link listen}: serves a connection that another listener has accepted. No timer runs while there is none. */
@@ -158,13 +164,14 @@ export class SocketFront implements HttpFront {
       onHttp2: (socket) =>
         void this.#connections.set(socket, new H2Connection(callers, socket, streamsPerConnection)),
       onTunnel: (socket, tunnel) => void this.#connections.set(socket, tunnel),
+      hasSuccessor: this.#options.shared !== undefined,
       isShut: false,
     };
     return callers;
   }
 
   #createServer(onConnection: (socket: Socket) => void): Server {
-    const { certificates, publicCertificates, identity, headerTimeoutMs } = this.#options;
+    const { certificates, publicCertificates, identity, headerTimeoutMs, shared } = this.#options;
     if (identity !== undefined) {
       const onPeer = (socket: TLSSocket): void => {
         if (identity.refusalOf(socket, 'data-plane') === undefined) onConnection(socket);
@@ -185,12 +192,14 @@ export class SocketFront implements HttpFront {
     const options: TlsOptions & ServerOpts = {
       ...SOCKET_OPTIONS,
       ...choice,
+      ...SESSION_CONTEXT,
       handshakeTimeout: headerTimeoutMs,
     };
     const server = createTlsServer(options, onConnection);
     // Node leaves a connection open whose handshake has timed out.
     server.on('tlsClientError', (_error, socket) => socket.destroy());
     certificates?.serve(server);
+    if (shared !== undefined) shareTickets(server, shared, certificates);
     return server;
   }
 
@@ -249,6 +258,15 @@ export class SocketFront implements HttpFront {
     this.#wasCutOff = isCutOff;
   }
 
+  markRunning(): () => boolean {
+    this.#earlier = new Set(this.#running());
+    return () => !this.#running().some((request) => this.#earlier.has(request));
+  }
+
+  #running(): Running[] {
+    return [...this.#connections.values()].flatMap(({ running = [] }) => [...running]);
+  }
+
   /** A second call may shorten the grace of the first. */
   async close(graceMs: number): Promise<void> {
     const limit = setTimeout(() => this.#breakOff(), graceMs);
@@ -260,8 +278,11 @@ export class SocketFront implements HttpFront {
     if (this.#listening === undefined) return;
     const { server, callers } = this.#listening;
     await this.#untilQuiet();
+    this.#options.shared?.handOn();
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     callers.isShut = true;
+    // Not earlier, or their callers would reconnect to this process.
+    for (const request of this.#running()) if (this.#earlier.has(request)) request.abort();
     this.#endedMs = performance.now();
     const { lastCallMs } = this.#options;
     this.#sweep(Math.min(CLOSING_SWEEP_MS, this.#sweepMs), (connection) => {

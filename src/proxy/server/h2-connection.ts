@@ -13,6 +13,7 @@ import { limits } from '../../lib/limits.ts';
 import type { Callers } from './caller-connection.ts';
 import { ProtocolError } from '../common/h1-head.ts';
 import { parseRequestHead } from './h1-request-head.ts';
+import { H2Farewell } from './h2-farewell.ts';
 import { H2Inbound } from './h2-inbound.ts';
 import { MOST_RESETS } from '../client/h2-session.ts';
 import { callerAddressOf } from './proxied-connection.ts';
@@ -29,6 +30,7 @@ export class H2Connection {
   readonly #remoteAddress: string;
   readonly #breakOff = (): void => this.breakOff();
   #isUsed = false;
+  #farewell: H2Farewell | undefined;
   #resets = 0;
   #usedMs: number = performance.now();
 
@@ -52,6 +54,15 @@ export class H2Connection {
 
   #onStream(stream: ServerHttp2Stream, raw: readonly string[]): void {
     stream.on('error', () => undefined);
+    if (this.#callers.isShut && this.#callers.hasSuccessor)
+      this.#farewell ??= new H2Farewell(this.#session, this.#open);
+    if (this.#farewell === undefined) return this.#serve(stream, raw);
+    this.#farewell.onRequest(() => {
+      if (!stream.closed && !stream.destroyed) this.#serve(stream, raw);
+    });
+  }
+
+  #serve(stream: ServerHttp2Stream, raw: readonly string[]): void {
     try {
       const head = parseRequestHead(headOf(raw));
       const inbound = new H2Inbound(head, stream, this.#remoteAddress, this.#callers, this.#breakOff);
@@ -73,6 +84,10 @@ export class H2Connection {
     }
   }
 
+  get running(): Iterable<H2Inbound> {
+    return this.#open;
+  }
+
   check(): void {
     for (const inbound of this.#open) inbound.check();
     const { idleTimeoutMs, headerTimeoutMs } = this.#callers.options;
@@ -81,9 +96,11 @@ export class H2Connection {
 
   /** Says that no further request is taken; those that run are answered. */
   closeIfIdle(unusedMs: number): void {
-    if (this.#session.closed) return;
+    if (this.#session.closed || this.#farewell !== undefined) return;
+    const { isShut, hasSuccessor } = this.#callers;
     const isUnused = this.#open.size === 0 && performance.now() - this.#usedMs >= unusedMs;
-    if (isUnused || this.#callers.isShut) this.#session.close();
+    if (isUnused || (isShut && !hasSuccessor)) this.#session.close();
+    else if (isShut && this.#open.size > 0) this.#farewell = new H2Farewell(this.#session, this.#open);
   }
 
   /** Sends GOAWAY. Open requests continue. */

@@ -10,16 +10,19 @@ const RSA_SIGNATURES = ['rsa_pss_rsae', 'rsa_pss_pss', 'rsa_pkcs1'].flatMap((sch
 );
 const EC_SIGNATURES = ['ecdsa_secp256r1_sha256', 'ecdsa_secp384r1_sha384', 'ecdsa_secp521r1_sha512'];
 
+/** A session resumes only in the same context. Node's default depends on the arguments of the process. */
+export const SESSION_CONTEXT = { sessionIdContext: 'baton' } as const;
+
 export class Certificates {
   readonly close: () => void;
   #loaded: readonly KeyPair[] = [];
-  #server: Server | undefined;
+  readonly #servers = new Set<Server>();
 
   /** @throws BatonError `invalid-argument` that names the file */
   constructor(files: readonly KeyPairFiles[], logger: Logger) {
     const reload = (): void => {
       this.#loaded = files.map((pair, i) => replacing(this.#loaded[i], readKeyPair(pair, `caller.tls.${i}`)));
-      if (this.#server !== undefined) this.serve(this.#server);
+      for (const server of this.#servers) this.serve(server);
     };
     reload();
     const paths = files.flatMap(({ cert, key }) => [cert, key]);
@@ -36,9 +39,10 @@ export class Certificates {
 
   /** Callers that name no host, or an unknown one, get the first certificate. */
   serve(server: Server): void {
-    this.#server = server;
+    this.#servers.add(server);
     const [first] = this.#loaded;
-    if (first !== undefined) server.setSecureContext({ ...first.pem, ...preferenceOf(this.all) });
+    if (first !== undefined)
+      server.setSecureContext({ ...first.pem, ...SESSION_CONTEXT, ...preferenceOf(this.all) });
   }
 
   contextFor(name: string): SecureContext | undefined {

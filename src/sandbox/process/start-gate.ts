@@ -3,7 +3,7 @@ import { StartQueue } from '../../core/worker/start-queue.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
-import { hostCores } from './host-cores.ts';
+import { hostCores } from '../../os/host-cores.ts';
 import { isRunnable } from './runnable.ts';
 
 /** Only while starts are queued. */

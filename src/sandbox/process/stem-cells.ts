@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { StemCellDemand } from '../../core/worker/stem-cell-demand.ts';
 import type { Clock } from '../../ports/system.ts';
 import { EXPOSE_INTERNALS, NO_WARM_UP, READ_CODE } from '../../runtime/protocol.ts';
-import { hostCores } from './host-cores.ts';
+import { hostCores } from '../../os/host-cores.ts';
 import type { Command, Place, SandboxProcess } from './place.ts';
 import { channelOf, Shim } from './shim-channel.ts';
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { publicKeysOf } from '../../../cluster/host/keys.ts';
-import { configFile, hostPaths, type HostPaths } from '../../../cluster/host/paths.ts';
+import { configFile, hostPaths, keeperSocket, type HostPaths } from '../../../cluster/host/paths.ts';
 import { memberRecord, receivedFile } from '../../../cluster/host/record.ts';
 import { readSettings } from '../../../cluster/host/settings.ts';
 import { writeHostFiles } from '../../../cluster/host/write-files.ts';
@@ -31,7 +31,10 @@ function hostCopy(name: string): HostPaths {
 }
 
 /** The configuration as the host's processes read it. The text of nats.conf may gain subjects, so only its users count. */
-function configurationOf(paths: HostPaths, isReplica: boolean): object {
+function configurationOf(
+  paths: HostPaths,
+  isReplica: boolean,
+): { dataPlane: object; worker: object; others: object } {
   const others = filesIn(paths.config).filter((file) => !/(?:plane|worker)\.yaml$|nats\.conf$/.test(file));
   return {
     dataPlane: loadDataPlaneFile(configFile(paths, 'data-plane')),
@@ -60,7 +63,7 @@ describe.each([
     expect(host?.keys.worker.pem).toBe(publicKeysOf(paths, record).worker);
   });
 
-  it('gives its processes the same configuration from the last reply of its cluster', async () => {
+  it('gives its processes the same configuration from the last reply of its cluster, and keeps the ports of its one data plane', async () => {
     const paths = hostCopy(name);
     const before = configurationOf(paths, isReplica);
     const { config, certificates } = receivedFile.read(paths) ?? {};
@@ -68,6 +71,18 @@ describe.each([
     for (const file of filesIn(paths.config))
       if (!/tls\.key$|settings\.yaml$/.test(file)) writeFileSync(file, '');
     await writeHostFiles(paths, memberRecord(paths), { config, certificates, settings: readSettings(paths) });
-    expect(configurationOf(paths, isReplica)).toEqual(before);
+    expect(configurationOf(paths, isReplica)).toEqual({
+      ...before,
+      dataPlane: {
+        ...before.dataPlane,
+        sharedPorts: {
+          keeper: keeperSocket(paths),
+          relay: { host: address, port: 7410 },
+          ownAdmin: { host: address, port: 7411 },
+          siblings: {},
+        },
+      },
+      worker: { ...before.worker, callerUrl: `tls://${address}:7410` },
+    });
   });
 });

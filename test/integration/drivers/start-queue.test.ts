@@ -1,6 +1,6 @@
 /** The queue of starts, with real processes. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { hostCores } from '../../../src/sandbox/process/host-cores.ts';
+import { hostCores } from '../../../src/os/host-cores.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
 import { call, makeBench, program, type Beginning, type Bench } from './harness.ts';

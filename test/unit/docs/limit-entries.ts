@@ -714,6 +714,8 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Time for a process to become healthy in `baton host upgrade`',
     'The upgrade is rolled back.',
   ],
+  dataPlanesPerHost: [CLUSTER, 'Data planes on a host', 'Rejected with `invalid-argument`.'],
+  keptPortsMs: [CLUSTER, 'Time for which a host’s ports stay open without a data plane', 'They close.'],
   hostLogBytes: [CLUSTER, 'Log of a process on a host without systemd', 'It is moved to `log.1`.'],
   hostRestartMs: [
     CLUSTER,

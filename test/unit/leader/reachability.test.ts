@@ -1,6 +1,9 @@
 /** Workers that report to the leader, but that data planes cannot connect to. */
 import { beforeEach, expect, it } from 'vitest';
+import { DataPlaneNode } from '../../../src/core/leader/cluster/data-plane-node.ts';
+import { areHalf } from '../../../src/core/leader/cluster/suspicions.ts';
 import type { Condition, Fault } from '../../../src/core/model/condition.ts';
+import { dataPlaneId } from '../../../src/lib/ids.ts';
 import { Stage } from './stage.ts';
 
 let stage: Stage;
@@ -74,4 +77,12 @@ it('a worker with a full disk gets only the starts for which no other has room',
   stage.put('a', 5);
   stage.run(1_000);
   expect(stage.spread()).toEqual({ w1: 1, w2: 4 });
+});
+
+it('the data planes on one port have one vote', () => {
+  const all = ['a', 'a', 'a', 'b', 'c'].map((host, i) =>
+    Object.assign(new DataPlaneNode(dataPlaneId(`dp${i}`), 0), { caller: `https://${host}:8080` }),
+  );
+  expect([areHalf(all.slice(0, 3), all), areHalf(all.slice(3), all)]).toEqual([false, true]);
+  expect(areHalf(all.slice(2, 4), all)).toBe(false);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hostCores } from '../../../src/sandbox/process/host-cores.ts';
+import { hostCores } from '../../../src/os/host-cores.ts';
 
 const coresOf = (own: string, files: Record<string, string>): number =>
   hostCores((file) => (file === '/proc/self/cgroup' ? own : (files[file] ?? '')), 16);

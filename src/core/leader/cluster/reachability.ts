@@ -11,7 +11,7 @@ import type { LeaderState } from '../state.ts';
 import type { Reachability } from './checked.ts';
 import type { DataPlaneNode } from './data-plane-node.ts';
 import { edit } from './edit.ts';
-import { isDoubted } from './suspicions.ts';
+import { areHalf, isDoubted } from './suspicions.ts';
 
 const CHECK_MS = 10_000;
 /** After a failure, so that a repair shows soon. */
@@ -76,7 +76,12 @@ function judge(s: LeaderState, dataPlanes: readonly DataPlaneNode[]): void {
   for (const node of s.cluster.workers.values()) {
     const { reachability, view } = node;
     const failed = failedFrom('worker', node.id, listenerOf(node));
-    const isUnreachable = failed.length > 0 && 2 * failed.length >= dataPlanes.length;
+    const isUnreachable =
+      failed.length > 0 &&
+      areHalf(
+        dataPlanes.filter(({ id }) => failed.includes(id)),
+        dataPlanes,
+      );
     if (isUnreachable && !reachability.isUnreachable)
       s.event('worker-unreachable', node.id, `${failed.join(', ')} cannot connect to ${listenerOf(node)}`);
     if (!isUnreachable && reachability.isUnreachable && node.state === 'alive')

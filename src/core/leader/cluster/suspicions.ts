@@ -99,6 +99,18 @@ function isSilent(s: LeaderState, target: ConnectionCheck): boolean {
   return !node.live || (node.peer !== '' && target.address !== `tcp:${node.peer}`);
 }
 
+/** Data planes that share their port have one vote, which half of them decide, so that a large host with a broken link cannot outvote the others. */
+export function areHalf(some: readonly DataPlaneNode[], all: readonly DataPlaneNode[]): boolean {
+  const balances = new Map<string, number>();
+  const voters = new Set(some);
+  for (const node of all) {
+    const port = node.caller || node.id;
+    balances.set(port, (balances.get(port) ?? 0) + (voters.has(node) ? 1 : -1));
+  }
+  const votes = [...balances.values()].filter((balance) => balance >= 0).length;
+  return votes > 0 && 2 * votes >= balances.size;
+}
+
 /** SZ3 */
 export function isDataPlaneLost(s: LeaderState, id: DataPlaneId): boolean {
   const node = s.cluster.dataPlanes.get(id);
@@ -110,5 +122,5 @@ export function isDataPlaneLost(s: LeaderState, id: DataPlaneId): boolean {
     one.isUnreachable &&
     (node === undefined || one.address === `tcp:${node.peer}`);
   const votes = others.filter(({ suspicions }) => suspicions.some(isVote));
-  return votes.length > 0 && 2 * votes.length >= others.length;
+  return areHalf(votes, others);
 }

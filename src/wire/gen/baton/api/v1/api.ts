@@ -2594,7 +2594,11 @@ export interface HostProgress {
   /** Of a removal: the addresses of the other replica hosts. */
   readonly replicas: readonly string[];
   /** Of a removal: the host's agent is in contact with the leader. */
-  readonly live?: boolean | undefined;
+  readonly live?:
+    | boolean
+    | undefined;
+  /** Of the host, except in a removal. */
+  readonly address?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2733,7 +2737,11 @@ export interface ReplicaHostConfig {
 export interface NatsUsers {
   /** Of the host. */
   readonly number: number;
-  readonly passwords: HostPasswords | undefined;
+  readonly passwords:
+    | HostPasswords
+    | undefined;
+  /** Absent: one. Each has a user of its own. */
+  readonly dataPlanes?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2755,11 +2763,13 @@ export interface ChangeHostRequest {
    * end-restart: waits until the host's processes serve again, and restores the worker's cordon. The leader does so itself after 10 minutes.
    * leave: removes the host, like RemoveHost; done once all live hosts have revoked its keys.
    * set-address: the other hosts reach it at `address` from now on.
+   * set-data-planes: it has `data_planes` from now on; done once NATS has their users.
    */
   readonly action: string;
   /** Skips the drain. */
   readonly force: boolean;
   readonly address?: string | undefined;
+  readonly dataPlanes?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -25257,6 +25267,7 @@ function createBaseHostProgress(): HostProgress {
     replica: false,
     replicas: [],
     live: undefined,
+    address: undefined,
     _unknownFields: {},
   };
 }
@@ -25283,6 +25294,9 @@ export const HostProgress: MessageFns<HostProgress> = {
     }
     if (message.live !== undefined) {
       writer.uint32(56).bool(message.live);
+    }
+    if (message.address !== undefined) {
+      writer.uint32(66).string(message.address);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -25362,6 +25376,14 @@ export const HostProgress: MessageFns<HostProgress> = {
             }
 
             message.live = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.address = reader.string();
             continue;
           }
         }
@@ -26342,7 +26364,7 @@ export const ReplicaHostConfig: MessageFns<ReplicaHostConfig> = {
 };
 
 function createBaseNatsUsers(): NatsUsers {
-  return { number: 0, passwords: undefined, _unknownFields: {} };
+  return { number: 0, passwords: undefined, dataPlanes: undefined, _unknownFields: {} };
 }
 
 export const NatsUsers: MessageFns<NatsUsers> = {
@@ -26352,6 +26374,9 @@ export const NatsUsers: MessageFns<NatsUsers> = {
     }
     if (message.passwords !== undefined) {
       HostPasswords.encode(message.passwords, writer.uint32(18).fork()).join();
+    }
+    if (message.dataPlanes !== undefined) {
+      writer.uint32(24).uint32(message.dataPlanes);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -26391,6 +26416,14 @@ export const NatsUsers: MessageFns<NatsUsers> = {
             }
 
             message.passwords = HostPasswords.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dataPlanes = reader.uint32();
             continue;
           }
         }
@@ -26532,7 +26565,7 @@ export const HostIssuer: MessageFns<HostIssuer> = {
 };
 
 function createBaseChangeHostRequest(): ChangeHostRequest {
-  return { hostSecret: "", action: "", force: false, address: undefined, _unknownFields: {} };
+  return { hostSecret: "", action: "", force: false, address: undefined, dataPlanes: undefined, _unknownFields: {} };
 }
 
 export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
@@ -26548,6 +26581,9 @@ export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
     }
     if (message.address !== undefined) {
       writer.uint32(34).string(message.address);
+    }
+    if (message.dataPlanes !== undefined) {
+      writer.uint32(40).uint32(message.dataPlanes);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -26603,6 +26639,14 @@ export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
             }
 
             message.address = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.dataPlanes = reader.uint32();
             continue;
           }
         }

@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { pathsUpFrom, textOf } from '../../os/kernel-files.ts';
+import { pathsUpFrom, textOf } from './kernel-files.ts';
 
 /** The files hold the quota and then its period. Without a quota, they begin with `max` or -1. */
 const VERSIONS = [

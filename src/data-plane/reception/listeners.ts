@@ -1,0 +1,106 @@
+/**
+ * Opens and closes the listeners for callers and for monitoring. On a host of `baton host`, they outlive the process, and other data planes
+ * may serve them too (docs/internals/adr/0064-the-agent-keeps-the-ports.md).
+ *
+ *   OP1  a data plane that shares the ports accepts connections only while it can serve like the others;
+ *   OP2  the relay's port closes last: the last requests may call other functions, and no other data plane may run;
+ *   OP3  the only data plane accepts connections until its running requests have ended, since its successor starts only after its exit.
+ */
+import { METRICS_CONTENT_TYPE } from '../../lib/exposition.ts';
+import { holdsWithin, until, within } from '../../lib/waiting.ts';
+import type { InboundRequest } from '../../ports/http-front.ts';
+import type { DataPlaneConfig, DataPlanePorts } from '../config.ts';
+import type { PublicListeners } from '../https/public-listeners.ts';
+import type { Reception } from './reception.ts';
+import { ownPathOf } from './routing.ts';
+
+/** After this time without a leader, the saved tables must do. */
+const CONFIRMATION_MS = 2_000;
+const POLL_MS = 50;
+const SHORT_GRACE_MS = 1_000;
+
+export class Listeners {
+  callerPort: number;
+  isOpen = false;
+  readonly #config: DataPlaneConfig;
+  readonly #ports: DataPlanePorts;
+  readonly #reception: Reception;
+  readonly #public: PublicListeners | undefined;
+
+  constructor(
+    config: DataPlaneConfig,
+    ports: DataPlanePorts,
+    reception: Reception,
+    forBrowsers?: PublicListeners,
+  ) {
+    this.callerPort = config.caller.port;
+    this.#config = config;
+    this.#ports = ports;
+    this.#reception = reception;
+    this.#public = forBrowsers;
+  }
+
+  get areShared(): boolean {
+    return this.#ports.host?.hasSiblings() === true;
+  }
+
+  async open(): Promise<void> {
+    const { front, adminFront, host } = this.#ports;
+    const { caller, admin } = this.#config;
+    const onCaller = (request: InboundRequest): void => this.#reception.onCaller(request);
+    await host?.relayFront.listen(host.relay, onCaller);
+    this.callerPort = (await front.listen(caller, onCaller)).port;
+    if (admin !== undefined) await adminFront?.listen(admin, (request) => this.#onAdmin(request));
+    await this.#public?.listen();
+    // Last, since `baton host` takes its response as the end of the start.
+    await host?.ownAdminFront.listen(host.ownAdmin, (request) => this.#reception.onAdmin(request));
+    this.isOpen = true;
+  }
+
+  /** OP1 */
+  async openWhenAble(hasTables: () => boolean, isConfirmed: () => boolean): Promise<void> {
+    const { clock } = this.#ports;
+    const isCurrent = (): boolean => isConfirmed() && this.#public?.certificates.isPulling !== true;
+    await until(clock, hasTables, { everyMs: POLL_MS });
+    await holdsWithin(clock, isCurrent, { everyMs: POLL_MS, timeoutMs: CONFIRMATION_MS });
+    await this.open();
+  }
+
+  /** Call it while the data plane is still ready. */
+  async prepareStop(graceMs: number): Promise<void> {
+    const { clock, adminFront, front, publicFront, host } = this.#ports;
+    // OP1: the others respond to a balancer's checks from now on.
+    if (this.areShared) return adminFront?.close(SHORT_GRACE_MS);
+    // OP3
+    const fronts = [front, publicFront?.https, publicFront?.http, host?.relayFront];
+    const marks = fronts.flatMap((one) => one?.markRunning?.() ?? []);
+    await holdsWithin(clock, () => marks.every((haveEnded) => haveEnded()), {
+      everyMs: POLL_MS,
+      timeoutMs: graceMs,
+    });
+  }
+
+  async closeForCallers(graceMs: number): Promise<void> {
+    const { clock, front, host } = this.#ports;
+    const endMs = clock.now() + graceMs;
+    const closed = Promise.all([front.close(graceMs), this.#public?.close(graceMs)]);
+    // OP2. The calls that it takes from the other data planes meanwhile need time too.
+    await (this.areShared ? within(clock, graceMs / 2, closed) : closed);
+    await Promise.all([closed, host?.relayFront.close(Math.max(SHORT_GRACE_MS, endMs - clock.now()))]);
+  }
+
+  async closeForMonitoring(): Promise<void> {
+    await Promise.all([this.#ports.adminFront?.close(0), this.#ports.host?.ownAdminFront.close(0)]);
+  }
+
+  /** Any of the data planes may get a scrape, so each returns the metrics of all. */
+  #onAdmin(request: InboundRequest): void {
+    const isScrape = request.method === 'GET' && ownPathOf(request.target) === '/metrics';
+    if (!isScrape || !this.areShared) return this.#reception.onAdmin(request);
+    void this.#ports.host
+      ?.metrics()
+      .then((text) =>
+        request.respond(200, [['content-type', METRICS_CONTENT_TYPE]], new TextEncoder().encode(text)),
+      );
+  }
+}

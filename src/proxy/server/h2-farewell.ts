@@ -1,0 +1,50 @@
+/**
+ * Chooses the moment for the GOAWAY of a stopping server. A request that crosses it is refused, and not every client repeats that. Node
+ * cannot send the warning GOAWAY of RFC 9113, section 6.8. So new requests are held back until the client, which waits for their
+ * responses, has sent none for a round trip.
+ */
+import type { ServerHttp2Session } from 'node:http2';
+
+/** For a client that keeps sending, and for long responses. */
+const LIMIT_MS = 500;
+/** For the client's reaction to its last response. */
+const PAUSE_MS = 50;
+
+export class H2Farewell {
+  readonly #session: ServerHttp2Session;
+  readonly #limit = setTimeout(() => this.#end(), LIMIT_MS);
+  #held: (() => void)[] | undefined = [];
+  #isQuiet = false;
+  readonly #running: ReadonlySet<unknown>;
+
+  /** @param running the requests that are being served: each response may cause another request */
+  constructor(session: ServerHttp2Session, running: ReadonlySet<unknown>) {
+    this.#running = running;
+    this.#session = session;
+    this.#probe();
+  }
+
+  /** @param serve runs after the GOAWAY */
+  onRequest(serve: () => void): void {
+    this.#isQuiet = false;
+    if (this.#held === undefined) serve();
+    else this.#held.push(serve);
+  }
+
+  #probe(): void {
+    this.#isQuiet = this.#running.size === 0;
+    const judge = (): void => (this.#isQuiet ? this.#end() : this.#probe());
+    setTimeout(() => {
+      if (this.#session.closed || this.#session.destroyed) this.#end();
+      else this.#session.ping(() => setImmediate(judge));
+    }, PAUSE_MS);
+  }
+
+  #end(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    clearTimeout(this.#limit);
+    this.#session.close();
+    for (const serve of held) serve();
+  }
+}

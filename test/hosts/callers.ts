@@ -1,0 +1,74 @@
+/** Callers of one host that never repeat a request: over new connections, kept ones, and HTTP/2. */
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import { Agent, request, type RequestOptions } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+
+const PAUSE_MS = 10;
+const CALLERS = 2;
+
+export interface Reply {
+  readonly status: number;
+  readonly body: string;
+  readonly cookie?: string | undefined;
+}
+
+/** Over a new connection, unless the options have an agent. */
+export async function post(url: string, options: RequestOptions): Promise<Reply> {
+  const sent = request(url, { method: 'POST', agent: false, ...options }).end('body');
+  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  const cookie = response.headers['set-cookie']?.[0]?.split(';')[0];
+  return { status: response.statusCode ?? 0, body: await text(response), cookie };
+}
+
+export interface CallersReport {
+  served: number;
+  slowestMs: number;
+  readonly failures: string[];
+}
+
+/** Each kind of caller calls each URL, from before `work` until after it. The URLs have one origin. */
+export async function callersDuring(
+  urls: readonly string[],
+  ca: string,
+  work: () => Promise<unknown>,
+): Promise<CallersReport> {
+  const report: CallersReport = { served: 0, slowestMs: 0, failures: [] };
+  const over = new AbortController();
+  const agent = new Agent({ keepAlive: true, ca });
+  let session: ClientHttp2Session | undefined;
+  const kinds: Record<string, (url: string) => Promise<Reply>> = {
+    new: (url) => post(url, { ca }),
+    kept: (url) => post(url, { agent }),
+    h2: async (url) => {
+      if (session === undefined || session.closed || session.destroyed)
+        session = connect(url, { ca }).on('error', () => undefined);
+      const stream = session.request({ ':method': 'POST', ':path': new URL(url).pathname }).end('body');
+      const [[headers], body] = await Promise.all([once(stream, 'response'), text(stream)]);
+      return { status: Number((headers as IncomingHttpHeaders)[':status']), body };
+    },
+  };
+  const loop = async (name: string, call: () => Promise<Reply>): Promise<void> => {
+    for (; !over.signal.aborted; await delay(PAUSE_MS)) {
+      const beganMs = performance.now();
+      const { status, body } = await call().catch((error: unknown) => ({ status: 0, body: String(error) }));
+      report.slowestMs = Math.max(report.slowestMs, Math.round(performance.now() - beganMs));
+      if (status === 200) report.served++;
+      else report.failures.push(`${new Date().toISOString()} ${name}: ${status} ${body}`);
+    }
+  };
+  const loops = Object.entries(kinds).flatMap(([kind, call]) =>
+    urls.flatMap((url) => Array.from({ length: CALLERS }, () => loop(`${kind} ${url}`, () => call(url)))),
+  );
+  try {
+    await work();
+  } finally {
+    over.abort();
+    await Promise.all(loops);
+    agent.destroy();
+    session?.destroy();
+  }
+  return report;
+}
