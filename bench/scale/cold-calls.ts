@@ -3,7 +3,7 @@ import { call } from '../../cluster/testbed/request.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { Records } from '../failover/records.ts';
-import { round } from '../lib/figures.ts';
+import { distribution, round, type Distribution } from '../lib/figures.ts';
 import { coldFunction, COLD_FUNCTIONS, type Fleet } from './fleet.ts';
 
 const COLD_EVERY_MS = 25;
@@ -48,6 +48,12 @@ export class ColdCalls {
     const first = later.toSorted((a, b) => a.answeredMs - b.answeredMs)[0];
     if (first === undefined) throw new BatonError('unavailable', 'no cold request succeeded');
     return first;
+  }
+
+  /** The latencies of the calls that were open in this period. The wait before it does not count. */
+  between(fromMs: number, toMs: number): Distribution {
+    const open = this.#answers.filter(({ sentMs, answeredMs }) => answeredMs >= fromMs && sentMs <= toMs);
+    return distribution(open.map(({ sentMs, answeredMs }) => answeredMs - Math.max(sentMs, fromMs)));
   }
 
   async stop(): Promise<void> {

@@ -2,9 +2,9 @@
  * The leader is killed. Cold calls continue, each to a function without a sandbox, and the other replicas are polled for the leader and its
  * state. All times are of the machine's monotonic clock; those of this process are late by one poll at most.
  */
-import { getJson } from '../../cluster/local/readiness.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { Obstacle, sleep, until } from '../../src/lib/waiting.ts';
+import type { Distribution } from '../lib/figures.ts';
 import type { Bench } from '../lib/program.ts';
 import { CpuMeter } from '../lib/machine.ts';
 import { ColdCalls, placementStages, type PlacementStages } from './cold-calls.ts';
@@ -26,6 +26,8 @@ export interface FailoverFigures {
   readonly longestWaitMs: Readonly<Record<'leader' | 'dataPlane' | 'bench', number>>;
   /** From there to the close of reconciliation. */
   readonly closedMs: number;
+  /** Cold starts from the win to that close. */
+  readonly coldMs: Distribution;
   readonly wrongKills: number;
   readonly wrongWithdrawals: number;
   readonly extraElections: number;
@@ -34,7 +36,8 @@ export interface FailoverFigures {
 }
 
 const IS_LEADER = 'baton_raft_is_leader';
-const POLL_MS = 10;
+const REPORTED = 'baton_reconstruction_reported_workers';
+const POLL_MS = 5;
 /** Polling costs the leader time: it is rare while much is missing, and frequent near the end. */
 const COUNT_LEAST_MS = 25;
 const countEveryMs = (missing: number): number => COUNT_LEAST_MS + 225 * missing;
@@ -42,11 +45,7 @@ const WATCHED_MS = 500;
 const LIMIT_MS = 60_000;
 /** Wait after the close, in which a sweep would show. */
 const AFTERMATH_MS = 3_000;
-
-interface Event {
-  readonly term: number;
-  readonly kind: string;
-}
+const LOSSES = ['sandbox-gone', 'swept', 'withdrawn', 'worker-dead'];
 
 export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFigures> {
   const before = await fleet.cluster.untilLeader();
@@ -60,15 +59,15 @@ export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFi
   const https = survivors.map(({ http }) => http);
   const waits = new LongestWaits([fleet.dataPlaneUrl, ...https]);
   bench.atEnd(() => Promise.resolve(waits.stop()));
-  const winner = await Promise.any(https.map((http) => untilMetric([http], IS_LEADER, 1)));
+  const winner = await untilMetric(https, IS_LEADER, 1);
   const wonMs = systemClock.now();
   const cpu = new CpuMeter(fleet.pidsUnder(winner));
   bench.say(`new leader ${Math.round(wonMs - killedMs)} ms after the kill`);
   setTimeout(() => waits.stop(), WATCHED_MS).unref();
   // If the winner is deposed, that is reported, and the next leader is measured.
   const beginningWith = (first: string): string[] => [first, ...https.filter((http) => http !== first)];
-  const { sandboxes } = fleet.size;
-  const holder = await untilMetric(beginningWith(winner), 'baton_sandboxes_ready', sandboxes, countEveryMs);
+  const holder = await untilMetric(beginningWith(winner), REPORTED, fleet.size.workers, countEveryMs);
+  await untilMetric(beginningWith(holder), 'baton_sandboxes_ready', fleet.size.sandboxes, countEveryMs);
   const heldMs = systemClock.now();
   const reconstructCpuMs = cpu.total();
   bench.say(`recovered all sandboxes ${Math.round(heldMs - wonMs)} ms after it won`);
@@ -77,31 +76,34 @@ export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFi
   await sleep(systemClock, AFTERMATH_MS);
   await cold.stop();
   const after = await fleet.cluster.untilLeader();
-  const { rows: events = [] } = (await getJson(`${holder}/v1/events`, undefined)) as { rows?: Event[] };
-  const lost = events.filter(
-    ({ term, kind }) =>
-      term > before.term && ['sandbox-gone', 'swept', 'withdrawn', 'worker-dead'].includes(kind),
-  );
   const first = cold.firstAnswerAfter(wonMs);
+  const stages = placementStages(fleet, before.term, wonMs, first);
   return {
     newLeaderMs: Math.round(wonMs - killedMs),
     reconstructMs: Math.round(heldMs - wonMs),
     reconstructCpuMs,
     firstPlacementMs: Math.round(first.answeredMs - wonMs),
-    firstPlacementStages: placementStages(fleet, before.term, wonMs, first),
+    firstPlacementStages: stages,
     longestWaitMs: {
       leader: waits.of(winner),
       dataPlane: waits.of(fleet.dataPlaneUrl),
       bench: waits.ownMs,
     },
     closedMs: Math.round(closedMs - wonMs),
-    wrongKills: lost.length,
+    coldMs: cold.between(wonMs - (stages.seen ?? 0), closedMs),
+ wrongKills: await countLosses(fleet),
     wrongWithdrawals:
       total(await fleet.dataPlaneMetrics(), 'baton_data_plane_withdrawals_total') - withdrawnBefore,
     extraElections: after.term - before.term - 1,
     coldCalls: cold.answered + cold.failed,
     coldFailures: cold.failed,
   };
+}
+
+/** From the counters, because the list of events keeps fewer than there are workers. */
+async function countLosses(fleet: Fleet): Promise<number> {
+  const metrics = await fleet.cluster.until("the leader's metrics", LIMIT_MS, () => fleet.leaderMetrics());
+  return LOSSES.reduce((sum, kind) => sum + total(metrics, `baton_leader_events_total{kind="${kind}"}`), 0);
 }
 
 /** Resolves with the address of the replica whose metric is there; the first leads, while it does. `everyMs` of the share that is missing. */

@@ -10,8 +10,8 @@ export interface FleetSize {
   readonly sandboxes: number;
 }
 
-/** Functions that are called in the failover, each once: from zero. */
-export const COLD_FUNCTIONS = 400;
+/** Functions that are called in the failover, each once: from zero. They last for half a minute. */
+export const COLD_FUNCTIONS = 1_200;
 const PER_FUNCTION = 100;
 /** Registered at once, ahead of the sandboxes that the leader starts. */
 const AHEAD = 1_000;
@@ -33,9 +33,10 @@ export class Fleet {
     this.size = size;
   }
 
-  static async open(bench: Bench, size: FleetSize): Promise<Fleet> {
-    const plan = { ...simulatedFleet(size.workers), dataPlanes: 1, startMs: 5 };
-    return new Fleet(await BenchCluster.open(bench, `fleet-${size.workers}`, plan), size);
+  /** @param name of its directory @param program the `baton.js` of all its processes */
+  static async open(bench: Bench, name: string, size: FleetSize, program: string): Promise<Fleet> {
+    const plan = { ...simulatedFleet(size.workers), dataPlanes: 1, startMs: 5, program };
+    return new Fleet(await BenchCluster.open(bench, name, plan), size);
   }
 
   get dataPlaneUrl(): string {
@@ -63,13 +64,13 @@ export class Fleet {
   /** Registers functions that want a hundred sandboxes each, no faster than the leader starts them. */
   async fill(bench: Bench): Promise<void> {
     const { sandboxes } = this.size;
-    const register = (name: string, min: number): Promise<void> =>
-      this.cluster.register([{ name, min, resources: { cpuMillis: 10, memoryMiB: 16 }, ...STUB }]);
-    for (let i = 0; i < COLD_FUNCTIONS; i++) await register(coldFunction(i), 0);
+    const resources = { cpuMillis: 10, memoryMiB: 16 };
+    const documentOf = (name: string, min: number): object => ({ name, min, resources, ...STUB });
+    await this.cluster.register(Array.from({ length: COLD_FUNCTIONS }, (_, i) => documentOf(coldFunction(i), 0)));
     for (let wanted = 0; wanted < sandboxes; wanted += PER_FUNCTION) {
       const count = Math.min(PER_FUNCTION, sandboxes - wanted);
       if (wanted % SAY_EVERY === 0) bench.say(`requested ${wanted} of ${sandboxes} sandboxes`);
-      await register(`warm-${wanted / PER_FUNCTION}`, count);
+      await this.cluster.register([documentOf(`warm-${wanted / PER_FUNCTION}`, count)]);
       if (wanted + count > AHEAD) await this.#untilReady(wanted + count - AHEAD, bench);
     }
     await this.#untilReady(sandboxes, bench);

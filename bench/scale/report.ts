@@ -1,41 +1,34 @@
-/** The figures of a fleet, their targets, and their growth. */
+/** The table and the picture of the figures. */
 import { barsSvg, type Bar } from '../lib/bars.ts';
 import type { Machine } from '../lib/machine.ts';
 import { table } from '../lib/table.ts';
-import type { FailoverFigures } from './failover.ts';
-import type { FleetSize } from './fleet.ts';
-import type { SteadyFigures } from './steady.ts';
+import { RATIO_TARGETS, TARGETS, type Comparison, type ScaleRow } from './result.ts';
 
-export type ScaleRow = FleetSize & SteadyFigures & FailoverFigures;
-
-/** Of 5,000 workers with 100,000 sandboxes. */
-const TARGETS = { leaderCpuPct: 35, leaderRssMiB: 400, reconstructMs: 3_000, firstPlacementMs: 100 } as const;
 const BLUE = '#4477aa';
 
-export function holds(row: ScaleRow): boolean {
-  return (
-    Object.entries(TARGETS).every(([name, most]) => row[name as keyof typeof TARGETS] <= most) &&
-    row.wrongKills + row.wrongWithdrawals + row.extraElections === 0
-  );
-}
-
-export function scaleTable(rows: readonly ScaleRow[], machine: Machine): string {
+export function scaleTable(rows: readonly ScaleRow[], comparison: Comparison | undefined, machine: Machine): string {
+  const columns = comparison === undefined ? rows : [...rows, comparison.before];
+  const ratio = (name: keyof typeof RATIO_TARGETS): string =>
+    comparison === undefined ? '' : `${comparison[name]} × before, ≤ ${RATIO_TARGETS[name]}`;
   const line = (label: string, of: (row: ScaleRow) => number | string, wanted = ''): string[] => [
     label,
-    ...rows.map((row) => String(of(row))),
+    ...columns.map((row) => String(of(row))),
     wanted,
   ];
   return [
     table([
-      line('workers', ({ workers }) => workers, 'target'),
+      line('build', (row) => (row === comparison?.before ? 'before' : 'now'), 'target'),
+line('workers', ({ workers }) => workers),
       line('sandboxes', ({ sandboxes }) => sandboxes),
       line('heartbeats/s', ({ heartbeatsPerSecond }) => heartbeatsPerSecond),
       line('leader, % of a core', ({ leaderCpuPct }) => leaderCpuPct, `≤ ${TARGETS.leaderCpuPct}`),
       line('leader, MiB', ({ leaderRssMiB }) => leaderRssMiB, `≤ ${TARGETS.leaderRssMiB}`),
       line('new leader, ms', ({ newLeaderMs }) => newLeaderMs),
       line('state recovered, ms', ({ reconstructMs }) => reconstructMs, `≤ ${TARGETS.reconstructMs}`),
-      line('  CPU of leader, ms', ({ reconstructCpuMs: cpu }) => cpu.leader),
+      line('  CPU of leader, ms', ({ reconstructCpuMs: cpu }) => cpu.leader, ratio('cpuRatio')),
       line('  total CPU, ms', ({ reconstructCpuMs: cpu }) => Object.values(cpu).reduce((a, b) => a + b)),
+line('  cold starts, p50 ms', ({ coldMs }) => coldMs.p50),
+line('  cold starts, p99 ms', ({ coldMs }) => coldMs.p99, ratio('coldP99Ratio')),
       line(
         'first cold start, ms',
         ({ firstPlacementMs }) => firstPlacementMs,

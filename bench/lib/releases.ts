@@ -1,0 +1,32 @@
+/** The builds that a benchmark runs in turns: this one, and release 0.5 or the checkout of `--before`. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { batonProgram } from '../../cluster/package-root.ts';
+import { previousProgram } from '../../cluster/testbed/previous-release.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+
+export interface Release {
+  readonly name: 'now' | 'before';
+  /** Its `baton.js`. */
+  readonly program: string;
+}
+
+/** Without either flag, it builds release 0.5 from this repository's history. @throws BatonError `invalid-argument` */
+export function releasesOf(flags: { readonly before?: string; readonly alone: boolean }): Release[] {
+  const { before, alone } = flags;
+  if (alone && before !== undefined)
+    throw new BatonError('invalid-argument', '--alone: cannot be combined with --before', {
+      hint: 'remove one of them',
+    });
+  const now: Release = { name: 'now', program: batonProgram() };
+  if (alone) return [now];
+  return [now, { name: 'before', program: before === undefined ? previousProgram('0.5') : programIn(before) }];
+}
+
+function programIn(checkout: string): string {
+  const program = resolve(checkout, 'dist/src/bin/baton.js');
+  if (existsSync(program)) return program;
+  throw new BatonError('invalid-argument', `--before: ${checkout} is not a built checkout`, {
+    hint: 'run npm ci and npm run build there',
+  });
+}
