@@ -8,18 +8,13 @@ import { assert } from '../../src/lib/assert.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { BenchCluster, JAILS } from '../lib/cluster.ts';
 import type { Bench } from '../lib/program.ts';
+import type { Release } from '../lib/releases.ts';
 import type { Probed } from './probe.ts';
 import type { Project } from './projects.ts';
 
 const PROBE = new URL('probe.js', import.meta.url).href;
 const UNITS = ['B', 'KiB', 'MiB'];
 const PREFETCH_MS = 120_000;
-
-export interface Release {
-  readonly name: 'now' | 'before';
-  /** Its `baton.js`. */
-  readonly program: string;
-}
 
 export interface Deployment extends Probed {
   readonly ms: number;

@@ -8,17 +8,15 @@
  *
  * Not measured: the installation of packages, images, and a network slower than the loopback.
  */
-import { existsSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { batonProgram } from '../../cluster/package-root.ts';
-import { previousProgram } from '../../cluster/testbed/previous-release.ts';
+import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
 import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
 import { barsSvg } from '../lib/bars.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, writeJson, type Bench } from '../lib/program.ts';
+import { releasesOf, type Release } from '../lib/releases.ts';
 import { table } from '../lib/table.ts';
-import { Deployer, type Release } from './deployer.ts';
+import { Deployer } from './deployer.ts';
 import { createProject, PROJECT_NAMES, type Project, type ProjectName } from './projects.ts';
 import { panelsOf, rowsOf, tableOf, TASKS, type Samples } from './result.ts';
 import { measureSmall } from './small.ts';
@@ -29,14 +27,6 @@ function projectName(text: string): ProjectName {
   if (name !== undefined) return name;
   throw new BatonError('invalid-argument', `--projects: ${JSON.stringify(text)} is not a project`, {
     hint: `use some of ${PROJECT_NAMES.join(',')}`,
-  });
-}
-
-function programIn(checkout: string): string {
-  const program = resolve(checkout, 'dist/src/bin/baton.js');
-  if (existsSync(program)) return program;
-  throw new BatonError('invalid-argument', `--before: ${checkout} is not a built checkout`, {
-    hint: 'run npm ci and npm run build there',
   });
 }
 
@@ -91,10 +81,6 @@ await runBench('bench:deploy', async (bench) => {
   const rounds = count('rounds', flags.rounds);
   const siteFiles = count('site-files', flags['site-files'] ?? '1920');
   const { json, svg } = resultFiles(flags);
-  if (flags.alone && flags.before !== undefined)
-    throw new BatonError('invalid-argument', '--alone: cannot be combined with --before', {
-      hint: 'remove one of them',
-    });
   if (flags.small && (flags.projects ?? flags['site-files'] ?? svg) !== undefined)
     throw new BatonError(
       'invalid-argument',
@@ -103,12 +89,10 @@ await runBench('bench:deploy', async (bench) => {
         hint: 'remove one of them',
       },
     );
-  const before = flags.before === undefined ? undefined : programIn(flags.before);
   const host = await examineHost({ runtime: 'crun' });
   if (!host.canIsolate) throw notIsolated(host);
   bench.say('preparing the releases and the projects');
-  const releases: Release[] = [{ name: 'now', program: batonProgram() }];
-  if (!flags.alone) releases.push({ name: 'before', program: before ?? previousProgram('0.5') });
+  const releases = releasesOf(flags);
   if (flags.small) {
     const rows = await measureSmall(bench, releases, rounds);
     const cells = rows.map(({ task, ms }) => [task, ...[ms.n, ms.p50, ms.p99, ms.max].map(String)]);

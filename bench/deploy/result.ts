@@ -2,7 +2,8 @@
 import type { Panel } from '../lib/bars.ts';
 import { distribution, median, round, type Distribution } from '../lib/figures.ts';
 import { table } from '../lib/table.ts';
-import type { Deployment, Release } from './deployer.ts';
+import type { Release } from '../lib/releases.ts';
+import type { Deployment } from './deployer.ts';
 import type { ProjectName } from './projects.ts';
 import type { Starts } from './starts.ts';
 

@@ -9,7 +9,8 @@ import type { Entry } from '../../src/packaging/artifact/archive.ts';
 import { packArtifact } from '../../src/packaging/artifact/parts.ts';
 import { distribution, type Distribution } from '../lib/figures.ts';
 import type { Bench } from '../lib/program.ts';
-import { Deployer, type Release } from './deployer.ts';
+import type { Release } from '../lib/releases.ts';
+import { Deployer } from './deployer.ts';
 
 const DEPLOYMENTS_PER_ROUND = 4;
 const IDLE_MS = 2_000;

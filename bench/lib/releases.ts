@@ -20,7 +20,10 @@ export function releasesOf(flags: { readonly before?: string; readonly alone: bo
     });
   const now: Release = { name: 'now', program: batonProgram() };
   if (alone) return [now];
-  return [now, { name: 'before', program: before === undefined ? previousProgram('0.5') : programIn(before) }];
+  return [
+    now,
+    { name: 'before', program: before === undefined ? previousProgram('0.5') : programIn(before) },
+  ];
 }
 
 function programIn(checkout: string): string {

@@ -91,7 +91,7 @@ export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFi
     },
     closedMs: Math.round(closedMs - wonMs),
     coldMs: cold.between(wonMs - (stages.seen ?? 0), closedMs),
- wrongKills: await countLosses(fleet),
+    wrongKills: await countLosses(fleet),
     wrongWithdrawals:
       total(await fleet.dataPlaneMetrics(), 'baton_data_plane_withdrawals_total') - withdrawnBefore,
     extraElections: after.term - before.term - 1,

@@ -66,7 +66,9 @@ export class Fleet {
     const { sandboxes } = this.size;
     const resources = { cpuMillis: 10, memoryMiB: 16 };
     const documentOf = (name: string, min: number): object => ({ name, min, resources, ...STUB });
-    await this.cluster.register(Array.from({ length: COLD_FUNCTIONS }, (_, i) => documentOf(coldFunction(i), 0)));
+    await this.cluster.register(
+      Array.from({ length: COLD_FUNCTIONS }, (_, i) => documentOf(coldFunction(i), 0)),
+    );
     for (let wanted = 0; wanted < sandboxes; wanted += PER_FUNCTION) {
       const count = Math.min(PER_FUNCTION, sandboxes - wanted);
       if (wanted % SAY_EVERY === 0) bench.say(`requested ${wanted} of ${sandboxes} sandboxes`);

@@ -6,7 +6,11 @@ import { RATIO_TARGETS, TARGETS, type Comparison, type ScaleRow } from './result
 
 const BLUE = '#4477aa';
 
-export function scaleTable(rows: readonly ScaleRow[], comparison: Comparison | undefined, machine: Machine): string {
+export function scaleTable(
+  rows: readonly ScaleRow[],
+  comparison: Comparison | undefined,
+  machine: Machine,
+): string {
   const columns = comparison === undefined ? rows : [...rows, comparison.before];
   const ratio = (name: keyof typeof RATIO_TARGETS): string =>
     comparison === undefined ? '' : `${comparison[name]} × before, ≤ ${RATIO_TARGETS[name]}`;
@@ -18,7 +22,7 @@ export function scaleTable(rows: readonly ScaleRow[], comparison: Comparison | u
   return [
     table([
       line('build', (row) => (row === comparison?.before ? 'before' : 'now'), 'target'),
-line('workers', ({ workers }) => workers),
+      line('workers', ({ workers }) => workers),
       line('sandboxes', ({ sandboxes }) => sandboxes),
       line('heartbeats/s', ({ heartbeatsPerSecond }) => heartbeatsPerSecond),
       line('leader, % of a core', ({ leaderCpuPct }) => leaderCpuPct, `≤ ${TARGETS.leaderCpuPct}`),
@@ -27,8 +31,8 @@ line('workers', ({ workers }) => workers),
       line('state recovered, ms', ({ reconstructMs }) => reconstructMs, `≤ ${TARGETS.reconstructMs}`),
       line('  CPU of leader, ms', ({ reconstructCpuMs: cpu }) => cpu.leader, ratio('cpuRatio')),
       line('  total CPU, ms', ({ reconstructCpuMs: cpu }) => Object.values(cpu).reduce((a, b) => a + b)),
-line('  cold starts, p50 ms', ({ coldMs }) => coldMs.p50),
-line('  cold starts, p99 ms', ({ coldMs }) => coldMs.p99, ratio('coldP99Ratio')),
+      line('  cold starts, p50 ms', ({ coldMs }) => coldMs.p50),
+      line('  cold starts, p99 ms', ({ coldMs }) => coldMs.p99, ratio('coldP99Ratio')),
       line(
         'first cold start, ms',
         ({ firstPlacementMs }) => firstPlacementMs,

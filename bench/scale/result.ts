@@ -15,7 +15,12 @@ export interface Comparison {
 }
 
 /** Of 5,000 workers with 100,000 sandboxes. */
-export const TARGETS = { leaderCpuPct: 35, leaderRssMiB: 400, reconstructMs: 3_000, firstPlacementMs: 100 } as const;
+export const TARGETS = {
+  leaderCpuPct: 35,
+  leaderRssMiB: 400,
+  reconstructMs: 3_000,
+  firstPlacementMs: 100,
+} as const;
 /** Against release 0.5. */
 export const RATIO_TARGETS = { cpuRatio: 0.6, coldP99Ratio: 0.5 } as const;
 
@@ -57,9 +62,14 @@ export function compare(now: ScaleRow, before: ScaleRow): Comparison {
 
 export function holds(row: ScaleRow, comparison: Comparison | undefined): boolean {
   const faults = row.wrongKills + row.wrongWithdrawals + row.extraElections + row.coldFailures;
-  return faults === 0 && meets(TARGETS, row) && (comparison === undefined || meets(RATIO_TARGETS, comparison));
+  return (
+    faults === 0 && meets(TARGETS, row) && (comparison === undefined || meets(RATIO_TARGETS, comparison))
+  );
 }
 
-function meets<Name extends string>(targets: Record<Name, number>, figures: Record<NoInfer<Name>, number>): boolean {
+function meets<Name extends string>(
+  targets: Record<Name, number>,
+  figures: Record<NoInfer<Name>, number>,
+): boolean {
   return (Object.keys(targets) as Name[]).every((name) => figures[name] <= targets[name]);
 }

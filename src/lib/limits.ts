@@ -260,6 +260,8 @@ export const limits = {
   commandsPerTick: 512,
   /** Workers that are probed at the same time. */
   workerProbes: 64,
+  /** About how many sandboxes are in the inventories that a leader has requested and not yet processed. */
+  inventoryWindow: 1_024,
   /** About how many sandboxes of dead workers are withdrawn per tick, so that heartbeats are not delayed. */
   deadSandboxes: 2_000,
 

@@ -23,6 +23,11 @@ const KINDS = [
 
 /** The status reads every worker. A large cluster reuses it, so that frequent scrapes do not take the leader's time. */
 const REUSE_MS_PER_WORKER = 1;
+/** With more workers, a new leader leaves the status out until it has rebuilt its state. It learns their number within the time. */
+const SMALL_FLEET = 500;
+const FLEET_KNOWN_MS = 250;
+/** A reconstruction that takes longer may be stuck, and then alerts are needed. */
+const MAX_ABSENCE_MS = 15_000;
 
 /** On the leader, the findings of `baton status`. */
 export class StatusSeries {
@@ -36,7 +41,9 @@ export class StatusSeries {
   async text(backend: Pick<ControlPlaneBackend, 'leader' | 'raft' | 'term'>): Promise<string> {
     if (backend.leader().kind !== 'self') return '';
     try {
-      const [{ term }, { ageMs, knownWorkers }, last] = [backend.raft(), backend.term(), this.#last];
+      const [{ term }, { ageMs, knownWorkers, phase }, last] = [backend.raft(), backend.term(), this.#last];
+      const mayBeLarge = knownWorkers > SMALL_FLEET || (term > 1 && ageMs < FLEET_KNOWN_MS);
+      if (mayBeLarge && phase !== 'reconciled' && ageMs < MAX_ABSENCE_MS) return '';
       if (term === last.term && ageMs - last.ageMs < knownWorkers * REUSE_MS_PER_WORKER) return last.text;
       const status = await this.#service.call('getStatus', { brief: true, pageSize: 1 }, true);
       this.#last = {

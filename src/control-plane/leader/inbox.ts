@@ -24,6 +24,8 @@ import type { LeaderService } from './service.ts';
 import { noChunks, Snapshots } from './snapshots.ts';
 
 const RETRY_MS = 20;
+/** No cold start is placed until workers have reported, so this many reports go ahead of the other work of a new term. */
+const FIRST_REPORTS = 32;
 
 export class Inbox implements LeaderService {
   /** The number of messages in this term, by kind. */
@@ -36,6 +38,7 @@ export class Inbox implements LeaderService {
   readonly #subscriptions: BusSubscription[] = [];
   /** Numbers messages in order of arrival; they are processed in another order. */
   #arrivals = 0;
+  #heartbeats = 0;
 
   constructor(term: Leadership, publisher: Publisher, calls: LeaderCalls, certificates: CertificateFeed) {
     this.#term = term;
@@ -66,7 +69,8 @@ export class Inbox implements LeaderService {
         const kind = kindOf(message.subject);
         const arrival = ++this.#arrivals;
         const receive = (): void => this.#receive(message, arrival);
-        if (kind === 'demand' || kind === 'lookup' || kind === 'change') loop.prompt(receive);
+        const isFirst = kind === 'heartbeat' && ++this.#heartbeats <= FIRST_REPORTS;
+        if (isFirst || kind === 'demand' || kind === 'lookup' || kind === 'change') loop.prompt(receive);
         else loop.bulk(receive, kind === 'heartbeat' ? 'workers' : 'data-planes');
       }),
       bus.onStatus(() => this.#tellStatus()),

@@ -99,7 +99,8 @@ function checkSandboxIndexes(s: LeaderState, servers: readonly Placed[]): void {
 function checkFleetIndexes(s: LeaderState): void {
   const { roster, draining, holders } = s.cluster;
   const workers = [...s.cluster.workers.values()];
-  check(isSame(roster, workers), 'the roster of workers');
+  const reporting = workers.filter(({ heard }) => heard);
+  check(isSame(roster, reporting), 'the roster of workers');
   check(
     isSame(
       draining,

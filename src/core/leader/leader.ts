@@ -23,6 +23,7 @@ import { changeQuota, quotaRow, reachedQuotas, trimQuotas } from './capacity/quo
 import { checkDataPlanes, onDemand, onReport, onSync, silentDataPlanes } from './cluster/data-planes.ts';
 import { drainOf, tellDraining } from './cluster/drains.ts';
 import { forget } from './cluster/forgetting.ts';
+import { askQueuedInventories } from './cluster/inventories.ts';
 import { heardProcesses, type HeardProcess } from './cluster/known-processes.ts';
 import { mayPullEndpoints, noteSettings, shutOutOutdated } from './cluster/outdated-data-planes.ts';
 import { takeChecks } from './cluster/reachability.ts';
@@ -361,7 +362,8 @@ export class Leader {
 
   /** @param mayDefer no beacon or snapshot follows, so endpoints that no request waits for may stay pending (EE1) */
   takeEffects(nowMs: number, mayDefer = false): LeaderEffect[] {
-    return this.#at(nowMs).takeEffects(mayDefer);
+    askQueuedInventories(this.#at(nowMs));
+    return this.#s.takeEffects(mayDefer);
   }
 
   /** Call this for each beacon. */

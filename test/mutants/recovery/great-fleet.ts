@@ -1,7 +1,7 @@
 /** Bugs that only a fleet shows of which a leader cannot hear everybody at once. */
 import type { Mutant } from '../mutant.ts';
 
-const WORKERS = 'src/core/leader/cluster/workers.ts';
+const INVENTORIES = 'src/core/leader/cluster/inventories.ts';
 const LIVENESS = 'src/core/leader/cluster/worker-liveness.ts';
 const LOOP = 'src/control-plane/loop/turn-loop.ts';
 const FLEET_TESTS = ['test/unit/leader'];
@@ -44,15 +44,24 @@ export const greatFleet: readonly Mutant[] = [
   {
     id: 'inventory-asked-with-each-heartbeat',
     group: 'recovery',
-    title: 'an inventory that is on its way, spread over a second, is asked for again and comes twice',
+    title: 'an inventory that is on its way is asked for again and comes twice',
     source: 'own',
     edits: [
       {
-        file: WORKERS,
-        find: '  if (!isGreat || asks === 0) return INVENTORY_ASK_MS;\n',
-        replace: '  if (asks >= 0) return INVENTORY_ASK_MS;\n',
+        file: INVENTORIES,
+        find: '  if (!isGreat || asks === 0) return RESPONSE_MS;\n',
+        replace: '  if (asks >= 0) return RESPONSE_MS;\n',
       },
     ],
+    checks: ['tests'],
+    tests: FLEET_TESTS,
+  },
+  {
+    id: 'inventories-all-at-once',
+    group: 'recovery',
+    title: 'open requests for inventories take no room, so cold starts wait behind the responses',
+    source: 'own',
+    edits: [{ file: INVENTORIES, find: 'room -= sandboxes;', replace: 'room -= 0 * sandboxes;' }],
     checks: ['tests'],
     tests: FLEET_TESTS,
   },

@@ -39,7 +39,7 @@ export const indexes: readonly Mutant[] = [
   forgets(
     'index-of-roster',
     'a worker is missing from the roster',
-    'edit(s.cluster).roster.push(node);',
-    'src/core/leader/cluster/roster.ts',
+    'if (!node.heard) edit(s.cluster).roster.push(node);',
+    'src/core/leader/cluster/workers.ts',
   ),
 ];

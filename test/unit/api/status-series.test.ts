@@ -17,10 +17,28 @@ it.for([
       series.text({
         leader: () => ({ kind: 'self' }),
         raft: () => ({ term: inTerm }),
-        term: () => ({ ageMs, knownWorkers: workers }),
+        term: () => ({ ageMs, knownWorkers: workers, phase: 'reconciled' }),
       } as never);
     await scrape(1, 100);
     expect(await scrape(term, 100 + laterMs)).toContain('baton_problems{kind="disk"} 0');
     expect(call).toHaveBeenCalledTimes(calls);
+  },
+);
+
+it.for([
+  { workers: 3, ageMs: 100, isShown: false },
+  { workers: 3, ageMs: 1_000, isShown: true },
+  { workers: 5_000, ageMs: 1_000, isShown: false },
+{ workers: 5_000, ageMs: 15_000, isShown: true },
+])(
+  '$workers workers, $ageMs ms into a reconstruction: shown is $isShown',
+  async ({ workers, ageMs, isShown }) => {
+    const series = new StatusSeries({ call: async () => ClusterStatus.decode(new Uint8Array()) } as never);
+    const text = await series.text({
+      leader: () => ({ kind: 'self' }),
+      raft: () => ({ term: 2 }),
+      term: () => ({ ageMs, knownWorkers: workers, phase: 'known-workers' }),
+    } as never);
+    expect(text.includes('baton_problems')).toBe(isShown);
   },
 );

@@ -753,6 +753,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     NEXT_TICK,
   ],
   deadSandboxes: [INTERNAL, 'Sandboxes of dead workers withdrawn per leader tick, approximately', NEXT_TICK],
+  inventoryWindow: [INTERNAL, 'Sandboxes in requested inventories, approximately', 'Further workers wait.'],
   workerProbes: [INTERNAL, 'Workers probed at once', 'Further probes wait.'],
   artifactsPerWorker: [
     INTERNAL,

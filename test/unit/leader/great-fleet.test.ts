@@ -30,6 +30,7 @@ class Fleet {
   latestDeaths = 0;
   /** When each was asked for its inventory. */
   readonly asked = new Map<WorkerId, number[]>();
+  readonly probed = new Set<WorkerId>();
 
   constructor(size: number, sandboxesEach = 1) {
     this.ids = Array.from({ length: size }, (_, i) => workerId(`w${i}`));
@@ -124,8 +125,10 @@ class Fleet {
   }
 
   #note(effect: LeaderEffect): void {
-    if (effect.kind === 'probe-worker') this.leader.workerProbed(effect.worker, 'answered', this.nowMs);
-    else if (effect.kind === 'event' && effect.event === 'worker-dead') {
+    if (effect.kind === 'probe-worker') {
+      this.probed.add(effect.worker);
+      this.leader.workerProbed(effect.worker, 'answered', this.nowMs);
+    } else if (effect.kind === 'event' && effect.event === 'worker-dead') {
       this.#dead.add(effect.subject);
       this.latestDeaths++;
     } else if (effect.kind === 'notice' && effect.notice.notice.kind === 'send-inventory') {
@@ -207,6 +210,24 @@ describe('a fleet that a leader is slow to hear', () => {
   });
 });
 
+describe('WL6: workers that are overdue while others arrive', () => {
+  const arriving = (size: number): Fleet => {
+    const fleet = new Fleet(size);
+    return fleet.run(1_000, undefined, () => void fleet.heard++);
+  };
+
+  it('are probed if they are few', () => {
+    const fleet = arriving(limits.workerProbes);
+    expect(fleet.probed).toContain(fleet.ids.at(-1));
+  });
+
+  it('are probed only after the last arrival if they are many', () => {
+    const fleet = arriving(3 * limits.workerProbes);
+    expect(fleet.probed.size).toBe(0);
+    expect(fleet.run(1_000).probed).toContain(fleet.ids.at(-1));
+  });
+});
+
 describe('many silent workers with many sandboxes', () => {
   it('count as dead over several ticks, so that no tick takes long', () => {
     const each = 100;
@@ -232,11 +253,19 @@ describe('the request for an inventory', () => {
     expect(sinceBegin(fleet, first)).toEqual([TICK_MS, 1_000, 2_000, 3_000, 4_000]);
   });
 
-  it('is made again less and less often of a great one, which spreads its answers', () => {
+  it('is made again less and less often of a great one', () => {
     const fleet = new Fleet(100);
     fleet.heard = 100;
     fleet.run(24_100);
     expect(sinceBegin(fleet, first)).toEqual([TICK_MS, 2_000, 5_000, 11_000, 17_000, 23_000]);
+  });
+
+  it('IW3: is not made of a queued worker that has stopped reporting', () => {
+    const fleet = new Fleet(400);
+    fleet.heard = 400;
+    fleet.quiet = 100;
+    fleet.run(SUSPICION_MS - 100);
+    expect([...fleet.asked.keys()]).toEqual(fleet.ids.slice(0, 300));
   });
 
   it('is made at once when an inventory has come in the meantime', () => {

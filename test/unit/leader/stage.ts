@@ -1,7 +1,7 @@
 /** A leader with workers that carry its commands out, and one data plane that acknowledges: everything arrives at once. */
 import { Leader } from '../../../src/core/leader/leader.ts';
 import type { CreateSandbox } from '../../../src/core/model/command.ts';
-import type { LeaderOptions, SandboxRow, TrialResult } from '../../../src/core/leader/types.ts';
+import type { LeaderEffect, LeaderOptions, SandboxRow, TrialResult } from '../../../src/core/leader/types.ts';
 import { nextNumber } from '../../../src/core/metadata/changes.ts';
 import { MetadataState, type MetadataSnapshot } from '../../../src/core/metadata/metadata-state.ts';
 import type { Condition } from '../../../src/core/model/condition.ts';
@@ -100,6 +100,8 @@ export class Stage {
   readonly batches: string[][] = [];
   /** The sandbox of each endpoint that was published, in order. */
   readonly published: SandboxId[] = [];
+  /** If set, notices to workers are added here instead of being delivered. */
+  heldNotices: Extract<LeaderEffect, { kind: 'notice' }>[] | undefined = undefined;
   readonly #options: Partial<LeaderOptions>;
 
   constructor(options: Partial<LeaderOptions> = {}) {
@@ -341,7 +343,8 @@ export class Stage {
           `${effect.worker} ${'pause' in command ? 'pause' : command.kind}${'sandbox' in command ? ` ${command.sandbox}` : ''}`,
         );
         this.workers.get(effect.worker)?.core.onCommand(effect.envelope, this.nowMs);
-      } else if (effect.kind === 'notice') this.workers.get(effect.worker)?.core.onNotice(effect.notice, 0);
+      } else if (effect.kind === 'notice' && this.heldNotices) this.heldNotices.push(effect);
+      else if (effect.kind === 'notice') this.workers.get(effect.worker)?.core.onNotice(effect.notice, 0);
       else if (effect.kind === 'event') this.events.push(effect);
       else if (effect.kind === 'routes-followed') this.laggards.push(effect.laggards);
       else if (effect.kind === 'line-finished') this.#finish(effect.name, effect.key);

@@ -10,41 +10,51 @@ export interface Claimant {
   readonly view: { readonly hasInventory: boolean; readonly counts: readonly RevisionCounts[] };
 }
 
-const NOBODY: ReadonlySet<never> = new Set();
-const NOTHING: readonly RevisionCounts[] = [];
+interface Claim<Worker> {
+  readonly worker: Worker;
+  readonly counts: readonly RevisionCounts[];
+}
+
+const NOTHING: readonly never[] = [];
+const MAX_ENDED_PER_CURRENT = 16;
 
 export class Claims<Worker extends Claimant> {
-  readonly #claimants = new Map<RevisionId, Set<Worker>>();
-  /** As indexed. */
-  readonly #counts = new Map<Worker, readonly RevisionCounts[]>();
+  readonly #current = new Map<Worker, Claim<Worker>>();
+  /** A list keeps ended claims until it is read, or until nearly all have ended: most lists are never read. */
+  readonly #byRevision = new Map<RevisionId, Claim<Worker>[]>();
+  #ended = 0;
 
   /** Workers that claim to run it and have not sent their inventory. */
-  of(id: RevisionId): ReadonlySet<Worker> {
-    return this.#claimants.get(id) ?? NOBODY;
+  of(id: RevisionId): readonly Worker[] {
+    const claims = this.#byRevision.get(id)?.filter((claim) => this.#current.get(claim.worker) === claim);
+    if (claims === undefined) return NOTHING;
+    this.#byRevision.set(id, claims);
+    return claims.map(({ worker }) => worker);
   }
 
   /** To be called when a worker's view may have changed; costs nothing where its claims have not. @returns whether they have */
   update(worker: Worker): boolean {
-    const { hasInventory, counts } = worker.view;
-    const now = hasInventory ? NOTHING : counts;
-    const before = this.#counts.get(worker) ?? NOTHING;
-    if (now === before || now.length + before.length === 0) return false;
-    for (const { revision } of before) this.#drop(revision, worker);
-    for (const { revision } of now) this.#add(revision, worker);
-    if (now.length === 0) this.#counts.delete(worker);
-    else this.#counts.set(worker, now);
+    const counts = worker.view.hasInventory ? NOTHING : worker.view.counts;
+    const before = this.#current.get(worker)?.counts ?? NOTHING;
+    if (counts === before || counts.length + before.length === 0) return false;
+    if (this.#current.delete(worker)) this.#ended++;
+    if (this.#ended > MAX_ENDED_PER_CURRENT * this.#current.size) this.#rebuild();
+    if (counts.length > 0) this.#add({ worker, counts });
     return true;
   }
 
-  #add(id: RevisionId, worker: Worker): void {
-    const claimants = this.#claimants.get(id);
-    if (claimants === undefined) this.#claimants.set(id, new Set([worker]));
-    else claimants.add(worker);
+  #rebuild(): void {
+    this.#ended = 0;
+    this.#byRevision.clear();
+    for (const claim of this.#current.values()) this.#add(claim);
   }
 
-  #drop(id: RevisionId, worker: Worker): void {
-    const claimants = this.#claimants.get(id);
-    claimants?.delete(worker);
-    if (claimants?.size === 0) this.#claimants.delete(id);
+  #add(claim: Claim<Worker>): void {
+    this.#current.set(claim.worker, claim);
+    for (const { revision } of claim.counts) {
+      const claims = this.#byRevision.get(revision);
+      if (claims === undefined) this.#byRevision.set(revision, [claim]);
+      else if (claims.at(-1) !== claim) claims.push(claim);
+    }
   }
 }

@@ -13,7 +13,6 @@ export function workerNode(s: LeaderState, id: WorkerId): WorkerNode {
   if (known !== undefined) return known;
   const node = new WorkerNode(id, s.nowMs);
   edit(s.cluster).workers.set(id, node);
-  edit(s.cluster).roster.push(node);
   s.progress.known(s.nowMs);
   return node;
 }

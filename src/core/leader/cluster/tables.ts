@@ -9,11 +9,16 @@ import { Holders } from './holders.ts';
 
 export class ClusterTables {
   readonly workers: ReadonlyMap<WorkerId, WorkerNode> = new Map();
-  /** The same workers in order of arrival, for round-robin placement. */
+  /** Those that have reported in this term, in order of arrival. A new leader's placements must not search thousands of mere names. */
   readonly roster: Readable<WorkerNode[], never> & readonly WorkerNode[] = [];
   /** Workers that get starts only if no other has room (RE2). */
   readonly impaired: ReadonlySet<WorkerNode> = new Set();
   readonly claims: Readable<Claims<WorkerNode>, 'of'> = new Claims<WorkerNode>();
+  /** Workers that are yet to be asked for their inventories, and those of them that come first (inventories.ts). */
+  readonly wantedInventories: ReadonlySet<WorkerNode> = new Set();
+  readonly urgentInventories: ReadonlySet<WorkerNode> = new Set();
+  /** Open requests, each with the expected number of sandboxes. */
+  readonly askedInventories: ReadonlyMap<WorkerNode, number> = new Map();
   readonly holders: Readable<Holders<WorkerNode>, 'of' | 'digests' | 'changes'> = new Holders<WorkerNode>();
   /** The unreferenced digests of the last sweep (unused-code.ts). */
   readonly unusedCode: { readonly sweptMs?: number; readonly digests: ReadonlySet<Digest> } = {

@@ -11,7 +11,9 @@
  *        arrive; nor does any other worker until reconstruction closes: the leader itself is slow with thousands of reports. This holds for
  *        ten suspicion intervals at most;
  *   WL5  a pause may begin just before a heartbeat is due. So a worker gets one heartbeat interval more if it runs a task, which would be
- *        doubled, or if a data plane suspects it and avoids it anyway.
+ *        doubled, or if a data plane suspects it and avoids it anyway;
+ *   WL6  while first reports still arrive and more workers are overdue than can be probed at once, their reports are probably queued. Until
+ *        reconstruction closes, only those with a start or under a data plane's suspicion are then probed.
  */
 import type { WorkerId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -57,8 +59,9 @@ export function checkWorkers(s: LeaderState): void {
   let absent = 0;
   let fleet = 0;
   let probing = 0;
-  for (const { probing: isProbed } of s.cluster.workers.values()) if (isProbed) probing++;
+  const overdue: WorkerNode[] = [];
   for (const node of s.cluster.workers.values()) {
+    if (node.probing) probing++;
     if (node.state === 'dead') continue;
     fleet++;
     const quietMs = quietMsOf(s, node);
@@ -66,13 +69,9 @@ export function checkWorkers(s: LeaderState): void {
     const isSilentNow = isSilent(s, node);
     if (isSilentNow) silent++;
     if (isSilentNow || (node.heard && quietMs >= dueMs)) absent++;
-    const isDue = quietMs >= dueMs && !node.probing && s.nowMs >= node.nextProbeMs && mayProbe(s, node);
-    if (isDue && probing < limits.workerProbes) {
-      probing++;
-      edit(node).probing = true;
-      s.effect({ kind: 'probe-worker', worker: node.id });
-    }
+    if (quietMs >= dueMs) overdue.push(node);
   }
+  probeOverdue(s, overdue, limits.workerProbes - probing);
   if (silent === 0) return;
   const isMassSilence = fleet >= 4 && absent * 3 > fleet;
   for (const node of s.cluster.workers.values()) {
@@ -91,6 +90,21 @@ export function checkWorkers(s: LeaderState): void {
     if (dead >= limits.deadSandboxes) break;
     dead += node.placed.size;
     markDead(s, node, 'still no heartbeat after the timeout');
+  }
+}
+
+function probeOverdue(s: LeaderState, overdue: readonly WorkerNode[], most: number): void {
+  // WL6
+  const isArriving = !s.closed && s.nowMs - s.cluster.arrivedMs < s.options.overdueMs;
+  const isBehind = isArriving && overdue.length > limits.workerProbes;
+  let left = most;
+  for (const node of overdue) {
+    if (left <= 0) return;
+    if (isBehind && node.starting.size === 0 && node.reachability.suspectedMs < node.heardMs) continue;
+    if (node.probing || s.nowMs < node.nextProbeMs || !mayProbe(s, node)) continue;
+    left--;
+    edit(node).probing = true;
+    s.effect({ kind: 'probe-worker', worker: node.id });
   }
 }
 

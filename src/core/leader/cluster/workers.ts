@@ -16,14 +16,9 @@ import type { LeaderState } from '../state.ts';
 import { checkTerm } from '../used-terms.ts';
 import { noteDraining } from './drains.ts';
 import { edit } from './edit.ts';
+import { noteInventory, wantInventory } from './inventories.ts';
 import { refusedEvent, updateClaims, workerNode } from './roster.ts';
 import { answerDraining, answerStopping } from './stopping.ts';
-import { SMALL_FLEET } from './worker-liveness.ts';
-
-const INVENTORY_ASK_MS = 500;
-/** A great fleet spreads its inventories over this time. Asking again sooner would only bring each of them twice. */
-const INVENTORY_SPREAD_MS = 1_000;
-const MAX_INVENTORY_WAIT_MS = 6_000;
 
 /** @returns whether the worker has joined, or its capacity has become known: waiting revisions may have room */
 export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerReport): boolean {
@@ -54,12 +49,12 @@ export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerRepor
       edit(s.cluster).arrivedMs = s.nowMs;
     }
     edit(node).reported = true;
-    edit(node).inventoryAsks = 0;
+    noteInventory(s, node);
     reconcileInventory(s, node);
     edit(node).rechecked.clear();
   }
   forgetUnseen(s, node);
-  if (result.needInventory) askInventory(s, node);
+  if (result.needInventory) wantInventory(s, node);
   noteDraining(s, node);
   if (heartbeat?.stopping === true) answerStopping(s, node);
   else if (heartbeat?.info?.leaving === true) answerDraining(s, node);
@@ -72,6 +67,7 @@ function heard(s: LeaderState, node: WorkerNode, isNew: boolean): void {
     edit(s.cluster).arrivedMs = s.nowMs;
     hastenRound(s);
   }
+  if (!node.heard) edit(s.cluster).roster.push(node);
   edit(node).heard = true;
   edit(node).state = 'alive';
   edit(node).heardMs = s.nowMs;
@@ -132,32 +128,10 @@ function reportDuplicate(
   s.effect({ kind: 'notice', worker: id, notice: { fence: s.options.fence, incarnation, notice } });
 }
 
-function askInventory(s: LeaderState, node: WorkerNode): void {
-  const isGreat = s.cluster.workers.size > SMALL_FLEET;
-  if (s.nowMs - node.inventoryAskedMs < inventoryWaitMs(isGreat, node.inventoryAsks)) return;
-  edit(node).inventoryAskedMs = s.nowMs;
-  edit(node).inventoryAsks++;
-  s.effect({
-    kind: 'notice',
-    worker: node.id,
-    notice: {
-      fence: s.options.fence,
-      incarnation: node.view.incarnation,
-      notice: { kind: 'send-inventory', spreadMs: isGreat ? INVENTORY_SPREAD_MS : 0 },
-    },
-  });
-}
-
-/** How long to wait before the next request, after `asks` unanswered ones. */
-function inventoryWaitMs(isGreat: boolean, asks: number): number {
-  if (!isGreat || asks === 0) return INVENTORY_ASK_MS;
-  return Math.min((INVENTORY_SPREAD_MS + INVENTORY_ASK_MS) * 2 ** (asks - 1), MAX_INVENTORY_WAIT_MS);
-}
-
 /** A data plane could not connect: asks the worker for an inventory. */
 export function recheck(s: LeaderState, placed: Placed): void {
   edit(placed.worker).rechecked.add(placed.id);
-  askInventory(s, placed.worker);
+  wantInventory(s, placed.worker);
 }
 
 export function repeatCommands(s: LeaderState): void {

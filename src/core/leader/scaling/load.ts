@@ -1,6 +1,7 @@
 /** Adds up the load that data planes report for a revision, and passes it to the revision's scaler. */
 import type { RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
+import { hastenInventories } from '../cluster/inventories.ts';
 import type { RevisionNode } from '../nodes.ts';
 import { endRetirement, publishReady } from '../rollouts/handover.ts';
 import type { LeaderState } from '../state.ts';
@@ -53,6 +54,7 @@ export function observe(s: LeaderState, id: RevisionId): void {
     endRetirement(node);
   }
   if (total > 0 || node.load > 0) edit(node).busyMs = s.nowMs;
+  if (total > 0 && node.load === 0) hastenInventories(s, id);
   node.scaler.observe(s.nowMs, total);
   // Its callers left before anything was started for them (SC5).
   if (total === 0 && node.placed.size === 0) node.forgetLoad(s.nowMs);

@@ -50,7 +50,7 @@ export function place(
   const isDoubtful = (worker: Candidate): boolean => impaired.has(worker) || avoided?.has(worker) === true;
   const sound = impaired.size === 0 ? undefined : place({ avoided: { has: isDoubtful }, ...request });
   const elsewhere = sound ?? (avoided && place({ avoided, ...request }));
-  return elsewhere ?? place(request) ?? explainNoRoom(s.cluster.roster, request);
+  return elsewhere ?? place(request) ?? explainNoRoom([...s.cluster.workers.values()], request);
 }
 
 /** The worker for a revision's next sandbox. A waiting request comes before the spread: it gets a paused sandbox, or a worker with the code. */

@@ -50,7 +50,7 @@ function isSound(s: LeaderState, worker: WorkerNode): boolean {
 
 /** Empty in a cluster of one host. A dead host counts until it is removed. */
 export function confinedRevisions(s: LeaderState): Confined[] {
-  const workers = s.cluster.roster.filter((worker) => worker.heard && isListed(worker));
+  const workers = s.cluster.roster.filter((worker) => isListed(worker));
   const hasZones = workers.some(({ zone }) => zone !== workers[0]?.zone);
   const hasHosts = workers.some(({ host }) => host !== workers[0]?.host);
   const all: Confined[] = [];

@@ -15,7 +15,7 @@ export function scaleOf(s: LeaderState, node: RevisionNode): CurrentScale {
   }
   if (s.closed) return { ready, starting };
   const claimants = s.cluster.claims.of(node.id);
-  if (claimants.size === 0) return { ready, starting };
+  if (claimants.length === 0) return { ready, starting };
   const known = new Map<WorkerNode, number>();
   for (const { worker } of node.placed) known.set(worker, (known.get(worker) ?? 0) + 1);
   for (const worker of claimants)

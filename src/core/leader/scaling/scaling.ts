@@ -118,8 +118,9 @@ function inheritedBy({ placed }: RevisionNode): number {
 
 /** Before reconciliation closes (SC1), a revision without load and without a rollout floor is not decided: reports are still arriving. */
 export function isPressing(s: LeaderState, id: RevisionId): boolean {
-  const node = s.revisions.get(id);
-  return node === undefined || node.load > 0 || node.rolloutFloor > 0 || isOrphaned(s, node);
+  const node = s.revisions.peek(id);
+  if (node === undefined) return !s.revisions.has(id);
+  return node.load > 0 || node.rolloutFloor > 0 || isOrphaned(s, node);
 }
 
 function grow(s: LeaderState, node: RevisionNode, wanted: number): void {

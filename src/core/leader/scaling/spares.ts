@@ -79,7 +79,9 @@ function suspectsOf(s: LeaderState, dataPlane: DataPlaneNode): WorkerNode[] {
       .flatMap(({ id }) => s.cluster.dataPlanes.get(id as DataPlaneId)?.info?.condition?.host ?? []),
   );
   const isBeside = ({ view }: WorkerNode): boolean => hosts.has(view.info?.condition?.host ?? '');
-  return s.cluster.roster.filter((worker) => suspectsWorker(dataPlane, worker) || isBeside(worker));
+  return [...s.cluster.workers.values()].filter(
+    (worker) => suspectsWorker(dataPlane, worker) || isBeside(worker),
+  );
 }
 
 const liveOwnerOf = (s: LeaderState, placed: Placed): DataPlaneNode | undefined =>

@@ -21,7 +21,9 @@ export function unspreadRows(
       isOnOneHost && (sandboxes.length > 1 || node.obstacle !== undefined) && isShown(node.name),
   );
   return confined.slice(0, most).map(({ node, sandboxes, isElsewhere }) => {
-    const others = s.cluster.roster.filter((worker) => isListed(worker) && isElsewhere(worker));
+    const others = [...s.cluster.workers.values()].filter(
+      (worker) => isListed(worker) && isElsewhere(worker),
+    );
     return {
       function: node.name,
       min: node.min,

@@ -1,0 +1,94 @@
+/**
+ * When a worker is asked for its inventory. A small fleet is asked at once. In a great one, cold starts would wait behind the responses.
+ *
+ *   IW1  the open requests cover about `limits.inventoryWindow` sandboxes. Only a processed inventory makes room, so the leader's own speed
+ *        sets the pace;
+ *   IW2  the workers of a revision with load are asked first, as are those with a start or with an endpoint that refuses connections;
+ *   IW3  a request without a response leaves the window after half a second, and a worker with an overdue heartbeat loses its place in
+ *        the queue. A later report queues either again.
+ */
+import type { RevisionId } from '../../../lib/ids.ts';
+import { limits } from '../../../lib/limits.ts';
+import type { WorkerNode } from '../nodes.ts';
+import type { LeaderState } from '../state.ts';
+import { edit } from './edit.ts';
+import { SMALL_FLEET } from './worker-liveness.ts';
+
+const RESPONSE_MS = 500;
+/** In a great fleet, a late inventory probably waits behind other reports, and a repeat would bring it twice. */
+const FIRST_REPEAT_MS = 1_500;
+const MAX_REPEAT_MS = 6_000;
+/** A worker counts as at least this many sandboxes: a hello may be lost, and omits paused sandboxes and tasks. */
+const MIN_SANDBOXES = 16;
+
+export function wantInventory(s: LeaderState, node: WorkerNode): void {
+  const isGreat = s.cluster.workers.size > SMALL_FLEET;
+  if (s.nowMs - node.inventoryAskedMs < repeatAfterMs(isGreat, node.inventoryAsks)) return;
+  if (!isGreat) return void ask(s, node);
+  const { wantedInventories, urgentInventories } = edit(s.cluster);
+  const isNew = !wantedInventories.has(node);
+  wantedInventories.add(node);
+  if (node.rechecked.size + node.unseen.size > 0 || (isNew && hasLoad(s, node))) urgentInventories.add(node);
+}
+
+/** How long to wait before the next request, after `asks` unanswered ones. */
+function repeatAfterMs(isGreat: boolean, asks: number): number {
+  if (!isGreat || asks === 0) return RESPONSE_MS;
+  return Math.min(FIRST_REPEAT_MS * 2 ** (asks - 1), MAX_REPEAT_MS);
+}
+
+function hasLoad(s: LeaderState, { view }: WorkerNode): boolean {
+  return view.counts.some(({ revision }) => (s.revisions.peek(revision)?.load ?? 0) > 0);
+}
+
+/** IW2. Call this when the revision gets load. */
+export function hastenInventories(s: LeaderState, revision: RevisionId): void {
+  for (const node of s.cluster.claims.of(revision))
+    if (s.cluster.wantedInventories.has(node)) edit(s.cluster).urgentInventories.add(node);
+}
+
+export function noteInventory(s: LeaderState, node: WorkerNode): void {
+  edit(node).inventoryAsks = 0;
+  edit(s.cluster).askedInventories.delete(node);
+  dequeue(s, node);
+}
+
+/** IW1. Unless a request is urgent, it waits until half of the window is free, so that requests and responses travel in few packets. */
+export function askQueuedInventories(s: LeaderState): void {
+  const { wantedInventories, urgentInventories, askedInventories } = edit(s.cluster);
+  if (wantedInventories.size === 0 || !s.busUp) return;
+  let room: number = limits.inventoryWindow;
+  for (const [node, sandboxes] of askedInventories)
+    if (s.nowMs - node.inventoryAskedMs < RESPONSE_MS) room -= sandboxes;
+    else askedInventories.delete(node);
+  if (urgentInventories.size === 0 && room < limits.inventoryWindow / 2) return;
+  for (const queue of [urgentInventories, wantedInventories])
+    for (const node of queue) {
+      if (room <= 0) return;
+      dequeue(s, node);
+      if (mayRespond(s, node)) room -= ask(s, node);
+    }
+}
+
+/** IW3. No report would queue a recheck again. */
+function mayRespond({ nowMs, options }: LeaderState, { state, heardMs, rechecked }: WorkerNode): boolean {
+  const isPunctual = nowMs - heardMs < options.workerHeartbeatMs + options.overdueMs;
+  return state === 'alive' && (isPunctual || rechecked.size > 0);
+}
+
+function dequeue(s: LeaderState, node: WorkerNode): void {
+  edit(s.cluster).wantedInventories.delete(node);
+  edit(s.cluster).urgentInventories.delete(node);
+}
+
+/** @returns the expected number of sandboxes */
+function ask(s: LeaderState, node: WorkerNode): number {
+  const sandboxes = Math.max(MIN_SANDBOXES, node.used.sandboxes);
+  edit(s.cluster).askedInventories.set(node, sandboxes);
+  edit(node).inventoryAskedMs = s.nowMs;
+  edit(node).inventoryAsks++;
+  const { incarnation } = node.view;
+  const notice = { kind: 'send-inventory', spreadMs: 0 } as const;
+  s.effect({ kind: 'notice', worker: node.id, notice: { fence: s.options.fence, incarnation, notice } });
+  return sandboxes;
+}
