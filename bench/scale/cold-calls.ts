@@ -19,9 +19,11 @@ export class ColdCalls {
   readonly #answers: ColdAnswer[] = [];
   readonly #under: Promise<void>[] = [];
   readonly #timer: NodeJS.Timeout;
-  #next = 0;
+  #next: number;
 
-  constructor(fleet: Fleet) {
+  /** @param first the number of the first function that has not been called */
+  constructor(fleet: Fleet, first: number) {
+    this.#next = first;
     this.#timer = setInterval(() => {
       if (this.#next >= COLD_FUNCTIONS) return;
       this.#under.push(this.#call(`${fleet.dataPlaneUrl}/function/${coldFunction(this.#next++)}`));

@@ -6,7 +6,8 @@ import { systemClock } from '../../src/adapters/system/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { round } from '../lib/figures.ts';
 
-const EVERY_MS = 5;
+/** More requests would themselves delay the first cold starts. */
+const EVERY_MS = 25;
 const NANOSECONDS = 1e6;
 
 export class LongestWaits {
