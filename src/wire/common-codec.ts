@@ -38,6 +38,9 @@ export function statusTo(status: SandboxStatus): wire.SandboxStatus {
   return { ...message, state: states.to(status.state) as wire.SandboxState };
 }
 
+/** Shared, because a leader keeps the status of every sandbox. */
+const NO_STAGES: SandboxStatus['startStages'] = [];
+
 export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
   return {
     id: sandboxId(status.id),
@@ -50,7 +53,10 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
     owner: sandboxOwnerFrom(status.owner),
     reason: status.reason,
     log: status.log,
-    startStages: status.startStages.map(({ name, micros }) => ({ name, micros })),
+    startStages:
+      status.startStages.length === 0
+        ? NO_STAGES
+        : status.startStages.map(({ name, micros }) => ({ name, micros })),
     ...(status.resumes !== undefined && { resumes: sandboxId(status.resumes) }),
     ...(status.isTemplate !== undefined && { isTemplate: status.isTemplate }),
     ...(status.clonedFrom !== undefined && { clonedFrom: sandboxId(status.clonedFrom) }),

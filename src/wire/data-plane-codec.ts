@@ -164,13 +164,12 @@ function coldStartFrom(message: wire.ColdStart): ColdStart {
   return { queue, placement, command, start, travel, dispatch, ...(isResumed === true && { isResumed }) };
 }
 
-/** Upper bounds for the encoded size of an endpoint and of a worker's name. */
+/** An upper bound for the encoded size of an endpoint. */
 const ENDPOINT_BYTES = 1_536;
-const NAME_BYTES = 80;
 
 /** Splits endpoints into parts that fit one message each. There is at least one part. */
 export function splitEndpoints(endpoints: readonly Endpoint[]): Endpoint[][] {
-  return endpoints.length === 0 ? [[]] : chunks(endpoints, ENDPOINT_BYTES);
+  return endpoints.length === 0 ? [[]] : chunks(endpoints);
 }
 
 export type SyncPart = Pick<EndpointSync, 'endpoints' | 'workers'>;
@@ -178,14 +177,15 @@ export type SyncPart = Pick<EndpointSync, 'endpoints' | 'workers'>;
 /** Splits an endpoint sync into parts that fit one message each: first the names, then the endpoints. There is at least one part. */
 export function splitSync(endpoints: readonly Endpoint[], workers: readonly WorkerId[]): SyncPart[] {
   const parts = [
-    ...chunks(workers, NAME_BYTES).map((names) => ({ endpoints: [], workers: names })),
-    ...chunks(endpoints, ENDPOINT_BYTES).map((some) => ({ endpoints: some, workers: [] })),
+    ...chunks(workers).map((names) => ({ endpoints: [], workers: names })),
+    ...chunks(endpoints).map((some) => ({ endpoints: some, workers: [] })),
   ];
   return parts.length === 0 ? [{ endpoints: [], workers: [] }] : parts;
 }
 
-function chunks<T>(list: readonly T[], itemBytes: number): T[][] {
-  const size = Math.floor(limits.chunkBytes / itemBytes);
+/** More names would fit, but the leader makes a record of each, and cold starts wait for a whole part. */
+function chunks<T>(list: readonly T[]): T[][] {
+  const size = Math.floor(limits.chunkBytes / ENDPOINT_BYTES);
   return Array.from({ length: Math.ceil(list.length / size) }, (_, i) =>
     list.slice(i * size, (i + 1) * size),
   );

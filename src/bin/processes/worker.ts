@@ -175,10 +175,10 @@ function cacheIn(
   return new CodeCache({ artifacts, images, space: () => diskSpace(directory), clock: systemClock, logger });
 }
 
-/** With several workers on one connection, these messages go first: a caller may be waiting for the sandbox. */
+/** With several workers on one connection, these messages go first: a caller may be waiting for the sandbox, or the leader for an inventory. */
 function isUrgent(subject: string): boolean {
   const kind = kindOf(subject);
-  return kind === 'command' || kind === 'change';
+  return kind === 'command' || kind === 'change' || kind === 'notice';
 }
 
 /** What differs between several workers of one process. */

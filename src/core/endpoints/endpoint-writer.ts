@@ -75,7 +75,7 @@ export class EndpointWriter {
   }
 
   /** The first put of a sandbox, which only these data planes need at once. */
-  putEarly(to: readonly DataPlaneId[], endpoint: Endpoint, times: StartTimes): void {
+  putEarly(to: readonly DataPlaneId[], endpoint: Endpoint, times: StartTimes | undefined): void {
     if (this.#isDue || this.#skips || this.#pending[0]?.changes.length === CHANGES_PER_BATCH)
       return this.put(endpoint, times);
     this.put(endpoint);

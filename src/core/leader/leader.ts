@@ -103,6 +103,8 @@ import {
 import { unspreadRows } from './views/unspread.ts';
 
 const LIVENESS_EVERY_MS = 50;
+/** A check visits every worker, so it is rarer while a great fleet still reports to a new leader. */
+const LIVENESS_MS_PER_WORKER = 0.05;
 /** Between two ticks: while callers may wait for postponed work; with other work left; with scales to watch; and otherwise. */
 const TICK_MS = { hurried: 4, busy: 20, watching: 100, resting: 200 } as const;
 
@@ -257,7 +259,8 @@ export class Leader {
   tick(nowMs: number): void {
     const s = this.#at(nowMs);
     if (nowMs >= s.nextLivenessMs) {
-      edit(s).nextLivenessMs = nowMs + LIVENESS_EVERY_MS;
+      const fleetMs = s.closed ? 0 : LIVENESS_MS_PER_WORKER * s.cluster.workers.size;
+      edit(s).nextLivenessMs = nowMs + Math.max(LIVENESS_EVERY_MS, fleetMs);
       checkWorkers(s);
       noteOldLeases(s);
       checkDataPlanes(s);

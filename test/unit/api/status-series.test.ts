@@ -29,7 +29,7 @@ it.for([
   { workers: 3, ageMs: 100, isShown: false },
   { workers: 3, ageMs: 1_000, isShown: true },
   { workers: 5_000, ageMs: 1_000, isShown: false },
-{ workers: 5_000, ageMs: 15_000, isShown: true },
+  { workers: 5_000, ageMs: 15_000, isShown: true },
 ])(
   '$workers workers, $ageMs ms into a reconstruction: shown is $isShown',
   async ({ workers, ageMs, isShown }) => {

@@ -257,7 +257,7 @@ describe('the request for an inventory', () => {
     const fleet = new Fleet(100);
     fleet.heard = 100;
     fleet.run(24_100);
-    expect(sinceBegin(fleet, first)).toEqual([TICK_MS, 2_000, 5_000, 11_000, 17_000, 23_000]);
+    expect(sinceBegin(fleet, first)).toEqual([250, 2_000, 5_000, 11_000, 17_000, 23_000]);
   });
 
   it('IW3: is not made of a queued worker that has stopped reporting', () => {
@@ -282,6 +282,6 @@ describe('the request for an inventory', () => {
       artifacts: [],
     });
     fleet.run(1_000);
-    expect(sinceBegin(fleet, first)).toEqual([TICK_MS, 2_000, 5_000, 6_000]);
+    expect(sinceBegin(fleet, first)).toEqual([250, 2_000, 5_000, 6_000]);
   });
 });

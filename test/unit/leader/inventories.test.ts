@@ -12,6 +12,7 @@ const LAST = `w${WORKERS - 1}`;
 /** Requests for inventories are held back. Only the last worker runs `rare`, and only it can run `cold`. */
 class Failover {
   readonly stage: Stage = new Stage();
+  readonly common: Deployed;
   readonly rare: Deployed;
   readonly cold: Deployed;
   readonly #held: NonNullable<Stage['heldNotices']> = [];
@@ -22,7 +23,7 @@ class Failover {
     const selector = [{ name: 'last', value: '' }];
     const sandbox = { resources: { cpuMillis: 1, memoryMiB: 1 } };
     for (let i = 0; i < WORKERS - 1; i++) stage.worker(`w${i}`, { capacity: { sandboxes: EACH } });
-    stage.put('common', (WORKERS - 1) * EACH, { sandbox });
+    this.common = stage.put('common', (WORKERS - 1) * EACH, { sandbox });
     stage.reconciled().worker(LAST, { labels: selector });
     this.rare = stage.put('rare', 1, { sandbox, scaling: { selector } });
     this.cold = stage.put('cold', 0, { sandbox, scaling: { selector, max: 1 } });
@@ -42,6 +43,18 @@ class Failover {
       this.stage.workers.get(worker)?.core.onNotice(notice, 0);
     this.#answered += count;
     this.stage.run(1);
+  }
+
+  /** The oldest open request. @returns whether that turn, which has no beacon, publishes endpoints */
+  answerInOneTurn(): boolean {
+    const { leader, workers, nowMs } = this.stage;
+    for (const { worker, notice } of this.#held.slice(this.#answered, ++this.#answered)) {
+      const core = workers.get(worker)?.core;
+      core?.onNotice(notice, 0);
+      for (const effect of core?.takeEffects() ?? [])
+        if (effect.kind === 'report') leader.workerReport(worker, effect.report, nowMs);
+    }
+    return leader.takeEffects(nowMs, true).some(({ kind }) => kind === 'endpoints');
   }
 
   call({ revision }: Deployed): void {
@@ -82,6 +95,22 @@ it('IW2: does so too if the load arrives before the worker reports', () => {
   stage.announce();
   failover.answer(WINDOW / 2);
   expect(failover.asked[WINDOW]).toBe(LAST);
+});
+
+it('IW4: asks no further worker of idle functions at the start of its term', () => {
+  const failover = new Failover();
+  failover.call(failover.rare);
+  failover.answer(WINDOW);
+  expect(failover.asked.slice(WINDOW)).toEqual([LAST]);
+  failover.stage.run(250);
+  expect(failover.asked).toHaveLength(WORKERS);
+});
+
+it('EE3: confirms the endpoints of a function at once only if it has load', () => {
+  const failover = new Failover();
+  expect(failover.answerInOneTurn()).toBe(false);
+  failover.call(failover.common);
+  expect(failover.answerInOneTurn()).toBe(true);
 });
 
 it('serves a cold start on a worker that it has not asked yet', () => {

@@ -3,7 +3,8 @@
  *
  *   EE1  while many sandboxes start, only the data planes with requests for the revision get it at once. The others get it before the next
  *        beacon, or with any other change;
- *   EE2  a queued request for the revision ends that delay. This also repairs the loss of an early copy.
+ *   EE2  a queued request for the revision ends that delay. This also repairs the loss of an early copy;
+ *   EE3  while inventories are queued, the inherited endpoints of revisions without load wait for a full batch: data planes have them already.
  */
 import { CAPABILITIES } from '../../model/capabilities.ts';
 import type { RevisionLoad } from '../../model/data-plane-report.ts';
@@ -15,6 +16,9 @@ import type { LeaderState } from '../state.ts';
 export function putEndpoint(s: LeaderState, node: RevisionNode, placed: Placed): void {
   const endpoint = s.endpointOf(placed);
   const times = s.starts.take(placed.id);
+  // EE3
+  if (!s.closed && s.cluster.wantedInventories.size > 0 && !placed.isOwn && node.load === 0)
+    return s.writer.putEarly([], endpoint, times);
   // A rollout waits for all data planes, and a session's next request may arrive at any.
   const isForAll = s.rollouts.open.has(node.record.uid) || keepsCallers(node.spec.routing);
   if (times === undefined || isForAll) return s.writer.put(endpoint, times);

@@ -5,7 +5,8 @@
  *        sets the pace;
  *   IW2  the workers of a revision with load are asked first, as are those with a start or with an endpoint that refuses connections;
  *   IW3  a request without a response leaves the window after half a second, and a worker with an overdue heartbeat loses its place in
- *        the queue. A later report queues either again.
+ *        the queue. A later report queues either again;
+ *   IW4  the first moments of a term belong to the callers that have waited for the election: only the requests of IW2 are sent.
  */
 import type { RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -15,6 +16,8 @@ import { edit } from './edit.ts';
 import { SMALL_FLEET } from './worker-liveness.ts';
 
 const RESPONSE_MS = 500;
+/** IW4 */
+const CALLERS_FIRST_MS = 250;
 /** In a great fleet, a late inventory probably waits behind other reports, and a repeat would bring it twice. */
 const FIRST_REPEAT_MS = 1_500;
 const MAX_REPEAT_MS = 6_000;
@@ -62,7 +65,8 @@ export function askQueuedInventories(s: LeaderState): void {
     if (s.nowMs - node.inventoryAskedMs < RESPONSE_MS) room -= sandboxes;
     else askedInventories.delete(node);
   if (urgentInventories.size === 0 && room < limits.inventoryWindow / 2) return;
-  for (const queue of [urgentInventories, wantedInventories])
+  const isEarly = s.nowMs - s.startedMs < CALLERS_FIRST_MS;
+  for (const queue of isEarly ? [urgentInventories] : [urgentInventories, wantedInventories])
     for (const node of queue) {
       if (room <= 0) return;
       dequeue(s, node);

@@ -19,6 +19,7 @@ import { edit } from './edit.ts';
 import { noteInventory, wantInventory } from './inventories.ts';
 import { refusedEvent, updateClaims, workerNode } from './roster.ts';
 import { answerDraining, answerStopping } from './stopping.ts';
+import { SMALL_FLEET } from './worker-liveness.ts';
 
 /** @returns whether the worker has joined, or its capacity has become known: waiting revisions may have room */
 export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerReport): boolean {
@@ -65,7 +66,8 @@ function heard(s: LeaderState, node: WorkerNode, isNew: boolean): void {
   if (isNew) {
     s.event('worker-joined', node.id, `${node.view.driver}, ${node.view.capacity.cpuMillis} mCPU`);
     edit(s.cluster).arrivedMs = s.nowMs;
-    hastenRound(s);
+    // Thousands of first reports would cause a round in each tick.
+    if (s.closed || s.cluster.workers.size <= SMALL_FLEET) hastenRound(s);
   }
   if (!node.heard) edit(s.cluster).roster.push(node);
   edit(node).heard = true;

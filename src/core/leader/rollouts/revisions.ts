@@ -10,6 +10,8 @@ export class Revisions<Node extends { readonly revision: Revision }> {
   /** Revisions without a record yet, and their functions. */
   readonly #untouched: Map<RevisionId, FunctionUid> = new Map();
   readonly #nodes: Map<RevisionId, Node> = new Map();
+  /** One status looks its revision up many times, and a Map is slow with numbers as large as these ids. */
+  #last: Node | undefined;
   readonly #make: (revision: Revision, record: FunctionRecord) => Node;
 
   /** @param make called at most once for each revision */
@@ -26,7 +28,8 @@ export class Revisions<Node extends { readonly revision: Revision }> {
   }
 
   get(id: RevisionId): Node | undefined {
-    return this.#nodes.get(id) ?? this.#touch(id);
+    if (this.#last?.revision.id !== id) this.#last = this.#nodes.get(id) ?? this.#touch(id);
+    return this.#last;
   }
 
   /** Unlike `get`, it creates no record. */
@@ -56,6 +59,7 @@ export class Revisions<Node extends { readonly revision: Revision }> {
   delete(id: RevisionId): void {
     this.#untouched.delete(id);
     this.#nodes.delete(id);
+    this.#last = undefined;
   }
 
   deleteFunction(uid: FunctionUid): void {
