@@ -147,8 +147,8 @@ export const followers: readonly Mutant[] = [
     edits: [
       {
         file: 'src/data-plane/invocation/invocation.ts',
-        find: '        return this.#reply.reroute();\n',
-        replace: "        return this.#fail('unknown-function');\n",
+        find: ' : this.#reply.reroute();\n',
+        replace: " : this.#fail('unknown-function');\n",
       },
     ],
     checks: ['tests'],
