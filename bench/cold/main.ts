@@ -13,12 +13,12 @@
  *
  * Not measured: starts of real programs (the workers are simulated and start in 0 ms), artifacts, other hosts, TLS.
  */
-import { existsSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, positive, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
+import { programIn } from '../lib/releases.ts';
 import { openColdCluster } from './cluster.ts';
 import { measureRate, WARM_UP } from './measure.ts';
 import { BarePath } from './bare/path.ts';
@@ -72,11 +72,7 @@ await runBench('bench:cold', async (bench) => {
       throw new BatonError('invalid-argument', '--data-planes, --before and --tail measure one rate', {
         hint: 'give one number in --rates, and omit --overload, --storm and --elections',
       });
-    const before = flags.before === undefined ? undefined : resolve(flags.before, 'dist/src/bin/baton.js');
-    if (before !== undefined && !existsSync(before))
-      throw new BatonError('invalid-argument', `--before: ${before} does not exist`, {
-        hint: 'run npm ci in that checkout',
-      });
+    const before = flags.before === undefined ? undefined : programIn(flags.before);
     const counts = new Set(flags['data-planes']?.split(',').map((text) => count('data-planes', text)));
     const dataPlanes = [...counts].sort((a, b) => a - b);
     const stretch = { rate, functions: Math.min(most, Math.ceil(rate * seconds)) };

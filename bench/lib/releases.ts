@@ -26,7 +26,7 @@ export function releasesOf(flags: { readonly before?: string; readonly alone: bo
   ];
 }
 
-function programIn(checkout: string): string {
+export function programIn(checkout: string): string {
   const program = resolve(checkout, 'dist/src/bin/baton.js');
   if (existsSync(program)) return program;
   throw new BatonError('invalid-argument', `--before: ${checkout} is not a built checkout`, {
