@@ -51,9 +51,10 @@ export async function measureDataPlanes(
   const [one, three] = [await startHost(bench, 1), await startHost(bench, 3)];
   const sites = [one, three];
   const generator = new LoadGenerator(bench.directory, FUNCTION);
-  bench.say(`warming up for ${warmUp} s for each data plane`);
-  if (warmUp > 0)
-    for (const { address, pids } of sites) await generator.run(address, LOAD, warmUp * pids.length);
+  bench.say(`warming up for ${warmUp} s each`);
+  // In short runs, so that Node also compiles the opening and closing of connections.
+  for (let spent = 0; spent < warmUp; spent++)
+    for (const { address } of sites) await generator.run(address, LOAD, 1);
   for (const pid of sites.flatMap(({ pids }) => pids)) bench.atEnd(limitCpu(pid, CORES));
   for (let at = 1; at <= rounds; at++) {
     for (const site of at % 2 === 0 ? sites.toReversed() : sites)

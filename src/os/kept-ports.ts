@@ -30,7 +30,7 @@ export class KeptPorts {
   /** The same in all data planes of the host. Undefined: no agent was reached yet. */
   secret: string | undefined;
   readonly #path: string;
-  readonly #hasSiblings: () => boolean;
+  readonly hasSiblings: () => boolean;
   /** By address. */
   readonly #servers = new Map<string, Server>();
   readonly #asked = new Map<string, (fd: number | undefined) => void>();
@@ -41,7 +41,7 @@ export class KeptPorts {
   /** @param path of the agent's socket */
   constructor(path: string, hasSiblings: () => boolean) {
     this.#path = path;
-    this.#hasSiblings = hasSiblings;
+    this.hasSiblings = hasSiblings;
   }
 
   /** A pause ends well before the agent would close the ports. */
@@ -53,7 +53,7 @@ export class KeptPorts {
   /** Listens on the agent's socket for this address. If there is none, it opens one, and gives the agent a copy. */
   async listen(server: Server, address: Address): Promise<void> {
     const name = joinHostPort(address.host, address.port);
-    const endMs = systemClock.now() + (this.#hasSiblings() ? SIBLING_MS : 0);
+    const endMs = systemClock.now() + (this.hasSiblings() ? SIBLING_MS : 0);
     while (!server.listening) {
       const fd = await this.#take(name);
       await once(server.listen(fd === undefined ? address : { fd }, address.backlog), 'listening').catch(

@@ -2,7 +2,7 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { afterAll, expect, it, onTestFailed } from 'vitest';
 import { batonVersion } from '../../src/bin/version.ts';
-import { TestHosts, type TestHost } from '../setup/hosts.ts';
+import { TestHost, TestHosts } from '../setup/hosts.ts';
 import { until } from './harness.ts';
 import { previousProgram } from '../../cluster/testbed/previous-release.ts';
 
@@ -38,6 +38,14 @@ it.each(RELEASES)(
       await expectUpgraded(host, release, tarball);
       expect((await first.baton('invoke', 'hello', '?name=you')).stdout).toContain('you');
     }
+
+    // Without systemd, the foreground process is still of the earlier release.
+    const upgraded = new TestHost(worker.dir, worker.address, {});
+    hosts.all.push(upgraded);
+    expect((await upgraded.baton('host', 'set-data-planes', '2')).stderr).toContain('stop the host');
+    await worker.stop();
+    expect((await upgraded.run()).processes).toEqual(['dp2', 'w2']);
+    await upgraded.json('host', 'set-data-planes', '2');
 
     await added.join(first, workerToken);
     const member = { state: 'active', live: true, version: batonVersion() };

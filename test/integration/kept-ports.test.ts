@@ -11,6 +11,7 @@ import { PortKeeper } from '../../cluster/host/port-keeper.ts';
 import { isPortFree } from '../../cluster/ports.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { KeptPorts } from '../../src/os/kept-ports.ts';
+import { SocketFront } from '../../src/proxy/server/front.ts';
 import { until } from '../e2e/harness.ts';
 
 /** Each test has its own loopback address. */
@@ -110,6 +111,23 @@ describe.runIf(process.platform === 'linux')('a kept port', () => {
     await start('second', { port: PORT + 1 });
     await untilClosed();
     expect(deadlines.size).toBe(0);
+  });
+
+  it('is given back a caller by a busy data plane', async () => {
+    const shared = new KeptPorts(path, () => true);
+    const front = new SocketFront({ shared });
+    onTestFinished(() => front.close(0).finally(() => shared.close()));
+    await front.listen({ host, port: PORT }, (request) => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+      request.respond(204, [], undefined);
+    });
+    const caller = connect(PORT, host);
+    let response = 'keep-alive';
+    while (response.includes('keep-alive')) {
+      caller.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n');
+      response = String(await once(caller, 'data'));
+    }
+    expect(response).toMatch(/^HTTP\/1.1 204[^]*connection: close/);
   });
 
   it('serves without an agent', async () => {

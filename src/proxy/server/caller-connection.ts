@@ -354,6 +354,10 @@ export class CallerConnection implements Carrier {
     this.#socket.destroySoon();
   }
 
+  wasUsedWithin(ms: number): boolean {
+    return performance.now() - this.#usedMs < ms;
+  }
+
   /** The next response is the last. Closing it now could fail a request that is on its way. */
   retire(): void {
     this.#isRetired = true;

@@ -25,7 +25,7 @@ import { H2Windows } from '../common/h2-windows.ts';
 import { PROBE_MS } from '../client/tls-dial.ts';
 import { ProxiedConnection } from './proxied-connection.ts';
 import type { PublicCertificates } from './public-tls.ts';
-import { shareTickets, type SharedSockets } from './shared-sockets.ts';
+import { shareTickets, Shedding, type SharedSockets } from './shared-sockets.ts';
 import { SESSION_CONTEXT, type Certificates } from './tls.ts';
 
 export interface FrontOptions extends CallerOptions {
@@ -85,6 +85,7 @@ export class SocketFront implements HttpFront {
   readonly #options: FrontOptions;
   readonly #connections = new Map<Socket, Connection>();
   readonly #windows = new H2Windows();
+  readonly #shedding = new Shedding();
   readonly #sweepMs: number;
   readonly #clock: CoarseClock;
   #listening: { readonly server: Server; readonly callers: Callers } | undefined = undefined;
@@ -242,6 +243,7 @@ export class SocketFront implements HttpFront {
     clearInterval(this.#sweeping);
     const judgeAll = (): void => {
       this.#retireIfCutOff();
+      if (this.#options.shared?.hasSiblings() === true) this.#shedding.sweep(this.#connections.values());
       for (const connection of this.#connections.values()) judge(connection);
     };
     this.#sweeping = setInterval(() => {

@@ -2,13 +2,20 @@
 import { hkdfSync } from 'node:crypto';
 import type { Server } from 'node:net';
 import type { SecureContext, Server as TlsServer } from 'node:tls';
+import { CallerConnection } from './caller-connection.ts';
 import type { Certificates } from './tls.ts';
 
 const TICKET_KEY_BYTES = 48;
+const ACTIVE_MS = 250;
+const BUSY_SHARE = 0.8;
+/** In each sweep. If all processes are busy, each costs a handshake in vain. */
+const SHED_CONNECTIONS = 3;
 
 export interface SharedSockets {
   /** All the processes have the same one. It may change. */
   readonly secret: string | undefined;
+  /** Other processes accept from them at the same time. */
+  readonly hasSiblings: () => boolean;
   listen(server: Server, address: { host: string; port: number; backlog: number }): Promise<void>;
   /** Called before a server closes, so that its socket stays open. */
   handOn(): void;
@@ -25,4 +32,24 @@ export function shareTickets(server: TlsServer, shared: SharedSockets, certifica
     const salt = certificates?.all.map(({ fingerprint256 }) => fingerprint256).join() ?? '';
     server.setTicketKeys(Buffer.from(hkdfSync('sha256', secret, salt, 'tickets', TICKET_KEY_BYTES)));
   });
+}
+
+/**
+ * A process that has just started, or has missed a burst of connections, would stay idle beside long-lived ones. So a busy process asks a
+ * few callers to reconnect, and an idle one accepts sooner. Only over HTTP/1.1, where that cannot fail a request.
+ */
+export class Shedding {
+  #before = performance.eventLoopUtilization();
+
+  sweep(connections: Iterable<object>): void {
+    const { utilization } = performance.eventLoopUtilization(this.#before);
+    this.#before = performance.eventLoopUtilization();
+    let left = utilization < BUSY_SHARE ? 0 : SHED_CONNECTIONS;
+    for (const connection of connections) {
+      if (left === 0) return;
+      if (!(connection instanceof CallerConnection) || !connection.wasUsedWithin(ACTIVE_MS)) continue;
+      connection.retire();
+      left--;
+    }
+  }
 }
