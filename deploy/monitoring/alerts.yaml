@@ -49,7 +49,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Data plane {{ or $labels.data_plane $labels.instance }} has no tables, and returns 503.
+          summary: Data plane {{ $labels.instance }} has no tables, and returns 503.
       - alert: BatonNoCapacity
         expr: sum by (outcome) (rate(baton_data_plane_requests_total{outcome=~"no-capacity|queue-full|overloaded"}[5m])) > 0
         for: 5m
