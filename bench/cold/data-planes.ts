@@ -12,7 +12,8 @@ import type { ColdRow } from './result.ts';
 export const MOST_ADDED_PERCENT = 5;
 /** Until the removal of the last turn's functions is stored, and reports have slowed down. */
 const SETTLE_MS = 4_000;
-const IDLE_SECONDS = 5;
+/** V8 compacts the heap of a process that has become idle. The median leaves that out. */
+const IDLE = { samples: 9, seconds: 2 };
 
 export interface DataPlanesRow extends ColdRow {
   readonly dataPlanes: number;
@@ -56,9 +57,13 @@ export async function measureDataPlanes(
 
 async function idleCpuUs(cluster: BenchCluster, rate: number): Promise<number> {
   await sleep(SETTLE_MS);
-  const cpu = new CpuMeter(cluster.pids());
-  await sleep(IDLE_SECONDS * 1_000);
-  return Object.values(cpu.perOperation(rate * IDLE_SECONDS)).reduce((sum, us) => sum + us, 0);
+  const samples: number[] = [];
+  while (samples.length < IDLE.samples) {
+    const cpu = new CpuMeter(cluster.pids());
+    await sleep(IDLE.seconds * 1_000);
+    samples.push(Object.values(cpu.perOperation(rate * IDLE.seconds)).reduce((sum, us) => sum + us, 0));
+  }
+  return median(samples);
 }
 
 export function dataPlanesTable(rows: readonly DataPlanesRow[]): string {
