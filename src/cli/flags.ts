@@ -12,10 +12,13 @@ export function usage(flag: string, message: string, hint: string): BatonError {
   return new BatonError('invalid-argument', `${flag}: ${message}`, { fields: { path: flag }, hint });
 }
 
-export function wholeNumber(flag: string): (text: string) => number {
+export function wholeNumber(
+  flag: string,
+  hint = 'use 0 or a positive whole number',
+): (text: string) => number {
   return (text) => {
     if (/^\d{1,12}$/.test(text)) return Number(text);
-    throw usage(flag, `${JSON.stringify(text)} is not a whole number`, 'use 0 or a positive whole number');
+    throw usage(flag, `${JSON.stringify(text)} is not a whole number`, hint);
   };
 }
 

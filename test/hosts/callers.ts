@@ -1,7 +1,7 @@
 /** Callers of one host that never repeat a request: over new connections, kept ones, and HTTP/2. */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import { connect, type ClientHttp2Session } from 'node:http2';
 import { Agent, request, type RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -46,8 +46,10 @@ export async function callersDuring(
       if (session === undefined || session.closed || session.destroyed)
         session = connect(url, { ca }).on('error', () => undefined);
       const stream = session.request({ ':method': 'POST', ':path': new URL(url).pathname }).end('body');
-      const [[headers], body] = await Promise.all([once(stream, 'response'), text(stream)]);
-      return { status: Number((headers as IncomingHttpHeaders)[':status']), body };
+      // After a crash, a stream may end with neither a response nor an error.
+      let status = 0;
+      const body = await text(stream.on('response', (headers) => (status = Number(headers[':status']))));
+      return { status, body };
     },
   };
   const loop = async (name: string, call: () => Promise<Reply>): Promise<void> => {

@@ -31,6 +31,8 @@ import { duration, usage, wholeNumber } from '../flags.ts';
 import { ageText } from '../output.ts';
 import type { UserCommand } from '../user-command.ts';
 
+const DATA_PLANES_HINT = `use a number from 1 to ${limits.dataPlanesPerHost}`;
+
 interface SetupFlags {
   readonly address?: string;
   readonly dataPlanes?: number;
@@ -58,7 +60,7 @@ const withSetupFlags = (command: UserCommand): UserCommand =>
     .option(
       '--data-planes <n>',
       'data planes on this host’s ports (default: one for every four cores)',
-      wholeNumber('--data-planes'),
+      wholeNumber('--data-planes', DATA_PLANES_HINT),
     )
     .option('--no-systemd', 'run in the foreground; with --dir, all files are below that directory')
     .addOption(
@@ -156,7 +158,7 @@ function addDataPlanesCommand(host: UserCommand): void {
     .argument('<n>', 'each uses one core')
     .runs((context, given: string) =>
       onThisHost(context, async (at) => {
-        await setDataPlanes(at, wholeNumber('N')(given), 'N');
+        await setDataPlanes(at, wholeNumber('N', DATA_PLANES_HINT)(given), 'N');
         printServing(at, context);
       }),
     );

@@ -42,6 +42,11 @@ describe('a command line', () => {
     },
   );
 
+  it('with a word for the number of data planes gets a hint that can be followed', async () => {
+    const { code, err } = await baton('host', 'init', '--dir', folder, '--data-planes', 'auto');
+    expect([code, err]).toEqual([2, expect.stringContaining('use a number from 1 to 16')]);
+  });
+
   it('asks for the events of every kind that is given', async () => {
     const call = vi.spyOn(ApiClient.prototype, 'call').mockResolvedValue({ rows: [] });
     await baton('events', '--kind', 'scaled', '--kind', 'placed,swept', ...SERVER);
