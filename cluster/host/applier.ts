@@ -59,11 +59,18 @@ export class Applier {
       const all = run.filter((name) => unitOf(name) === unit);
       const middle = Math.ceil(all.length / 2);
       await Promise.all(all.slice(0, middle).map((name) => this.#services.restart(name)));
-      if (all.length > 1)
-        await holdsWithin(systemClock, () => isReady(this.#paths, this.#record, unit), START_WAIT);
+      // The second half then serves on, until `reload` goes back to the previous settings.
+      if (all.length > 1 && (await this.#failsToStart(unit))) continue;
       await Promise.all(all.slice(middle).map((name) => this.#services.restart(name)));
     }
     acceptedSettingsFile.write(this.#paths, settings);
+  }
+
+  /** A process that is only slow does not count. */
+  async #failsToStart(unit: HostProcess): Promise<boolean> {
+    const exits = await this.#services.exits(unit);
+    const isUp = await holdsWithin(systemClock, () => isReady(this.#paths, this.#record, unit), START_WAIT);
+    return !isUp && (await this.#services.exits(unit)) > exits;
   }
 
   async #start(units: readonly HostProcess[]): Promise<void> {

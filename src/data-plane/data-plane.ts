@@ -322,11 +322,17 @@ export class DataPlane {
     this.#calls.start();
     this.#requests.start(this.#counters.history);
     this.#reporter.start();
-    if (!this.#listeners.isOpen)
+    if (this.#listeners.isOpen) return;
+    try {
       await this.#listeners.openWhenAble(
         () => this.#tables.synced,
         () => this.#confirmed,
       );
+    } catch (error) {
+      // It may have requests already, as an owner or from the ports that did open.
+      await this.stop();
+      throw error;
+    }
   }
 
   /** A leader that knows this incarnation has sent all functions and endpoints. Before that, the tables may be as old as their file. */

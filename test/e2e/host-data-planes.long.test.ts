@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { connect } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
@@ -210,6 +210,15 @@ describe('three data planes', { timeout: LONG_MS }, () => {
   });
 
   it('are upgraded, and fail no request', () => assertSmoothUpgrade('abcdef1'));
+
+  it('serve on while settings fail at the start', async ({ onTestFinished }) => {
+    const other = createServer().listen(9555, host.address);
+    onTestFinished(() => void other.close());
+    writeFileSync(settingsFile(host.paths), 'data-plane: { caller: { port: 9555 } }');
+    await assertNoFailure(() =>
+      expect(host.json('host', 'reload')).rejects.toThrow('the previous ones are in effect again'),
+    );
+  });
 
   it('free a port that the settings give up', async () => {
     await assertNoFailure(() => setPublicPort(9444));
