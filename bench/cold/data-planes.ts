@@ -12,7 +12,7 @@ import type { ColdRow } from './result.ts';
 export const MOST_ADDED_PERCENT = 5;
 /** Until the removal of the last turn's functions is stored, and reports have slowed down. */
 const SETTLE_MS = 4_000;
-/** V8 compacts the heap of a process that has become idle. The median leaves that out. */
+/** V8 compacts the heap of a process that has become idle. The lowest sample leaves that out. */
 const IDLE = { samples: 9, seconds: 2 };
 
 export interface DataPlanesRow extends ColdRow {
@@ -63,7 +63,7 @@ async function idleCpuUs(cluster: BenchCluster, rate: number): Promise<number> {
     await sleep(IDLE.seconds * 1_000);
     samples.push(Object.values(cpu.perOperation(rate * IDLE.seconds)).reduce((sum, us) => sum + us, 0));
   }
-  return median(samples);
+  return Math.min(...samples);
 }
 
 export function dataPlanesTable(rows: readonly DataPlanesRow[]): string {
