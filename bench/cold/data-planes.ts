@@ -1,4 +1,4 @@
-/** What each further data plane adds to the CPU of a start, with all callers at the first. */
+/** The CPU cost of each further data plane in a start, with all callers at the first. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchCluster } from '../lib/cluster.ts';
 import { median, round } from '../lib/figures.ts';
