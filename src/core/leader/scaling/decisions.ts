@@ -4,6 +4,7 @@ import { limits } from '../../../lib/limits.ts';
 import { percentOf, type FunctionRecord } from '../../model/function.ts';
 import type { LeaderState } from '../state.ts';
 import { watchScale } from './agenda.ts';
+import { keepDormant, mayBeDormant } from './dormancy.ts';
 import { edit } from './edit.ts';
 import { observeMore } from './load.ts';
 import { evaluate, isPressing, replaceForeign } from './scaling.ts';
@@ -45,11 +46,11 @@ function decide(s: LeaderState, pending: Set<RevisionId>, most: number = limits.
     if (s.scaling.startsLeft === 0) return;
     pending.delete(id);
     const node = s.revisions.get(id);
-    if (node === undefined) {
-      edit(s.scaling).active.delete(id);
-      continue;
+    if (node === undefined) edit(s.scaling).active.delete(id);
+    else if (mayBeDormant(s, node)) keepDormant(s, node);
+    else {
+      evaluate(s, node);
+      replaceForeign(s, node);
     }
-    evaluate(s, node);
-    replaceForeign(s, node);
   }
 }

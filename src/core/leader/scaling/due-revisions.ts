@@ -16,7 +16,11 @@ export class DueRevisions {
   }
 
   rest(id: RevisionId, nowMs: number): void {
-    this.#dueMs.set(id, nowMs + REST_MS);
+    this.restUntil(id, nowMs + REST_MS);
+  }
+
+  restUntil(id: RevisionId, dueMs: number): void {
+    this.#dueMs.set(id, dueMs);
   }
 
   delete(id: RevisionId): void {

@@ -1,5 +1,6 @@
 /** Why a revision has its scale, in one line for people: the decision, and what it waits for. */
 import { explain, explainBound, type Explanation } from '../../autoscaler/explanation.ts';
+import { decisionOf } from '../scaling/dormancy.ts';
 import { describeFailures, isSuspect, withNextTry } from '../scaling/failures.ts';
 import type { Lack, RevisionNode } from '../nodes.ts';
 import { isDoubted } from '../cluster/suspicions.ts';
@@ -10,10 +11,9 @@ const RECONCILING = 'no scale-down until the new leader has rebuilt its state';
 const FOLLOWERS = 'serving until every data plane uses the new routes';
 
 /** The decision. */
-export function whyOf(
-  s: LeaderState,
-  { decision, desired, rolloutFloor, revision, obstacle, placed }: RevisionNode,
-): string {
+export function whyOf(s: LeaderState, node: RevisionNode): string {
+  const { desired, rolloutFloor, revision, obstacle, placed } = node;
+  const decision = decisionOf(s, node);
   if (decision === undefined) return 'idle';
   const parts = [explain(decision.why, s.nowMs)];
   if (rolloutFloor > decision.desired && desired === rolloutFloor)
@@ -53,16 +53,18 @@ export function scaleView(
   node: RevisionNode,
   { ready, starting }: Pick<ScaleView, 'ready' | 'starting'>,
 ): ScaleView {
-  const { desired, decision, decidedMs, change, rolloutFloor } = node;
+  const { desired, decidedMs, change, rolloutFloor } = node;
+  const decision = decisionOf(s, node);
+  const msAgo = decision === node.decision ? s.nowMs - decidedMs : 0;
   return {
     ready,
     starting,
     paused: s.sandboxes.paused.of(node.id).size,
     ...(node.notCloned !== undefined && { notCloned: node.notCloned }),
     desired,
-    load: node.scaler.latest,
+    load: node.load,
     reason: reasonOf(s, node, starting),
-    decision: decision && decisionView(decision.why, s.nowMs, s.nowMs - decidedMs),
+    decision: decision && decisionView(decision.why, s.nowMs, msAgo),
     beginsWith: rolloutFloor,
     waitingFor: [
       ...(node.obstacle?.kind === 'reconciling' ? [RECONCILING] : []),

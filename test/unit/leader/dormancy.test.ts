@@ -1,0 +1,70 @@
+/** A new leader builds the scaler of an idle revision only when it is needed (scaling/dormancy.ts). */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { RevisionScaler } from '../../../src/core/autoscaler/revision-scaler.ts';
+import { Stage } from './stage.ts';
+
+const WINDOW_MS = 60_000;
+
+/** Two idle sandboxes, after a failover. */
+function inherited(min: number) {
+  const stage = new Stage();
+  stage.worker('w1');
+  const { revision } = stage.reconciled().put('hello', 0, { scaling: { min, initial: 2, max: 0 } });
+  stage.run(1_000);
+  const decide = vi.spyOn(RevisionScaler.prototype, 'decide');
+  onTestFinished(() => decide.mockRestore());
+  stage.failover();
+  stage.reconciled().run(1_000);
+  return { stage, revision, decide };
+}
+
+it('never decides about an idle revision at its minimum', () => {
+  const { stage, decide } = inherited(2);
+  stage.run(3 * WINDOW_MS);
+  expect(decide).not.toHaveBeenCalled();
+  expect(stage.spread()).toEqual({ w1: 2 });
+});
+
+it('decides about one above its minimum when the stable window ends, and scales it to zero', () => {
+  const { stage, decide } = inherited(0);
+  stage.run(WINDOW_MS - 10_000);
+  expect(decide).not.toHaveBeenCalled();
+  stage.run(11_000);
+  expect(stage.leader.scales()).toMatchObject([{ desired: 1 }]);
+  stage.run(WINDOW_MS);
+  expect(stage.leader.sandboxes()).toEqual([]);
+});
+
+it('explains the scale on request, and stays dormant', () => {
+  const { stage, revision, decide } = inherited(0);
+  expect(stage.leader.scale(revision)).toMatchObject({
+    ready: 2,
+    desired: 2,
+    decision: { rule: 'idle', bound: { kind: 'watching', scale: 2 } },
+  });
+  decide.mockClear();
+  stage.run(10_000);
+  expect(decide).not.toHaveBeenCalled();
+});
+
+it('names the minimum as the reason once the stable window has ended', () => {
+  const { stage, revision } = inherited(2);
+  stage.run(2 * WINDOW_MS);
+  expect(stage.leader.scale(revision)?.decision?.bound).toMatchObject({ kind: 'min', scale: 2 });
+});
+
+it('scales up with the first load', () => {
+  const { stage, revision } = inherited(2);
+  stage.loads = [{ revision, inFlight: 1_000, queued: 0 }];
+  stage.run(100);
+  expect(stage.leader.scale(revision)?.change?.from).toBe(2);
+  expect(stage.leader.sandboxes().length).toBeGreaterThan(2);
+});
+
+it('moves its sandboxes from a drained worker', () => {
+  const { stage } = inherited(2);
+  stage.worker('w2');
+  stage.drain('w1');
+  stage.run(5_000);
+  expect(stage.leader.sandboxes().map(({ worker }) => worker)).toEqual(['w2', 'w2']);
+});
