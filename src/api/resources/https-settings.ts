@@ -15,6 +15,7 @@ import { truthOf } from '../../lib/truth.ts';
 
 const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
 const YEAR_SECONDS = 31_536_000;
+const MAX_AGE_SECONDS = 10 * YEAR_SECONDS;
 const HSTS_HINT =
   'write true, a time such as 180d, or { maxAge: 365d, includeSubDomains: true, preload: true }';
 const MAX_TEXT_CHARS = 2_048;
@@ -30,15 +31,7 @@ const flag = z.preprocess(truthOf, z.boolean('write true or false')).optional();
 
 export const hstsRule: z.ZodType<Hsts> = z
   .strictObject({
-    maxAge: z
-      .preprocess(
-        secondsOf,
-        z
-          .int(HSTS_HINT)
-          .min(0)
-          .max(10 * YEAR_SECONDS),
-      )
-      .default(YEAR_SECONDS),
+    maxAge: z.preprocess(secondsOf, z.int(HSTS_HINT).min(0).max(MAX_AGE_SECONDS)).default(YEAR_SECONDS),
     includeSubDomains: flag,
     preload: flag,
   })
@@ -53,7 +46,8 @@ export const hsts: z.ZodType<Hsts | false> = z.unknown().transform((written, con
   if (truth === false) return false;
   const result = hstsRule.safeParse(isMap(written) ? written : truth === true ? {} : { maxAge: written });
   if (result.success) return result.data;
-  context.addIssue(HSTS_HINT);
+  const isTooLong = result.error.issues.some(({ code }) => code === 'too_big');
+  context.addIssue(isTooLong ? `must be at most ${MAX_AGE_SECONDS} s (ten years)` : HSTS_HINT);
   return z.NEVER;
 });
 

@@ -65,6 +65,7 @@ function named(key: string, ...others: readonly string[]): Readonly<Record<strin
  */
 export function keyHint(key: string, known: readonly string[]): string | undefined {
   if (key.startsWith('//')) return 'begin a comment with #';
+  if (key === '$schema') return 'name the schema in a comment: # yaml-language-server: $schema=PATH';
   const letters = lettersOf(key);
   if (/^quotas?$/.test(letters)) return 'a quota belongs to a prefix: run baton quota set PREFIX';
   const meant = Object.hasOwn(ELSEWHERE, letters) ? ELSEWHERE[letters] : similar(letters, known);

@@ -107,6 +107,7 @@ describe('a written document', () => {
     ['mem', 'write memory: 128Mi'],
     ['timeoutSeconds', 'write timeout: 30s'],
     ['timeout_ms', 'write timeoutMs'],
+    ['$schema', 'name the schema in a comment: # yaml-language-server: $schema=PATH'],
     ['concurency', 'write concurrency'],
     ['evn', 'write env'],
     ['containerPort', 'write port'],

@@ -120,6 +120,10 @@ it.each([
   expect(hsts.safeParse(canonical ?? written).data).toEqual(canonical);
 });
 
+it('names the bound of a time for hsts that is too long', () => {
+  expect(hsts.safeParse('9999d').error?.issues[0]?.message).toBe('must be at most 315360000 s (ten years)');
+});
+
 it('the default directory does not replace another one', () => {
   const texts = {
     requestId: '',
