@@ -210,7 +210,7 @@ export async function runSeeds(
 ): Promise<Verdict> {
   const ended = await runNode(
     [
-      ...['--import', 'tsx', 'test/mutants/seeds.ts'],
+      ...['--max-semi-space-size=64', '--import', './test/setup/strip-types.mjs', 'test/mutants/seeds.ts'],
       ...['--length', length, '--from', String(from), '--count', String(count)],
       ...(isRough ? [] : ['--as-drawn']),
     ],
