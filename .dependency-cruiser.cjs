@@ -82,7 +82,12 @@ module.exports = {
       to: { path: `${api}server/`, pathNot: `${api}server/[a-z-]*backend` },
     },
     rule('adapters-implement-ports', adapters, [core, lib, os, wire, ports, tls], 'and know no role'),
-    rule('proxy-implements-ports', proxy, [core, lib, ports, tls], 'it speaks HTTP and knows no role'),
+    rule(
+      'proxy-implements-ports',
+      proxy,
+      [core, lib, ports, tls, `${os}host-names`],
+      'it speaks HTTP and knows no role',
+    ),
     rule('runtime-imports-no-worker', runtime, [lib], 'it runs inside sandboxes, beside user code'),
     rule(
       'sandbox-implements-ports',

@@ -8,6 +8,7 @@ import { connect } from 'node:net';
 import { BatonError, type ErrorCode, type ErrorFields } from '../../lib/errors.ts';
 import type { HostPort } from '../../lib/host-port.ts';
 import type { Digest } from '../../lib/ids.ts';
+import { hostNames } from '../../os/host-names.ts';
 import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { Identity } from '../../tls/identity.ts';
@@ -128,10 +129,11 @@ async function jsonOf<Value>(body: AsyncIterable<Uint8Array>): Promise<Value> {
 
 /** An agent refuses URLs of the other scheme, so the token is never sent in the clear by a process with TLS. */
 function agentOf(identity: Identity | undefined, maxSockets: number): Agent {
-  const options = { maxSockets, keepAlive: true, timeout: IDLE_MS };
+  const { lookup } = hostNames;
+  const options = { lookup, maxSockets, keepAlive: true, timeout: IDLE_MS };
   if (identity === undefined) return new Agent(options);
   return Object.assign(new TlsAgent(options), {
-    createConnection: ({ host, port }: HostPort) => identity.secure(connect({ host, port }), host),
+    createConnection: ({ host, port }: HostPort) => identity.secure(connect({ host, port, lookup }), host),
   });
 }
 

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import type { ConnectionCheck } from '../../core/model/condition.ts';
 import { explain } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
-import { HostNames } from './host-names.ts';
+import { hostNames } from '../../os/host-names.ts';
 import { dialTls, isTls, NO_ID, NO_SANDBOX, type TlsClient } from './tls-dial.ts';
 
 /** Allows for one lost SYN, which is repeated after a second. */
@@ -13,7 +13,7 @@ const CONNECT_MS = 2_500;
 export function connectionChecker(
   identity: TlsClient | undefined,
 ): (check: ConnectionCheck) => Promise<string | undefined> {
-  const { lookup } = new HostNames();
+  const { lookup } = hostNames;
   return ({ kind, address }) =>
     new Promise<string | undefined>((resolve) => {
       const end = (reason?: string): void => {

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Entries } from './entries.ts';
 import { EntrySocket } from './entry-socket.ts';
-import type { HostNames } from './host-names.ts';
+import type { HostNames } from '../../os/host-names.ts';
 import { reset } from '../common/reset.ts';
 import { SandboxSocket } from './sandbox-socket.ts';
 import { dialTls, isTls, type TlsClient } from './tls-dial.ts';

@@ -12,7 +12,7 @@ import type { MuxSession } from '../mux/session.ts';
 import type { Abort } from '../mux/stream.ts';
 import { handshakeCheck, sessionOn } from '../mux/tls-session.ts';
 import { RETIRED, type EntrySocket } from './entry-socket.ts';
-import type { HostNames } from './host-names.ts';
+import type { HostNames } from '../../os/host-names.ts';
 import { connectTls, refusalError, type TlsClient } from './tls-dial.ts';
 
 /** EC3. A ping is sent at the first check after an unanswered write. Checks are counted, because this process may have been paused. */

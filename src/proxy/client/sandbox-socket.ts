@@ -7,7 +7,7 @@ import { assert } from '../../lib/assert.ts';
 import { hostAndPort, type HostPort } from '../../lib/host-port.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { UpstreamFailure } from '../../ports/upstream.ts';
-import type { HostNames } from './host-names.ts';
+import type { HostNames } from '../../os/host-names.ts';
 import { reset } from '../common/reset.ts';
 import { PROBE_MS } from './tls-dial.ts';
 

@@ -7,7 +7,7 @@ import type { ConnectionCheck } from '../../core/model/condition.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
 import { Entries } from './entries.ts';
-import { HostNames } from './host-names.ts';
+import { hostNames } from '../../os/host-names.ts';
 import { probeDataPlane, probeWorker } from './probe.ts';
 import { atTurnEnd } from '../common/turn-end.ts';
 import { H1Connection, type ConnectionOptions } from './h1-connection.ts';
@@ -19,7 +19,7 @@ export interface UpstreamOptions extends ConnectionOptions {
 }
 
 export const UPSTREAM_DEFAULTS: UpstreamOptions = {
-  names: new HostNames(),
+  names: hostNames,
   // A full backlog drops the first packet, and TCP repeats it after one second and after three.
   connectTimeoutMs: 3_500,
   idleMs: 30_000,

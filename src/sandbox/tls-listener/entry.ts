@@ -15,7 +15,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
-import { HostNames } from '../../proxy/client/host-names.ts';
+import { hostNames } from '../../os/host-names.ts';
 import { connectFailure, SandboxSocket } from '../../proxy/client/sandbox-socket.ts';
 import { NO_SANDBOX, OVERLOADED, PROBE_MS, readLine } from '../../proxy/client/tls-dial.ts';
 import { encodeFrames, FRAME, MUX_PROTOCOL, textPayload } from '../../proxy/mux/frames.ts';
@@ -46,7 +46,6 @@ const PROTOCOLS = [MUX_PROTOCOL, 'http/1.1', 'h2'];
 export class Entry {
   readonly #options: EntryOptions;
   readonly #server: Server;
-  readonly #names = new HostNames();
   /** Addresses on this host, by id. */
   readonly #sandboxes = new Map<string, SandboxAddress>();
   readonly #sessions = new Set<MuxSession>();
@@ -136,7 +135,7 @@ export class Entry {
       outcome.onRefused(address === undefined ? NO_SANDBOX : OVERLOADED);
       return undefined;
     }
-    const sandbox: SandboxSocket = new SandboxSocket(address, this.#names, (bytes) => {
+    const sandbox: SandboxSocket = new SandboxSocket(address, hostNames, (bytes) => {
       if (!outcome.onBytes(Buffer.from(bytes))) sandbox.pause();
     });
     this.#connections++;

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { HostNames } from '../../../src/proxy/client/host-names.ts';
+import { HostNames } from '../../../src/os/host-names.ts';
 import { dialTls, readLine } from '../../../src/proxy/client/tls-dial.ts';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
 import { Entry } from '../../../src/sandbox/tls-listener/entry.ts';

@@ -1,7 +1,7 @@
 /** Workers whose addresses are names. */
 import { createServer, type AddressInfo } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
-import { HostNames } from '../../../src/proxy/client/host-names.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { HostNames } from '../../../src/os/host-names.ts';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
 import type { SandboxAddress } from '../../../src/core/model/sandbox.ts';
 
@@ -44,4 +44,15 @@ it('are no fault of the sandbox when the name server does not answer', async () 
     code: 'EAI_AGAIN',
   });
   expect((await call(() => Promise.reject(failure), 1)).outcomes).toEqual(['unsent']);
+});
+
+it('get no second lookup while the first one hangs', () => {
+  const ask = vi.fn(() => new Promise<never>(() => undefined));
+  const names = new HostNames(ask);
+  void names.find('removed');
+  const later = performance.now() + 60_000;
+  const now = vi.spyOn(performance, 'now').mockReturnValue(later);
+  onTestFinished(() => now.mockRestore());
+  void names.find('removed');
+  expect(ask).toHaveBeenCalledOnce();
 });

@@ -1,4 +1,9 @@
-/** Addresses of hosts that are known by name. A lookup for each connection would add its time, and its failures, to requests. */
+/**
+ * Addresses of hosts that are known by name. A lookup for each connection would add its time, and its failures, to requests.
+ *
+ * A name has at most one lookup in progress. That of a removed container can hang for seconds, and libuv runs only two lookups at once
+ * by default (`slow_work_thread_threshold` in its threadpool.c), so a second one would block all other names.
+ */
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import type { LookupFunction } from 'node:net';
@@ -8,8 +13,8 @@ const KEPT_MS = 5_000;
 const MOST_NAMES = 10_000;
 
 interface Known {
-  readonly atMs: number;
-  /** Also while it is being looked up. */
+  /** Infinite while it is being looked up. */
+  untilMs: number;
   readonly addresses: Promise<readonly LookupAddress[]>;
 }
 
@@ -36,11 +41,17 @@ export class HostNames {
   find(name: string): Promise<readonly LookupAddress[]> {
     const nowMs = performance.now();
     const known = this.#known.get(name);
-    if (known !== undefined && nowMs - known.atMs < KEPT_MS) return known.addresses;
+    if (known !== undefined && nowMs < known.untilMs) return known.addresses;
     if (this.#known.size >= MOST_NAMES) this.#known.clear();
-    const addresses = this.#ask(name);
-    this.#known.set(name, { atMs: nowMs, addresses });
-    addresses.catch(() => this.#known.delete(name));
-    return addresses;
+    const asked: Known = { untilMs: Infinity, addresses: this.#ask(name) };
+    this.#known.set(name, asked);
+    asked.addresses.then(
+      () => (asked.untilMs = nowMs + KEPT_MS),
+      () => this.#known.delete(name),
+    );
+    return asked.addresses;
   }
 }
+
+/** Shared, because libuv's limit applies to the whole process. */
+export const hostNames: HostNames = new HostNames();
