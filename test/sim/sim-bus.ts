@@ -48,6 +48,9 @@ export interface Delays {
 /** All processes here are of one version. */
 const NO_WARNINGS = { warn: (_: object, message: string): void => assert(false, message) };
 
+/** Faults multiply, so one message can hold up its link for minutes. After a repair, new messages overtake a longer backlog than this. */
+const HEALED_BACKLOG_MS = 5_000;
+
 interface Subscription {
   readonly subject: string;
   readonly connection: Connection;
@@ -157,6 +160,9 @@ export class SimNetwork {
   /** Everything is whole again, and everybody connected. */
   heal(): void {
     for (const connection of this.#connections) this.#setUp(connection, true);
+    for (const { lastMs } of this.#connections)
+      for (const [sender, dueMs] of lastMs)
+        if (dueMs > this.#scheduler.nowMs + HEALED_BACKLOG_MS) lastMs.delete(sender);
     this.#cut.clear();
     this.#slow.clear();
     this.faults.lossPct = 0;
