@@ -3,8 +3,8 @@
  * and no periodic decision.
  *
  *   DM1  it keeps the scale that was found, as a scaler without observations would (AS2);
- *   DM2  it gets its scaler with the first load, rollout, move, or change of its sandboxes or owner. Above its minimum, it also does so when
- *        the first stable window of the term ends.
+ *   DM2  it gets its scaler with the first load, rollout, move or change of its sandboxes, and when its owner is lost. Above its minimum, it
+ *        also does so when the first stable window of the term ends.
  */
 import { RevisionScaler, type ScaleDecision } from '../../autoscaler/revision-scaler.ts';
 import type { RevisionNode } from '../nodes.ts';
