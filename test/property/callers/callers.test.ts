@@ -9,6 +9,5 @@ it('leave no slot, no place in a queue and no connection', async () => {
   expect(remains).toEqual({ inFlight: 0, queued: 0, fromCallers: 0, toSandboxes: 0, atWork: 0 });
   expect(new Set(afterwards)).toEqual(new Set([200]));
   for (const count of Object.values(callers)) expect(count).toBeGreaterThan(CALLERS / 30);
-  // Some had read a part of their answer.
-  expect(Object.keys(answered)).not.toEqual([]);
+  expect(answered['download']).toBe(callers['download']);
 });

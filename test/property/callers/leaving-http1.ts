@@ -1,20 +1,23 @@
 /** Callers of HTTP/1.1 that leave anywhere within what they had to say, or while they are answered. */
 import { connect } from 'node:net';
 import type { Prng } from '../../../src/lib/prng.ts';
-import { patience, pick, wish } from './draw.ts';
+import { patience, pick, wish, type Patience } from './draw.ts';
 
 /** Between the last that a caller reads and its end. */
 const PAUSE_MS = 5;
 const BODY = 'x'.repeat(40_000);
+/** A download waits for its response, so some callers leave in the middle of one however slow the machine is. */
+const UNTIL_RESPONSE: Patience = { ms: 60_000, bytes: 1 };
 
 const get = (host: string, path: string): string => `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n\r\n`;
 
-export const HTTP1_TALKS = ['get', 'upload', 'chunks', 'pipelined', 'upgrade'] as const;
+export const HTTP1_TALKS = ['get', 'download', 'upload', 'chunks', 'pipelined', 'upgrade'] as const;
 type Talk = (typeof HTTP1_TALKS)[number];
 
 /** What a caller says if it stays. */
 const TALKS: Readonly<Record<Talk, (host: string, path: string, random: Prng) => string>> = {
   get: (host, path) => get(host, path),
+  download: (host) => get(host, '/0/2000000/reads'),
   upload: (host, path, random) =>
     `POST ${path} HTTP/1.1\r\nhost: ${host}\r\n${random.below(4) === 0 ? 'expect: 100-continue\r\n' : ''}` +
     `content-length: ${BODY.length}\r\n\r\n${BODY}`,
@@ -31,9 +34,10 @@ const TALKS: Readonly<Record<Talk, (host: string, path: string, random: Prng) =>
 /** @returns how many bytes it was answered, once it is gone */
 export function leaveHttp1(port: number, host: string, talk: Talk, random: Prng): Promise<number> {
   const text = TALKS[talk](host, wish(random), random);
-  const said = random.below(4) > 0 ? text : text.slice(0, random.below(text.length));
+  const waits = talk === 'download';
+  const said = waits || random.below(4) > 0 ? text : text.slice(0, random.below(text.length));
   const firstBytes = random.below(said.length + 1);
-  const { ms, bytes } = patience(random);
+  const { ms, bytes } = waits ? UNTIL_RESPONSE : patience(random);
   const end = pick(random, ['end', 'destroy', 'resetAndDestroy'] as const);
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
