@@ -40,7 +40,7 @@ it.for(['http/protobuf', 'grpc'])(
     const flags = Object.entries(LISTENERS).map(([name, flag]) => `--${flag}=${addresses[name]}`);
     const jaeger = spawn(JAEGER, flags, {
       stdio: 'ignore',
-      env: { JAEGER_DISABLED: 'true', OTEL_TRACES_SAMPLER: 'always_off' },
+      env: { PATH: process.env['PATH'], JAEGER_DISABLED: 'true', OTEL_TRACES_SAMPLER: 'always_off' },
     });
     const cluster = new TestCluster();
     test.onTestFinished(async () => {
