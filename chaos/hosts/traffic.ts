@@ -86,7 +86,8 @@ export class Traffic {
       'the stream and the process run',
       () => this.#streamedMs.length > 0 && stage.sink.of(job, 'beat').length > 0,
     );
-    await stage.request(this.#via(0), `/async-function/${only}/slow?slow-call`, POST);
+    const submit = await stage.request(this.#via(0), `/async-function/${only}/slow?slow-call`, POST);
+    if (submit.failure !== '') throw new Error(`the submit of the slow call failed: ${submit.failure}`);
     await stage.until('the slow call runs', () => stage.sink.of(only, 'slow-call').length > 0);
     this.#slowPost = stage
       .request(this.#via(1), `/function/${only}/slow?slow-post`, POST)
