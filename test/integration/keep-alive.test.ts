@@ -1,5 +1,7 @@
 /** The keep-alive thread with a real NATS server, while this thread is blocked. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../cluster/ports.ts';
 import { provision } from '../../cluster/provision/provision.ts';
@@ -67,3 +69,15 @@ it.runIf(process.platform === 'linux')(
     expect(await sentDuring(hang, 2 * EVERY_MS)).toBeLessThan((0.7 * BLOCKED_MS) / EVERY_MS);
   },
 );
+
+/** Without a command, nice prints its niceness. */
+const mayRaisePriority = (): boolean =>
+  process.platform === 'linux' &&
+  Number(spawnSync('nice', ['-n', '-10', 'nice'], { encoding: 'utf8' }).stdout) < getPriority();
+
+it.runIf(mayRaisePriority())('is the only thread with a higher priority than the main thread', async () => {
+  await sentDuring(() => undefined, 60_000);
+  const raised = (): string[] =>
+    readdirSync('/proc/self/task').filter((id) => getPriority(Number(id)) < getPriority());
+  await expect.poll(raised).toHaveLength(1);
+});

@@ -1,15 +1,11 @@
 /** The program of the entry's thread ({@link ./threaded-entry.ts}). */
-import { access } from 'node:fs';
-import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import { explain } from '../../lib/errors.ts';
+import { raiseThreadPriority } from '../../os/thread-priority.ts';
 import type { Logger } from '../../ports/system.ts';
 import { Identity } from '../../tls/identity.ts';
 import { Entry } from './entry.ts';
 import type { EntryCommand, EntryReport, ThreadedEntryOptions } from './threaded-entry.ts';
-
-/** In steps of nice(1). Each is a quarter more weight. */
-const PRIORITY_GAIN = 10;
 
 const report = (message: EntryReport): void => parentPort?.postMessage(message);
 
@@ -27,21 +23,8 @@ function loggerWith(given: Readonly<Record<string, unknown>>): Logger {
   };
 }
 
-/**
- * A request passes this thread twice, and would wait for a core behind the worker's starts each time. Only Linux has a priority for each
- * thread (setpriority(2), BUGS); elsewhere the sandboxes would inherit it.
- */
-function raisePriority(): void {
-  if (process.platform !== 'linux') return;
-  try {
-    setPriority(Math.max(constants.priority.PRIORITY_HIGHEST, getPriority() - PRIORITY_GAIN));
-  } catch {
-    // Without CAP_SYS_NICE, the thread keeps the worker's priority.
-  }
-}
-
-// The first asynchronous call starts libuv's threads, which must not inherit the priority.
-access('/', raisePriority);
+// A request passes this thread twice, and would wait for a core behind the worker's starts each time.
+raiseThreadPriority();
 
 const { tls, ...options } = workerData as ThreadedEntryOptions;
 const identity = new Identity(tls, loggerWith({ thread: 'entry' }));
