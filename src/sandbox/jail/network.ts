@@ -27,7 +27,7 @@ export const REST_MS = 100;
 const GATHER_MS = 500;
 /** Networks that are removed by one message to the kernel, whose size is limited. */
 const REMOVED_AT_ONCE = 512;
-/** Another program of the host may have the interfaces' names. */
+/** Another worker of the host may create an interface of the same name at the same moment. */
 const ATTEMPTS = 3;
 
 export interface SandboxNetwork {
@@ -319,7 +319,7 @@ export class SandboxNetworks {
   async #make(attempt = 1): Promise<SandboxNetwork> {
     const { keeper, ports } = this.#options;
     const port = await this.#takePort();
-    let namespace: number;
+    let namespace: number | undefined;
     try {
       namespace = await keeper.call('makeNetwork', port, this.#prepared);
     } catch (error) {
@@ -327,6 +327,8 @@ export class SandboxNetworks {
       if (attempt < ATTEMPTS && !this.#isClosed) return this.#make(attempt + 1);
       throw new BatonError('io', `cannot set up sandbox networking: ${explain(error)}`);
     }
+    // Another worker uses this port. It stays reserved during the search, which therefore ends after one cycle.
+    if (namespace === undefined) return this.#make(attempt).finally(() => ports.release(port));
     if (this.#isClosed) {
       closeSync(namespace);
       throw new BatonError('canceled', 'the worker stopped');

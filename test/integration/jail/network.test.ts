@@ -375,6 +375,17 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
     });
   });
 
+  test('skips any number of ports that another worker uses, and takes them once they are free', async () => {
+    const other = await startWorker(20_000, { keep: 7 }, 8);
+    const { networks } = await startWorker(20_000, { keep: 0 }, 8);
+    const first = await networks.take();
+    await expect(networks.take()).rejects.toMatchObject({ code: 'no-capacity' });
+
+    await stop(other);
+    const second = await vi.waitFor(() => networks.take(), POLL);
+    expect(second.port).not.toBe(first.port);
+  });
+
   test('keeps its rules when another program flushes all', async () => {
     await machine.serve(machine.host, 'bus=tcp:0.0.0.0:4222');
     const { networks, inside } = await startWorker(20_000);

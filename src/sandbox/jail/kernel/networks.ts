@@ -131,12 +131,13 @@ function indexOf(name: string): number {
 }
 
 /**
- * If it fails, as when another program has an interface of that name, the kernel removes the rest with the namespace.
- * @returns a descriptor of the namespace
+ * If it fails, the kernel removes the rest with the namespace.
+ * @returns a descriptor of the namespace; undefined if the host already has the interface of this port
  */
-export function makeNetwork(port: number, { range, group, hostPorts }: NetworkPlan): number {
+export function makeNetwork(port: number, { range, group, hostPorts }: NetworkPlan): number | undefined {
   const addresses = new Addresses(range);
   const [name, own, { gateway }] = [`${INTERFACE}${port}`, addresses.of(port), addresses];
+  if (existsSync(`${SETTINGS}/ipv4/conf/${name}`)) return undefined;
   const action = `set up the interface ${name}`;
   const host = openNetlink('route');
   let namespace: number | undefined;
