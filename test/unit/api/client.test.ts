@@ -15,6 +15,7 @@ import {
 } from '../../../src/wire/gen/baton/api/v1/api.ts';
 
 const EMPTY = new Uint8Array();
+const TIMEOUT_MS = 60_000;
 const overtaken = new BatonError('outcome-unknown', 'leadership changed');
 const closing: (() => void)[] = [];
 afterEach(() => {
@@ -24,7 +25,6 @@ afterEach(() => {
 /** A replica that answers mutations with these errors, one after the other, and then with success. */
 async function replica(
   errors: BatonError[],
-  timeoutMs = 5_000,
   role = 'leader',
   versions: readonly string[] = [],
 ): Promise<{ client: ApiClient; ids: string[]; address: string }> {
@@ -68,7 +68,7 @@ async function replica(
     );
   });
   const address = `127.0.0.1:${port}`;
-  const client = new ApiClient({ servers: [address], token: undefined, timeoutMs });
+  const client = new ApiClient({ servers: [address], token: undefined, timeoutMs: TIMEOUT_MS });
   closing.push(
     () => client.close(),
     () => server.forceShutdown(),
@@ -82,18 +82,31 @@ const put = (client: ApiClient): Promise<unknown> =>
     { ifGeneration: undefined, trial: false },
   );
 
+function advanceClock(ms: number): void {
+  const now = performance.now.bind(performance);
+  const later = vi.spyOn(performance, 'now').mockImplementation(() => now() + ms);
+  closing.push(() => later.mockRestore());
+}
+
+/** The error of a put that gets `error` for each attempt, and whose deadline passes after a retry. */
+async function errorAtDeadline(error: BatonError): Promise<unknown> {
+  const { client, ids } = await replica(Array.from({ length: 1_000 }, () => error));
+  const outcome = put(client).catch((thrown: unknown) => thrown);
+  await vi.waitFor(() => expect(ids.length).toBeGreaterThan(1));
+  advanceClock(10 * TIMEOUT_MS);
+  return outcome;
+}
+
 describe('a client that goes on changing functions', () => {
   it('finds the leader, so that no replica has to forward its calls', async () => {
-    const follower = await replica([], 5_000, 'follower');
+    const follower = await replica([], 'follower');
     const leader = await replica([]);
     const servers = [follower.address, leader.address];
-    const client = new ApiClient({ servers, token: undefined, timeoutMs: 5_000 });
+    const client = new ApiClient({ servers, token: undefined, timeoutMs: TIMEOUT_MS });
     closing.push(() => client.close());
     await put(client);
     expect([follower.ids.length, leader.ids.length]).toEqual([1, 0]);
-    const now = performance.now.bind(performance);
-    const later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 2_000);
-    closing.push(() => later.mockRestore());
+    advanceClock(2_000);
     await vi.waitFor(async () => {
       await put(client);
       expect(leader.ids).not.toEqual([]);
@@ -117,11 +130,7 @@ describe('a mutation that leadership changed under', () => {
   });
 
   it('is not asked for without end', async () => {
-    const { client } = await replica(
-      Array.from({ length: 100 }, () => overtaken),
-      120,
-    );
-    await expect(put(client)).rejects.toMatchObject({
+    expect(await errorAtDeadline(overtaken)).toMatchObject({
       code: expect.stringMatching(/outcome-unknown|timeout/),
     });
   });
@@ -139,11 +148,7 @@ describe('a leader that is too young to tell', () => {
   });
 
   it('is quoted when the time is up', async () => {
-    const { client } = await replica(
-      Array.from({ length: 100 }, () => young),
-      120,
-    );
-    await expect(put(client)).rejects.toMatchObject({ code: 'not-synced', message: young.message });
+    expect(await errorAtDeadline(young)).toMatchObject({ code: 'not-synced', message: young.message });
   });
 });
 
@@ -156,7 +161,7 @@ describe('a function with keys that an earlier release would ignore', () => {
     );
 
   it('is refused by their names while a replica runs that release, and other functions are not', async () => {
-    const { client, ids } = await replica([], 5_000, 'leader', ['0.3.0', '0.1.0']);
+    const { client, ids } = await replica([], 'leader', ['0.3.0', '0.1.0']);
     await expect(deploy(client)).rejects.toMatchObject({
       code: 'unsupported',
       message: 'shop: replica r2 runs baton 0.1.0, which would ignore port, args, startTimeoutMs, scratchMiB',
@@ -166,13 +171,13 @@ describe('a function with keys that an earlier release would ignore', () => {
   });
 
   it('is deployed once all replicas are upgraded', async () => {
-    const { client } = await replica([], 5_000, 'leader', ['0.3.0', '0.3.0+g1a2b3c4']);
+    const { client } = await replica([], 'leader', ['0.3.0', '0.3.0+g1a2b3c4']);
     await expect(deploy(client)).resolves.toMatchObject({ uid: 3 });
   });
 });
 
 it('an artifact that workers of an earlier release cannot fetch is refused while a replica runs that release', async () => {
-  const { client } = await replica([], 5_000, 'leader', ['0.3.0', '0.1.0']);
+  const { client } = await replica([], 'leader', ['0.3.0', '0.1.0']);
   const document = { name: 'a', artifact: 'a'.repeat(64), entry: 'index.mjs', artifactBytes: 70_000_000 };
   await expect(client.putFunction(document, { ifGeneration: undefined, trial: true })).rejects.toThrow(
     'a: replica r2 runs baton 0.1.0, which runs no artifact over 64 MiB',
@@ -189,7 +194,11 @@ it('one replica that is down is not taken for all, while another waits for a lea
   const down = await replica([]);
   for (const close of closing.splice(0)) close();
   const up = await replica(Array.from({ length: 5 }, () => new BatonError('not-leader', 'not yet')));
-  const client = new ApiClient({ servers: [down.address, up.address], token: undefined, timeoutMs: 20_000 });
+  const client = new ApiClient({
+    servers: [down.address, up.address],
+    token: undefined,
+    timeoutMs: TIMEOUT_MS,
+  });
   closing.push(() => client.close());
   await expect(put(client)).resolves.toMatchObject({ uid: 3 });
 });
@@ -210,13 +219,11 @@ describe('if its first replica is cut off from the leader', () => {
   const noLeader = new BatonError('no-leader', 'the cluster has no leader');
 
   async function clientWith(...roles: string[]): Promise<{ client: ApiClient; attempts: () => number[] }> {
-    const all = await Promise.all(
-      roles.map((role) => replica(role === 'leader' ? [] : [noLeader], 5_000, role)),
-    );
+    const all = await Promise.all(roles.map((role) => replica(role === 'leader' ? [] : [noLeader], role)));
     const client = new ApiClient({
       servers: all.map(({ address }) => address),
       token: undefined,
-      timeoutMs: 5_000,
+      timeoutMs: TIMEOUT_MS,
     });
     closing.push(() => client.close());
     return { client, attempts: () => all.map(({ ids }) => ids.length) };
