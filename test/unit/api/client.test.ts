@@ -88,9 +88,9 @@ function advanceClock(ms: number): void {
   closing.push(() => later.mockRestore());
 }
 
-/** The error of a put that gets `error` for each attempt, and whose deadline passes after a retry. */
-async function errorAtDeadline(error: BatonError): Promise<unknown> {
-  const { client, ids } = await replica(Array.from({ length: 1_000 }, () => error));
+/** The error of a put that gets `refusal` for each attempt, and whose deadline passes after a retry. */
+async function errorAtDeadline(refusal: BatonError): Promise<unknown> {
+  const { client, ids } = await replica(Array.from({ length: 1_000 }, () => refusal));
   const outcome = put(client).catch((thrown: unknown) => thrown);
   await vi.waitFor(() => expect(ids.length).toBeGreaterThan(1));
   advanceClock(10 * TIMEOUT_MS);
