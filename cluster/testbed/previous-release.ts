@@ -5,13 +5,14 @@ import { dirname, join } from 'node:path';
 import { packageRoot } from '../package-root.ts';
 import { thisMachine } from '../provision/host.ts';
 
-export type Release = '0.2' | '0.3' | '0.4' | '0.5';
+export type Release = '0.2' | '0.3' | '0.4' | '0.5' | '0.6';
 
 const COMMITS: Readonly<Record<Release, string>> = {
   '0.2': '8021aab',
   '0.3': '264662ba',
   '0.4': '3edce779',
   '0.5': '796325d0',
+  '0.6': '79d11f1d',
 };
 
 /** The release's `baton` program. The first call builds it from this repository's history, which needs the npm registry. */
