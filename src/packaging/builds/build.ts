@@ -11,6 +11,7 @@ import { explainWithheld, masked, passedSecrets } from './build-secrets.ts';
 import { trimCache } from './cache-space.ts';
 import { bootId, cacheDirectory, CacheEntry, digestOf } from './cache.ts';
 import { Mirror } from './mirror.ts';
+import { isNetworkVariable, overShell } from './network-variables.ts';
 import { dropOwnEnvironment, restoreWorkersEnvironment, withOwnPackages } from './python-for-steps.ts';
 import { runCommand } from './run-command.ts';
 import { runStep } from './run-step.ts';
@@ -222,9 +223,11 @@ function environmentOf(
   // Under `npx baton`, npm's variables describe the directory of that call.
   const isOfCall =
     /^(?:BATON_|npm_(?:package_|lifecycle_|config_(?:local_)?prefix$)|INIT_CWD$|PWD$|VIRTUAL_ENV$)/;
-  const allowed = Object.entries({ ...process.env, ...ofFunction }).filter(
+  const allowed = Object.entries(overShell(process.env, ofFunction)).filter(
     ([name, value]) =>
-      !isOfCall.test(name) && !secrets.includes(name) && !(token && value?.includes(token) === true),
+      !isOfCall.test(name) &&
+      (!secrets.includes(name) || isNetworkVariable(name)) &&
+      !(token && value?.includes(token) === true),
   );
   const programs = ['node_modules/.bin', '.venv/bin'].map((path) => join(directory, path));
   const node = interpreters.find(({ wish }) => wish.language === 'Node');

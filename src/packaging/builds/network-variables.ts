@@ -1,0 +1,21 @@
+/** Proxies and trusted authorities belong to a machine. A function's describe its workers, and a build runs on the deploying machine. */
+
+/** They would redirect the installer, or replace the system's authorities, also if the shell sets none. */
+const OF_MACHINE =
+  /^(?:(?:global_agent_)?(?:https?|ftp|all|no)_proxy|(?:nix_)?ssl_cert_(?:file|dir)|(?:requests|curl|aws)_ca_bundle|git_ssl_\w+|node_tls_reject_unauthorized|node_use_(?:env_proxy|system_ca))$/i;
+/** They only add an authority, or only an installer reads them. So a function may set them for its build. */
+const SHELL_FIRST =
+  /^(?:node_extra_ca_certs|(?:npm_config|yarn|pip)_(?:https?_)?(?:(?:no)?proxy|ca|cafile|ca_file_path|cert))$/i;
+
+export function isNetworkVariable(name: string): boolean {
+  return OF_MACHINE.test(name) || SHELL_FIRST.test(name);
+}
+
+/** The function's variables replace the shell's, except those for proxies and trust. */
+export function overShell(shell: NodeJS.ProcessEnv, ofFunction: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const inShell = new Set(Object.keys(shell).map((name) => name.toLowerCase()));
+  const applied = Object.entries(ofFunction).filter(
+    ([name]) => !OF_MACHINE.test(name) && !(SHELL_FIRST.test(name) && inShell.has(name.toLowerCase())),
+  );
+  return { ...shell, ...Object.fromEntries(applied) };
+}
