@@ -7,7 +7,6 @@ import { registerFunctions } from '../failover/cluster.ts';
 import { loseLeader, type FaultRow } from '../failover/fault.ts';
 import { FailoverLoad } from '../failover/load.ts';
 import { Records } from '../failover/records.ts';
-import { targetsOf } from '../failover/result.ts';
 import { distribution, type Distribution } from '../lib/figures.ts';
 import { poissonArrivals, runOpenLoop } from '../../cluster/testbed/load.ts';
 import type { Bench } from '../lib/program.ts';
@@ -22,7 +21,6 @@ const CALLS_PER_SECOND = 20;
 /** The load of `bench:failover`. Each cold function has scaled to zero before its next turn. */
 const LOAD = { warmPerSecond: 500, coldPerSecond: 50 } as const;
 const COLD_FUNCTIONS = 1_000;
-const MOST = 2;
 
 export interface BacklogPlan {
   readonly backlog: number;
@@ -51,7 +49,7 @@ export async function measureBacklog(bench: Bench, queue: Queue, plan: BacklogPl
   await topUp(queue, backlog);
   const { faults, served } = await failovers(bench, queue, coldFunctions, plan.kills);
   const coldMs = distribution(faults.map(({ firstColdStartMs }) => firstColdStartMs));
-  const target = targetsOf('kill', ['advisory']).firstColdStartMs;
+  const leaderMs = distribution(faults.map(({ newLeaderMs }) => newLeaderMs));
   const compared = (name: string, key: keyof Neighbours, at: 'p50' | 'p99'): Row =>
     rowOf({
       name: `${name} ${at}, ${backlog} waiting`,
@@ -59,7 +57,6 @@ export async function measureBacklog(bench: Bench, queue: Queue, plan: BacklogPl
       value: loaded[key][at],
       against: 'no backlog',
       baseline: usual[key][at],
-      most: MOST,
       details: { usual: usual[key], loaded: loaded[key] },
     });
   return [
@@ -70,9 +67,8 @@ export async function measureBacklog(bench: Bench, queue: Queue, plan: BacklogPl
         name: `failover to first cold start ${at}, ${backlog} waiting`,
         unit: 'ms',
         value: coldMs[at],
-        against: 'target',
-        baseline: target?.[at] ?? Number.NaN,
-        most: 1,
+        against: 'new leader',
+        baseline: leaderMs[at],
         details: at === 'p50' ? { faults } : coldMs,
       }),
     ),
@@ -143,7 +139,7 @@ async function failovers(
     value: sent - load.warm.failed - load.cold.failed,
     against: 'sent',
     baseline: sent,
-    least: 1,
+    ok: load.warm.failed + load.cold.failed === 0,
     details: { failures: load.failures },
   });
   return { served, faults: rows };

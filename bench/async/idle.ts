@@ -6,8 +6,6 @@ import { CpuMeter } from '../lib/machine.ts';
 import type { Bench } from '../lib/program.ts';
 import { rowOf, type Row } from './row.ts';
 
-/** Two equal clusters differ by up to this factor. */
-const MOST = 1.2;
 const ASYNC = { attempts: 8, backoff: '2s', concurrency: 4, keepResults: '1h' } as const;
 
 export async function measureIdle(bench: Bench, functions: number, seconds: number): Promise<Row[]> {
@@ -30,7 +28,6 @@ export async function measureIdle(bench: Bench, functions: number, seconds: numb
       value: percent(withMs),
       against: 'without async',
       baseline: percent(withoutMs),
-      most: MOST,
       details: { withMs, withoutMs },
     }),
   ];

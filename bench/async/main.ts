@@ -65,14 +65,14 @@ await runBench('bench:async', async (bench) => {
   };
   const machine = describeMachine(bench.directory);
   const rows: Row[] = [];
-  const isMet = (): boolean => rows.every(({ ok }) => ok);
+  const isRight = (): boolean => rows.every(({ ok }) => ok);
   for (const part of parts) {
     rows.push(...(await measures[part]()).map((row) => ({ part, ...row })));
     // Written after each part, so that a later failure does not lose it.
-    const ok = isMet() && part === parts.at(-1);
+    const ok = isRight() && part === parts.at(-1);
     writeJson(json, { ok, ...plan, loadAverage: loadAverage(), machine, rows });
     if (svg !== undefined) replaceFile(svg, asyncSvg(rows, machine));
   }
   process.stdout.write(asyncTable(rows));
-  return isMet();
+  return isRight();
 });

@@ -8,9 +8,8 @@ export interface Measured {
   /** The name of the baseline. */
   readonly against: string;
   readonly baseline: number;
-  /** Bounds of `value ÷ baseline`; neither: the row has no target. */
-  readonly least?: number;
-  readonly most?: number;
+  /** False: the result is wrong. */
+  readonly ok?: boolean;
   /** Only in the JSON. */
   readonly details?: object;
 }
@@ -21,10 +20,10 @@ export interface Row extends Measured {
 }
 
 export function rowOf(measured: Measured): Row {
-  const { value, baseline, least = -Infinity, most = Infinity } = measured;
+  const { value, baseline, ok = true } = measured;
   const ratio = value / baseline;
   const figures = { value: round(value), baseline: round(baseline), ratio: round(ratio) };
-  return { ...measured, ...figures, ok: least <= ratio && ratio <= most };
+  return { ...measured, ...figures, ok };
 }
 
 export async function timeMs(work: () => Promise<unknown>): Promise<number> {

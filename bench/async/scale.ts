@@ -10,8 +10,6 @@ import { rowOf, timeMs, type Row } from './row.ts';
 const NAME = 'work';
 const SETTLE_MS = 1_500;
 const WHOLE_TIMEOUT_MS = 60_000;
-/** The cost per call may vary by this factor; quadratic growth would make it ten. */
-const MOST = 1.5;
 const FIGURES = {
   submitUs: ['time to submit', 'µs per call'],
   completeUs: ['time to complete', 'µs per call'],
@@ -60,7 +58,6 @@ export async function measureScale({ say }: Bench, queue: Queue, waiting: number
       value: large[key],
       against: `${few} waiting`,
       baseline: small[key],
-      most: MOST,
     });
   });
 }

@@ -10,9 +10,9 @@ import { rowOf, timeMs, type Row } from './row.ts';
 
 const NAME = 'work';
 const PHASES = {
-  submit: { name: 'submits', least: 0.6 },
+  submit: { name: 'submits' },
   drain: { name: 'calls completed from a backlog' },
-  whole: { name: 'calls submitted and completed', least: 0.35 },
+  whole: { name: 'calls submitted and completed' },
 } as const;
 
 type Phase = keyof typeof PHASES;

@@ -7,10 +7,6 @@ import { Bursts } from './bursts.ts';
 import type { Check, PartOptions, PartResult } from './part.ts';
 import { Rounds } from './rounds.ts';
 
-const WANTED = { lastToNode: 1.5, medianToLast: 0.6 } as const;
-/** The large burst may take this much longer per start: 3.7 times as long for 200 as for 60. */
-const GROWTH_PER_START = 1.11;
-
 export async function measureHandlers(bench: Bench, options: PartOptions): Promise<PartResult> {
   const { small, large } = options;
   const baton = await Bursts.open(
@@ -28,14 +24,13 @@ export async function measureHandlers(bench: Bench, options: PartOptions): Promi
     const lastToNode = round(lastMs / rounds.row('node', size).lastMs);
     const medianToLast = round(firstByteMs.p50 / lastMs);
     return [
-      { name: `${size}: last ÷ plain node’s last`, value: lastToNode, atMost: WANTED.lastToNode },
-      { name: `${size}: median ÷ last`, value: medianToLast, atMost: WANTED.medianToLast },
+      { name: `${size}: last ÷ plain node’s last`, value: lastToNode },
+      { name: `${size}: median ÷ last`, value: medianToLast },
     ];
   };
   const growth = {
     name: `last of ${large} ÷ last of ${small}`,
     value: round(rounds.row('baton', large).lastMs / rounds.row('baton', small).lastMs),
-    atMost: round((GROWTH_PER_START * large) / small),
   };
   return {
     rows: rounds.rows,

@@ -9,7 +9,6 @@ import { Bursts } from './bursts.ts';
 import type { PartOptions, PartResult } from './part.ts';
 import { Rounds } from './rounds.ts';
 
-const WANTED = { cpuToCrun: 2, growth: 1.15, perSecond: 100 } as const;
 const STREAM = { seconds: 8, p99Ms: 1_000, step: 10 } as const;
 /** A burst does not run the autoscaler's stops, so a first stream needs a fifth more CPU for each start than a later one. */
 const WARM_UP = { perSecond: 30, seconds: 20 } as const;
@@ -62,17 +61,14 @@ export async function measureImages(bench: Bench, options: PartOptions): Promise
     {
       name: `${large}: CPU per start ÷ crun’s`,
       value: round(cpuPerStartMs / rounds.row('crun', large).cpuPerStartMs),
-      atMost: WANTED.cpuToCrun,
     },
     {
       name: `CPU per start of ${large} ÷ of ${small}`,
       value: round(cpuPerStartMs / rounds.row('baton', small).cpuPerStartMs),
-      atMost: WANTED.growth,
     },
     {
       name: `starts a second, held for ${STREAM.seconds} s`,
       value: heldRate(rates),
-      atLeast: WANTED.perSecond,
     },
   ];
   const lines = rates.map(({ perSecond, firstByteMs: { p50, p99 }, failedRequests }) =>

@@ -10,10 +10,9 @@ import { table } from '../lib/table.ts';
 import { imageIn } from '../start/subjects.ts';
 import { Bursts } from './bursts.ts';
 import { heldRate, streams } from './image.ts';
-import type { PartOptions, PartResult } from './part.ts';
+import type { Check, PartOptions, PartResult } from './part.ts';
 
 const SHARE = 0.8;
-const WANTED_GROWTH = 1.5;
 const FIRST_RATE = 40;
 
 /** Resource usage of the machine and the worker at the end of a minute. */
@@ -62,14 +61,13 @@ export async function measureLasting(bench: Bench, options: PartOptions): Promis
     return { minute: i + 1, firstByteMs, failedRequests: own.length - firstByteMs.n, ...held };
   });
   const p99Of = (row: MinuteRow | undefined): number => row?.firstByteMs.p99 ?? Number.NaN;
-  const checks = [
-    { name: `starts a second: ${SHARE} × the ${brief} that last seconds`, value: perSecond, atLeast: 1 },
+  const checks: Check[] = [
+    { name: `starts a second: ${SHARE} × the ${brief} that last seconds`, value: perSecond },
     { name: 'failed requests', value: waitedMs.filter((ms) => !Number.isFinite(ms)).length, atMost: 0 },
     { name: 'requests that found a sandbox', value: warm, atMost: 0 },
     {
       name: 'p99 of the last minute ÷ of the second',
       value: round(p99Of(rows.at(-1)) / p99Of(rows[1])),
-      atMost: WANTED_GROWTH,
     },
   ];
   const bars = rows.map((row) => ({

@@ -4,7 +4,7 @@
  * to try, and `--apps DIRECTORY` keeps the installed packages of their applications. `--only lasting [--minutes 15]` starts and stops
  * images for that long, and runs only if it is named.
  *
- * Exit code 1: a target is missed, or this host has no jails.
+ * Exit code 1: a request or a start failed, or this host has no jails.
  *
  * Not measured: fetching code or images, several workers, functions with large bundles.
  */

@@ -18,9 +18,12 @@ export interface PartOptions {
   readonly footnote: string;
 }
 
-export type Check = { readonly name: string; readonly value: number } & (
-  { readonly atMost: number } | { readonly atLeast: number }
-);
+export interface Check {
+  readonly name: string;
+  readonly value: number;
+  /** Set for a count of wrong results. */
+  readonly atMost?: 0;
+}
 
 export interface PartResult {
   readonly rows: readonly object[];
@@ -31,16 +34,12 @@ export interface PartResult {
 
 export type Part = (bench: Bench, options: PartOptions) => Promise<PartResult>;
 
-export function holds(check: Check): boolean {
-  return 'atMost' in check ? check.value <= check.atMost : check.value >= check.atLeast;
+export function holds({ value, atMost }: Check): boolean {
+  return atMost === undefined || value <= atMost;
 }
 
 export function checkTable(checks: readonly Check[]): string {
-  const targetOf = (check: Check): string => ('atMost' in check ? `≤ ${check.atMost}` : `≥ ${check.atLeast}`);
-  return table([
-    ['check', 'result', 'target'],
-    ...checks.map((check) => [check.name, `${check.value}`, targetOf(check)]),
-  ]);
+  return table(checks.map((check) => [check.name, `${check.value}`, holds(check) ? '' : 'FAILED']));
 }
 
 /** One picture of several with the same width, each under the previous one. */

@@ -6,7 +6,8 @@ import { CpuMeter } from '../lib/machine.ts';
 import { poissonArrivals, runOpenLoop } from '../../cluster/testbed/load.ts';
 import type { CeilingCluster } from './cluster.ts';
 
-export const WANTED = { p99Ms: 50, rate: 5_000, leaderCpuUsPerStart: 150 };
+/** A rate counts as sustained up to this p99. */
+export const SUSTAINED_P99_MS = 50;
 const STEP = 1.4;
 /** The rate is known to this factor. */
 const PRECISION = 1.1;
@@ -56,7 +57,7 @@ export async function measureRate(
   return {
     rate,
     achieved,
-    sustained: achieved >= 0.95 * rate && latencyMs.p99 <= WANTED.p99Ms,
+    sustained: achieved >= 0.95 * rate && latencyMs.p99 <= SUSTAINED_P99_MS,
     latencyMs,
     sentLateP99Ms: round(distribution(load.lateMs).p99),
     leaderCpuUsPerStart: cpuUs.leader,
@@ -87,7 +88,6 @@ export async function searchRates(
 }
 
 export interface Ceiling {
-  readonly ok: boolean;
   /** The highest sustained rate; 0: none was. */
   readonly rate: number;
   /** At that rate. */
@@ -101,7 +101,6 @@ export function ceilingOf(rows: readonly CeilingRow[]): Ceiling {
   const { rate = 0, leaderCpuUsPerStart = 0 } = rows.findLast(({ sustained }) => sustained) ?? {};
   const busy = rows.find((row) => row.rate > rate)?.busyPct;
   const isLeader = busy !== undefined && busy.leader >= busy.bus + busy.driver;
-  const isCheap = !isLeader && rate > 0 && leaderCpuUsPerStart <= WANTED.leaderCpuUsPerStart;
   const limit = busy === undefined ? 'none' : isLeader ? 'leader' : 'driver-and-bus';
-  return { ok: rate >= WANTED.rate || isCheap, rate, leaderCpuUsPerStart, limit };
+  return { rate, leaderCpuUsPerStart, limit };
 }

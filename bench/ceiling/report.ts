@@ -3,7 +3,7 @@ import { barsSvg, type Bar } from '../lib/bars.ts';
 import type { Machine } from '../lib/machine.ts';
 import { table } from '../lib/table.ts';
 import { DATA_PLANES, WORKERS } from './cluster.ts';
-import { WANTED, type Ceiling, type CeilingRow } from './measure.ts';
+import { SUSTAINED_P99_MS, type Ceiling, type CeilingRow } from './measure.ts';
 
 const BLUE = '#4477aa';
 const GREY = '#999999';
@@ -41,8 +41,7 @@ export function ceilingTable(rows: readonly CeilingRow[], ceiling: Ceiling, mach
   ]);
   return [
     figures,
-    `  sustained with p99 ≤ ${WANTED.p99Ms} ms: ${summary(ceiling)}`,
-    `  target: ≥ ${number(WANTED.rate)} a second, or ≤ ${WANTED.leaderCpuUsPerStart} µs if the leader is not the limit`,
+    `  sustained with p99 ≤ ${SUSTAINED_P99_MS} ms: ${summary(ceiling)}`,
     `  ${setting(machine)}\n`,
   ].join('\n');
 }
@@ -60,8 +59,8 @@ export function ceilingSvg(rows: readonly CeilingRow[], ceiling: Ceiling, machin
     summary(ceiling),
     [
       {
-        title: `from demand to endpoint, 99th percentile (grey: above ${WANTED.p99Ms} ms)`,
-        bars: bars(({ latencyMs }) => latencyMs.p99, 'ms', WANTED.p99Ms),
+        title: `from demand to endpoint, 99th percentile (grey: above ${SUSTAINED_P99_MS} ms)`,
+        bars: bars(({ latencyMs }) => latencyMs.p99, 'ms', SUSTAINED_P99_MS),
       },
       { title: 'CPU of the leader for each start', bars: bars((row) => row.leaderCpuUsPerStart, 'µs') },
       { title: 'use of the leader’s core', bars: bars(({ busyPct }) => busyPct.leader, '%') },

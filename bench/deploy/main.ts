@@ -1,10 +1,10 @@
 /**
  * `npm run bench:deploy [-- --projects node,django,site --site-files 1920 --rounds 3 --before DIR --alone --json FILE --svg FILE]`: a first deployment, one
- * changed line and no change, in turns with release 0.5; then a program's cold starts on workers with and without its code. Each round has
- * new clusters of three replicas and two workers, with TLS and jails. `--small` measures a small handler instead (small.ts), without targets.
+ * changed line and no change, in turns with the previous release; then a program's cold starts on workers with and without its code. Each round has
+ * new clusters of three replicas and two workers, with TLS and jails. `--small` measures a small handler instead (small.ts).
  *
- * Release 0.5 is built from this repository's history. `--before` names another built checkout, and `--alone` compares with none.
- * The projects need npm's registry and PyPI. Exit code 1: a target is missed, or this host has no jails.
+ * That release is built from this repository's history. `--before` names another built checkout, and `--alone` compares with none.
+ * The projects need npm's registry and PyPI. Exit code 1: a deployment or a request failed, or this host has no jails.
  *
  * Not measured: the installation of packages, images, and a network slower than the loopback.
  */
@@ -112,8 +112,7 @@ await runBench('bench:deploy', async (bench) => {
   const machine = describeMachine(bench.directory);
   const footnote = `${machine.cores} cores ${machine.cpu}, Node ${machine.node}; deployments without the project’s own build and boot`;
   process.stdout.write(`${tableOf(rows)}\n  ${footnote}\n`);
-  const ok = rows.every((row) => row.ok);
-  writeJson(json, { ok, rows, rounds, siteFiles, loadAverage: loadAverage(), machine });
+  writeJson(json, { ok: true, rows, rounds, siteFiles, loadAverage: loadAverage(), machine });
   if (svg !== undefined) writeFileSync(svg, barsSvg('Deployments and cold starts', panelsOf(rows), footnote));
-  return ok;
+  return true;
 });

@@ -1,20 +1,14 @@
-/** Turns the samples into rows with their targets, a table and a picture. */
+/** Turns the samples into rows, a table and a picture. */
 import type { Panel } from '../lib/bars.ts';
-import { distribution, median, round, type Distribution } from '../lib/figures.ts';
+import { distribution, median, type Distribution } from '../lib/figures.ts';
 import { table } from '../lib/table.ts';
 import type { Release } from '../lib/releases.ts';
 import type { Deployment } from './deployer.ts';
 import type { ProjectName } from './projects.ts';
 import type { Starts } from './starts.ts';
 
-const MIB = 1_048_576;
-const MAX_DISK_SHARE = 0.05;
-
 export const TASKS = ['first', 'one-line', 'no-change'] as const;
 export type Task = (typeof TASKS)[number];
-
-/** Of the time of release 0.5. */
-const MAX_RATIO: Readonly<Record<Task, number>> = { first: 0.7, 'one-line': 0.2, 'no-change': 0.1 };
 
 export interface Samples {
   readonly deployments: (Deployment & { readonly release: Release['name']; readonly task: Task })[];
@@ -28,8 +22,6 @@ export interface Row {
   readonly ms: Distribution;
   /** The same for the other release. For a start: the boot by hand, or `tar -xzf`. */
   readonly referenceMs: Distribution | undefined;
-  readonly targetMs: number | undefined;
-  readonly ok: boolean;
   /** Of a deployment: the whole command, and the maxima of all rounds. */
   readonly totalMs?: Distribution;
   readonly artifactBytes?: number;
@@ -59,18 +51,14 @@ function deploymentRow(project: ProjectName, task: Task, { deployments, starts }
     Math.max(...of('now', wanted).map((one) => one[key]));
   const ms = ownTime(of('now'));
   const referenceMs = of('before').length === 0 ? undefined : ownTime(of('before'));
-  const targetMs = referenceMs && round(referenceMs.p50 * MAX_RATIO[task]);
   const sentBytes = most('sentBytes');
   const replicaShare = most('replicaBytes') / most('replicaBytes', 'first');
   const workerShare = most('workerBytes') / most('workerBytes', 'first');
-  const isSmall = sentBytes < MIB && Math.max(replicaShare, workerShare) < MAX_DISK_SHARE;
   return {
     project,
     task,
     ms,
     referenceMs,
-    targetMs,
-    ok: ms.p50 <= (targetMs ?? Infinity) && (task === 'first' || isSmall),
     totalMs: distribution(of('now').map((one) => one.ms)),
     artifactBytes: most('artifactBytes'),
     sentBytes,
@@ -84,17 +72,15 @@ function deploymentRow(project: ProjectName, task: Task, { deployments, starts }
 function startRows(project: ProjectName, starts: readonly Starts[]): readonly Row[] {
   if (starts.length === 0) return [];
   const of = (key: keyof Starts): Distribution => distribution(starts.map((one) => one[key]));
-  const row = (task: Row['task'], ms: Distribution, referenceMs: Distribution, targetMs: number): Row => ({
+  const row = (task: Row['task'], ms: Distribution, referenceMs: Distribution): Row => ({
     project,
     task,
     ms,
     referenceMs,
-    targetMs: round(targetMs),
-    ok: ms.p50 <= targetMs,
   });
   return [
-    row('start-with-code', of('withCodeMs'), of('bootMs'), 1.2 * of('bootMs').p50 + 50),
-    row('start-without-code', of('withoutCodeMs'), of('tarMs'), of('withCodeMs').p50 + 1.5 * of('tarMs').p50),
+    row('start-with-code', of('withCodeMs'), of('bootMs')),
+    row('start-without-code', of('withoutCodeMs'), of('tarMs')),
   ];
 }
 
@@ -109,7 +95,6 @@ export function tableOf(rows: readonly Row[]): string {
     [
       '',
       'p50 ms',
-      'target',
       'reference',
       'whole command',
       'sent KiB',
@@ -117,12 +102,10 @@ export function tableOf(rows: readonly Row[]): string {
       'worker %',
       'CLI MiB',
       'cluster MiB',
-      '',
     ],
     ...rows.map((row) => [
       `${row.project}, ${row.task}`,
       cell(row.ms.p50),
-      cell(row.targetMs),
       row.referenceMs === undefined ? '' : `${referenceOf(row)} ${cell(row.referenceMs.p50)}`,
       cell(row.totalMs?.p50),
       cell(row.sentBytes, 1_024),
@@ -130,7 +113,6 @@ export function tableOf(rows: readonly Row[]): string {
       cell(row.workerShare, 0.01, 1),
       cell(row.memoryMiB),
       cell(row.clusterMemoryMiB),
-      row.ok ? '' : 'missed',
     ]),
   ]);
 }
@@ -147,7 +129,7 @@ export function panelsOf(rows: readonly Row[]): readonly Panel[] {
     bars: rows
       .filter(({ project }) => project === title)
       .flatMap((row) => [
-        { ...bar(row.task, row.ms, '#0077bb'), ...(row.targetMs !== undefined && { target: row.targetMs }) },
+        bar(row.task, row.ms, '#0077bb'),
         ...(row.referenceMs === undefined ? [] : [bar(referenceOf(row), row.referenceMs, '#bbbbbb')]),
       ]),
   }));

@@ -2,7 +2,7 @@
 import type { Distribution } from '../lib/figures.ts';
 import { histogramSvg } from '../lib/histogram.ts';
 import { table } from '../lib/table.ts';
-import type { FailoverResult, Target } from './result.ts';
+import type { FailoverResult } from './result.ts';
 import { STAGE_NAMES } from './stages.ts';
 
 const BLUE = '#4477aa';
@@ -11,22 +11,17 @@ const GREY = '#888888';
 
 const ms = (value: number): string => `${value} ms`;
 
-function line(what: string, { n, p50, p99, max }: Distribution, wanted = ''): string[] {
-  return [what, String(n), ms(p50), ms(p99), ms(max), wanted];
-}
-
-function wantedOf(target: Target | undefined): string {
-  if (target === undefined) return '';
-  return target.p50 === undefined ? `p99 ≤ ${target.p99}` : `p50 ≤ ${target.p50}, p99 ≤ ${target.p99}`;
+function line(what: string, { n, p50, p99, max }: Distribution): string[] {
+  return [what, String(n), ms(p50), ms(p99), ms(max)];
 }
 
 export function failoverTable(result: FailoverResult): string {
-  const { newLeaderMs, firstColdStartMs, targets, stages, detectionMs, machine, warm, cold } = result;
+  const { newLeaderMs, firstColdStartMs, stages, detectionMs, machine, warm, cold } = result;
   return [
     table([
-      [`${result.kills} × ${result.fault}`, 'n', 'p50', 'p99', 'max', 'target'],
-      line('new leader', newLeaderMs, wantedOf(targets.newLeaderMs)),
-      line('first cold start', firstColdStartMs, wantedOf(targets.firstColdStartMs)),
+      [`${result.kills} × ${result.fault}`, 'n', 'p50', 'p99', 'max'],
+      line('new leader', newLeaderMs),
+      line('first cold start', firstColdStartMs),
       line('  through every data plane', result.coldEverywhereMs),
       line('slowest warm request', result.slowestWarmMs),
       ...Object.entries(detectionMs).map(([cause, figures]) => line(`detected by ${cause}`, figures)),
@@ -35,7 +30,7 @@ export function failoverTable(result: FailoverResult): string {
       line('cold request', cold.latencyMs),
     ]),
     table([
-      ['', 'observed', 'target'],
+      ['', 'observed', 'required'],
       ['warm requests, failed', `${warm.failed} of ${warm.sent}`, '0'],
       ['cold requests, failed', `${cold.failed} of ${cold.sent}`, '0'],
       ['cold requests that were not cold', String(result.notCold), '≤ 1 %'],

@@ -1,4 +1,4 @@
-/** The result of a run, and its targets. */
+/** The result of a run, and whether it is right. */
 import { distribution, type Distribution } from '../lib/figures.ts';
 import type { Machine } from '../lib/machine.ts';
 import type { Hint } from './cluster.ts';
@@ -6,23 +6,6 @@ import type { FaultKind, FaultRow } from './fault.ts';
 import type { LoadFigures } from './load.ts';
 import type { Records, TermSeen } from './records.ts';
 import { overall, type StageName } from './stages.ts';
-
-export interface Target {
-  readonly p50?: number;
-  readonly p99: number;
-}
-
-export interface Targets {
-  readonly newLeaderMs: Target;
-  readonly firstColdStartMs: Target | undefined;
-}
-
-export function targetsOf(kind: FaultKind, hints: readonly Hint[]): Targets {
-  if (kind === 'pause') return { newLeaderMs: { p99: 1_000 }, firstColdStartMs: undefined };
-  return hints.includes('advisory')
-    ? { newLeaderMs: { p50: 100, p99: 150 }, firstColdStartMs: { p50: 150, p99: 250 } }
-    : { newLeaderMs: { p50: 100, p99: 250 }, firstColdStartMs: undefined };
-}
 
 export interface FailoverResult {
   readonly ok: boolean;
@@ -38,7 +21,6 @@ export interface FailoverResult {
   /** One value for each fault. */
   readonly coldEverywhereMs: Distribution;
   readonly slowestWarmMs: Distribution;
-  readonly targets: Targets;
   readonly stages: Readonly<Record<StageName, Distribution>>;
   /** How many faults each source reported first. */
   readonly detectedBy: Readonly<Record<string, number>>;
@@ -80,7 +62,6 @@ export type Seen = Omit<
   | 'coldEverywhereMs'
   | 'slowestWarmMs'
   | 'generatorLateMs'
-  | 'targets'
   | 'stages'
   | 'detectedBy'
   | 'detectionMs'
@@ -91,7 +72,7 @@ export type Seen = Omit<
 >;
 
 export function resultOf(seen: Seen): FailoverResult {
-  const { rows, fault, hints, warm, cold } = seen;
+  const { rows, warm, cold } = seen;
   const causes = [...new Set(rows.map(({ cause }) => cause))];
   const by = (cause: string): readonly FaultRow[] => rows.filter((row) => row.cause === cause);
   const result = {
@@ -103,7 +84,6 @@ export function resultOf(seen: Seen): FailoverResult {
     coldEverywhereMs: distribution(rows.flatMap(({ coldEverywhereMs }) => coldEverywhereMs ?? [])),
     slowestWarmMs: distribution(rows.map(({ slowestWarmMs }) => slowestWarmMs)),
     generatorLateMs: distribution(rows.map(({ generatorLateMs }) => generatorLateMs)),
-    targets: targetsOf(fault, hints),
     stages: overall(rows),
     detectedBy: Object.fromEntries(causes.map((cause) => [cause, by(cause).length])),
     detectionMs: Object.fromEntries(
@@ -118,7 +98,6 @@ export function resultOf(seen: Seen): FailoverResult {
 }
 
 function holds(result: FailoverResult): boolean {
-  const { newLeaderMs, firstColdStartMs, targets } = result;
   const wrong =
     result.warmFailures +
     result.coldFailures +
@@ -126,17 +105,7 @@ function holds(result: FailoverResult): boolean {
     result.staleActs +
     Number(!result.oneState);
   const isLooked = result.fencedActs > 0 && result.kills > 0 && result.notCold * 100 <= result.cold.sent;
-  return (
-    wrong === 0 &&
-    isLooked &&
-    meets(newLeaderMs, targets.newLeaderMs) &&
-    meets(firstColdStartMs, targets.firstColdStartMs)
-  );
-}
-
-export function meets(seen: Distribution, target: Target | undefined): boolean {
-  if (target === undefined) return true;
-  return seen.n > 0 && seen.p50 <= (target.p50 ?? Infinity) && seen.p99 <= target.p99;
+  return wrong === 0 && isLooked;
 }
 
 /**

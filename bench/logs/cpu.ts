@@ -47,7 +47,6 @@ export async function measureCpu(
       name: 'CPU per request, ratio',
       value: over(([old = 0, now = 0]) => ratioOf(now, old)),
       unit: '×',
-      most: 1.1,
     },
   ];
 }

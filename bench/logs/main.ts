@@ -1,7 +1,7 @@
 /**
  * `npm run bench:logs [-- --only PART --json FILE]`: the function logs on a worker's disk.
  *
- *   store  `--mib 1024 --sandboxes 500`: a line survives a flood of ten times the budget and a restart, and is found within a second
+ *   store  `--mib 1024 --sandboxes 500`: a line survives a flood of ten times the budget and a restart, and the time to find it
  *   scale  `--mib 1024`: the time and memory of searches in a store of that size, and of ten times that size
  *   cpu    `--before DIR --rounds 7 --seconds 2`: the CPU of a function that logs one line a request, against a built checkout
  *   export `--collector PROGRAM`: an OpenTelemetry collector receives the lines, with their trace ids
@@ -50,12 +50,8 @@ await runBench('bench:logs', async (bench) => {
     ...(runs('store') ? await measureStore(bench, mib, sandboxes) : []),
     ...(runs('scale') ? await measureScale(bench, mib) : []),
   ];
-  const cells = rows.map(({ name, value, unit, most }) => [
-    name,
-    `${value} ${unit}`,
-    most === undefined ? '' : `≤ ${most}`,
-  ]);
-  process.stdout.write(table([['logs', 'measured', 'target'], ...cells]));
+  const cells = rows.map(({ name, value, unit }) => [name, `${value} ${unit}`]);
+  process.stdout.write(table([['logs', 'measured'], ...cells]));
   const ok = rows.every(({ value, most = value }) => value <= most);
   writeJson(json, { ok, rows, loadAverage: loadAverage(), machine: describeMachine(bench.directory) });
   return ok;

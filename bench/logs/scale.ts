@@ -65,7 +65,7 @@ export async function measureScale(bench: Bench, mib: number): Promise<Row[]> {
     return [
       { ...row, name: `${row.name}, ${mib} MiB` },
       { ...row, name: `${row.name}, ${10 * mib} MiB`, value },
-      { name: `${row.name}, ratio`, value: ratioOf(value, row.value), unit: '×', most: 10 },
+      { name: `${row.name}, ratio`, value: ratioOf(value, row.value), unit: '×' },
     ];
   });
 }

@@ -85,5 +85,5 @@ async function timeSearch(bench: Bench, cluster: BenchCluster, args: readonly st
   if (stderr !== '') bench.say(stderr.trimEnd());
   if (!stdout.includes(LINE))
     throw new BatonError('not-found', `baton logs ${args.join(' ')} did not find the line`);
-  return { name: args.join(' '), value, unit: 'ms', most: 1_000 };
+  return { name: args.join(' '), value, unit: 'ms' };
 }

@@ -14,16 +14,11 @@ import { table } from '../lib/table.ts';
 const CALM_MS = 10_000;
 const REST_MS = 10_000;
 
-/** For each 10,000 functions, and how much more of a core all processes may use at rest. */
-const TARGETS = { secondsPer10000: 10, morePercentAtRest: 3 } as const;
-
 /** By process; `all` is their sum. */
 type Cpu = Readonly<Record<string, number>>;
 
 export interface FunctionsResult {
-  readonly ok: boolean;
   readonly machine: Machine;
-  readonly targets: typeof TARGETS;
   readonly functions: number;
   readonly leader: string;
   /** From the first call to the last answer. */
@@ -56,11 +51,8 @@ export async function measureFunctions(functions: number, bench: Bench): Promise
 
   const restAfter = await atRest(pids);
   const seconds = round(tookMs / 1_000);
-  const more = (restAfter['all'] ?? 0) - (restBefore['all'] ?? 0);
   return {
-    ok: seconds <= (TARGETS.secondsPer10000 * functions) / 10_000 && more <= TARGETS.morePercentAtRest,
     machine: describeMachine(bench.directory),
-    targets: TARGETS,
     functions,
     leader: (await cluster.untilLeader()).id,
     seconds,

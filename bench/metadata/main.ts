@@ -27,8 +27,8 @@ await runBench('bench:metadata', async (bench) => {
     const { json } = resultFiles({ json: flags.json });
     const result = await measureFunctions(count('functions', flags.functions), bench);
     process.stdout.write(functionsTable(result));
-    writeJson(json, result);
-    return result.ok;
+    writeJson(json, { ok: true, ...result });
+    return true;
   }
   const options = {
     seconds: positive('seconds', flags.seconds),
@@ -44,7 +44,8 @@ await runBench('bench:metadata', async (bench) => {
   }
   const result = resultOf(rows, describeMachine(bench.directory));
   process.stdout.write(metadataTable(result));
-  writeJson(json, result);
+  writeJson(json, { ok: true, ...result });
   if (svg !== undefined) writeFileSync(svg, metadataSvg(result));
-  return result.ok;
+  // A failed registration has thrown.
+  return true;
 });

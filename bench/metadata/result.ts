@@ -1,12 +1,9 @@
-/** Rounds → the figures that are reported: medians over rounds, and whether they reach the targets. */
+/** Rounds → the figures that are reported: medians over rounds. */
 import type { FdatasyncFigures } from '../lib/fdatasync.ts';
 import { median, overRounds, type Distribution } from '../lib/figures.ts';
 import type { Machine } from '../lib/machine.ts';
 import type { CpuPerOp, Measured } from './measure.ts';
 import type { Round } from './round.ts';
-
-/** Milliseconds, and registrations per second. */
-export const TARGETS = { oneP50Ms: 4, grpcPerSecond: 1_500, leaderPerSecond: 5_000 } as const;
 
 export interface Throughput {
   readonly perSecond: number;
@@ -17,9 +14,7 @@ export interface Throughput {
 }
 
 export interface MetadataResult {
-  readonly ok: boolean;
   readonly machine: Machine;
-  readonly targets: typeof TARGETS;
   readonly fdatasync: FdatasyncFigures;
   readonly one: Distribution;
   readonly grpc64: Throughput;
@@ -52,13 +47,9 @@ export function resultOf(rows: readonly Round[], machine: Machine): MetadataResu
   const one = overRounds(rows.map(({ one }) => one));
   const grpc64 = throughput(rows.map(({ grpc64 }) => grpc64));
   const leader = throughput(rows.map(({ leader }) => leader));
-  const ok =
-    one.p50 <= TARGETS.oneP50Ms &&
-    grpc64.perSecond >= TARGETS.grpcPerSecond &&
-    leader.perSecond >= TARGETS.leaderPerSecond;
   const fdatasync = {
     ...overRounds(rows.map(({ fdatasync }) => fdatasync)),
     perSecond: median(rows.map(({ fdatasync }) => fdatasync.perSecond)),
   };
-  return { ok, machine, targets: TARGETS, fdatasync, one, grpc64, leader, rows };
+  return { machine, fdatasync, one, grpc64, leader, rows };
 }

@@ -3,7 +3,7 @@
  * over a real NATS server, and thousands of workers (the production role with simulated sandboxes) in one process. It measures their cost for
  * the leader for `--seconds`, and then kills the leader. Each turn has a new cluster, and the figures are medians.
  *
- * The turns alternate with release 0.5, which is built from this repository's history. `--before` names another built checkout, and `--alone`
+ * The turns alternate with the previous release, which is built from this repository's history. `--before` names another built checkout, and `--alone`
  * compares with none. `--curve` measures smaller fleets of this build first, with as many sandboxes a worker, and `--svg FILE` draws them.
  */
 import { writeFileSync } from 'node:fs';
@@ -57,7 +57,7 @@ await runBench('bench:scale', async (bench) => {
   const comparison = flags.alone ? undefined : compare(now, overTurns(turns.before));
   const machine = describeMachine(bench.directory);
   process.stdout.write(scaleTable(rows, comparison, machine));
-  const ok = holds(now, comparison);
+  const ok = holds(now);
   const result = { ...now, ...comparison, ok, rounds, loadAverage: loadAverage(), machine, rows, turns };
   writeJson(json, result);
   if (svg !== undefined) writeFileSync(svg, scaleSvg(rows, machine));

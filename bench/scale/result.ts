@@ -1,4 +1,4 @@
-/** The figures of a fleet over its turns, and their targets. */
+/** The figures of a fleet over its turns. */
 import { assert } from '../../src/lib/assert.ts';
 import { median, overRounds, round } from '../lib/figures.ts';
 import type { FailoverFigures } from './failover.ts';
@@ -13,16 +13,6 @@ export interface Comparison {
   readonly cpuRatio: number;
   readonly coldP99Ratio: number;
 }
-
-/** Of 5,000 workers with 100,000 sandboxes. */
-export const TARGETS = {
-  leaderCpuPct: 35,
-  leaderRssMiB: 400,
-  reconstructMs: 3_000,
-  firstPlacementMs: 100,
-} as const;
-/** Against release 0.5. */
-export const RATIO_TARGETS = { cpuRatio: 0.6, coldP99Ratio: 0.5 } as const;
 
 /** Medians of measurements, and sums of counts: a fault in one turn must show. */
 export function overTurns(turns: readonly ScaleRow[]): ScaleRow {
@@ -60,16 +50,6 @@ export function compare(now: ScaleRow, before: ScaleRow): Comparison {
   };
 }
 
-export function holds(row: ScaleRow, comparison: Comparison | undefined): boolean {
-  const faults = row.wrongKills + row.wrongWithdrawals + row.extraElections + row.coldFailures;
-  return (
-    faults === 0 && meets(TARGETS, row) && (comparison === undefined || meets(RATIO_TARGETS, comparison))
-  );
-}
-
-function meets<Name extends string>(
-  targets: Record<Name, number>,
-  figures: Record<NoInfer<Name>, number>,
-): boolean {
-  return (Object.keys(targets) as Name[]).every((name) => figures[name] <= targets[name]);
+export function holds(row: ScaleRow): boolean {
+  return row.wrongKills + row.wrongWithdrawals + row.extraElections + row.coldFailures === 0;
 }

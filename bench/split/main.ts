@@ -55,7 +55,7 @@ function splitTable(rows: readonly SplitRow[]): string {
     wanted,
   ];
   return table([
-    line('', ({ fromZero }) => (fromZero ? 'one at zero' : 'both warm'), 'target'),
+    line('', ({ fromZero }) => (fromZero ? 'one at zero' : 'both warm'), 'required'),
     line('requests', (row) => row.requests),
     line('failed requests', (row) => row.failed, '0'),
     line('share of the smaller revision, %', (row) => row.percent, `${rows[0]?.wantedPercent ?? 0} ± 1`),

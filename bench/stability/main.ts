@@ -49,7 +49,7 @@ await runBench('bench:stability', async (bench) => {
   const ok = falseElections === 0 && blocked.lostLeadership && isWatched && failed === 0;
   process.stdout.write(
     table([
-      ['', 'observed', 'target'],
+      ['', 'observed', 'required'],
       ['minutes, all cores busy', String(minutes), ''],
       ['term checks', String(rows.length), `≥ ${minutes * 30}`],
       ['false elections', String(falseElections), '0'],

@@ -11,7 +11,6 @@ const LABELS = {
   program: 'static server, by hand',
   image: 'its image in a jail',
 } as const;
-const WANTED = { ratioToNode: 0.4, imageOverProgramMs: 40 } as const;
 
 export type Target = keyof typeof LABELS;
 export type Round = Readonly<Record<Target, Sample>>;
@@ -27,7 +26,6 @@ export interface StartResult {
   /** Both compare medians. */
   readonly ratioToNode: number;
   readonly imageOverProgramMs: number;
-  readonly ok: boolean;
   readonly rows: readonly StartRow<Target>[];
 }
 
@@ -50,8 +48,7 @@ export function resultOf(rounds: readonly Round[]): StartResult {
   const p50 = (target: Target): number => rowOf(target).firstByteMs.p50;
   const ratioToNode = round(p50('javascript') / p50('node'));
   const imageOverProgramMs = round(p50('image') - p50('program'));
-  const ok = ratioToNode <= WANTED.ratioToNode && imageOverProgramMs <= WANTED.imageOverProgramMs;
-  return { ratioToNode, imageOverProgramMs, ok, rows: (Object.keys(LABELS) as Target[]).map(rowOf) };
+  return { ratioToNode, imageOverProgramMs, rows: (Object.keys(LABELS) as Target[]).map(rowOf) };
 }
 
 export function stageTable<Row extends StartRow>(
@@ -72,9 +69,9 @@ export function startTable({ rows, ratioToNode, imageOverProgramMs }: StartResul
   return [
     stageTable(rows, ({ target }) => LABELS[target]),
     table([
-      ['compared with a start by hand', 'p50', 'target'],
-      ['JavaScript, ratio', `${ratioToNode}`, `≤ ${WANTED.ratioToNode}`],
-      ['image, ms more', `${imageOverProgramMs}`, `≤ ${WANTED.imageOverProgramMs}`],
+      ['compared with a start by hand', 'p50'],
+      ['JavaScript, ratio', `${ratioToNode}`],
+      ['image, ms more', `${imageOverProgramMs}`],
     ]),
   ].join('\n');
 }

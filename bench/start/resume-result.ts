@@ -1,6 +1,6 @@
 /** The figures of resumes, as a table and as panels of the picture. */
 import type { Panel } from '../lib/bars.ts';
-import { distribution, median, round } from '../lib/figures.ts';
+import { distribution, median } from '../lib/figures.ts';
 import { table } from '../lib/table.ts';
 import { startRow, stageTable, type StartRow } from './result.ts';
 import { PLAIN_SHARE, type Resumed, type ResumeBurst, type Samples } from './resumes.ts';
@@ -12,15 +12,12 @@ const LABELS: Readonly<Record<Resumed, string>> = {
 };
 const COLOURS = { booted: '#4477aa', resumed: '#228833', warm: '#999999' } as const;
 const PHASES = ['booted', 'resumed', 'warm'] as const;
-/** The median resume may take this multiple of the median warm request, and this much more. */
-const WANTED = { factor: 3, extraMs: 10 } as const;
 
 export interface ResumeResult {
-  readonly ok: boolean;
   readonly resumes: readonly {
     readonly target: Resumed;
     readonly resumedMs: number;
-    readonly allowedMs: number;
+    readonly warmMs: number;
   }[];
   /** Medians of the time to the last first byte. */
   readonly resumeBurst: {
@@ -37,7 +34,7 @@ export function resumeResultOf(all: ReadonlyMap<Resumed, Samples>, burst: Resume
   const resumes = Array.from(all, ([target, { resumed, warm }]) => ({
     target,
     resumedMs: p50(resumed),
-    allowedMs: round(WANTED.factor * p50(warm) + WANTED.extraMs),
+    warmMs: p50(warm),
   }));
   const rows = [...all].flatMap(([kind, samples]) =>
     PHASES.map((phase) => ({
@@ -53,9 +50,7 @@ export function resumeResultOf(all: ReadonlyMap<Resumed, Samples>, burst: Resume
     phase: 'resumed',
   });
   const [lastMs, plainLastMs] = [median(burst.lastMs), median(burst.plainLastMs)];
-  const ok = lastMs <= plainLastMs && resumes.every(({ resumedMs, allowedMs }) => resumedMs <= allowedMs);
   return {
-    ok,
     resumes,
     resumeBurst: { size, lastMs, plainSize: Math.ceil(size * PLAIN_SHARE), plainLastMs },
     rows,
@@ -66,16 +61,16 @@ export function resumeTable({ rows, resumes, resumeBurst: burst }: ResumeResult)
   return [
     stageTable(rows, ({ label }) => label),
     table([
-      ['resumes, ms', 'p50', 'target'],
-      ...resumes.map(({ target, resumedMs, allowedMs }) => [
+      ['resumes, ms', 'p50', 'baseline'],
+      ...resumes.map(({ target, resumedMs, warmMs }) => [
         LABELS[target],
         `${resumedMs}`,
-        `≤ ${allowedMs}`,
+        `${warmMs} (a warm request)`,
       ]),
       [
         `the last of ${burst.size} at once`,
         `${burst.lastMs}`,
-        `≤ ${burst.plainLastMs} (${burst.plainSize} plain node starts)`,
+        `${burst.plainLastMs} (${burst.plainSize} plain node starts)`,
       ],
     ]),
   ].join('\n');

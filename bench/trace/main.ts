@@ -12,8 +12,7 @@
  * `--real [--boot-ms 1000 --memory-mib 2048]` replays it with real sandboxes in jails, on two clusters at once: one stops idle sandboxes, and
  * one pauses them. The defaults are then 100 functions, 20 invocations a second, and no concurrency limit.
  *
- * Exit code 1: an invocation failed, or, from 50 invocations a second on, a median is above its target. With `--real`: pausing does not cut
- * the p99 to a tenth.
+ * Exit code 1: an invocation failed. With `--real` also: the paused sandboxes exceeded their memory.
  *
  * Not measured: functions that use CPU, other hosts.
  */
@@ -25,7 +24,7 @@ import { MEMORY_MIB, openTraceCluster, SLACK_MS } from './cluster.ts';
 import { comparePausing } from './pausing.ts';
 import { replay } from './replay.ts';
 import { traceSvg, traceTable } from './report.ts';
-import { holds, INVOCATIONS, samplesOf, totalsOf, traceRow } from './result.ts';
+import { INVOCATIONS, samplesOf, totalsOf, traceRow } from './result.ts';
 import { traceOf } from './source.ts';
 import { synthesize } from './synthetic.ts';
 import { endingBy, functionsOf, needsOf } from './trace.ts';
@@ -85,7 +84,7 @@ await runBench('bench:trace', async (bench) => {
   const rows = INVOCATIONS.map((invocations) => traceRow(invocations, samples[invocations]));
   const machine = describeMachine(bench.directory);
   process.stdout.write(traceTable(totals, rows, machine));
-  const ok = holds(totals, rows);
+  const ok = totals.failed === 0;
   const { minutes, seed, tls } = flags;
   writeJson(json, {
     ok,

@@ -2,33 +2,21 @@
 import { cdfSvg, type CdfPanel } from '../lib/cdf.ts';
 import type { Machine } from '../lib/machine.ts';
 import { table } from '../lib/table.ts';
-import {
-  hasTargets,
-  INVOCATIONS,
-  WANTED_MS,
-  type Samples,
-  type TraceRow,
-  type TraceTotals,
-} from './result.ts';
+import { INVOCATIONS, type Samples, type TraceRow, type TraceTotals } from './result.ts';
 
 const COLOURS = { warm: '#cc3311', cold: '#4477aa' } as const;
 
 export function traceTable(totals: TraceTotals, rows: readonly TraceRow[], machine: Machine): string {
-  const line = (label: string, of: (row: TraceRow) => number, wanted = ''): string[] => [
+  const line = (label: string, of: (row: TraceRow) => number): string[] => [
     label,
     ...rows.map((row) => (row.schedulingMs.n === 0 ? '' : of(row).toLocaleString('en'))),
-    wanted,
   ];
   const { functions, sent, failed, perSecond, sentLateMs, perFunctionSchedulingMs: means } = totals;
   return [
     table([
-      ['', ...rows.map(({ invocations }) => invocations), 'target'],
+      ['', ...rows.map(({ invocations }) => invocations)],
       line('invocations', ({ schedulingMs }) => schedulingMs.n),
-      line(
-        'scheduling latency, p50, ms',
-        ({ schedulingMs }) => schedulingMs.p50,
-        hasTargets(totals) ? `≤ ${WANTED_MS.warm}, ≤ ${WANTED_MS.cold}` : '',
-      ),
+      line('scheduling latency, p50, ms', ({ schedulingMs }) => schedulingMs.p50),
       line('scheduling latency, p99, ms', ({ schedulingMs }) => schedulingMs.p99),
       line('functions', ({ functionSchedulingMs }) => functionSchedulingMs.n),
       line('  per-function medians, p50, ms', ({ functionSchedulingMs }) => functionSchedulingMs.p50),
@@ -36,7 +24,7 @@ export function traceTable(totals: TraceTotals, rows: readonly TraceRow[], machi
       line('slowdown, p50', ({ slowdown }) => slowdown.p50),
       line('slowdown, p99', ({ slowdown }) => slowdown.p99),
     ]),
-    `  ${failed} of ${sent.toLocaleString('en')} invocations failed (target: 0); ${functions} functions, ${perSecond} invocations a second\n`,
+    `  ${failed} of ${sent.toLocaleString('en')} invocations failed; ${functions} functions, ${perSecond} invocations a second\n`,
     `  per-function scheduling latency (means, warm and cold): p50 ${means.p50} ms, p99 ${means.p99} ms\n`,
     `  sent late: p50 ${sentLateMs.p50} ms, p99 ${sentLateMs.p99} ms\n`,
     `  ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}; everything on one machine\n`,

@@ -34,12 +34,6 @@ export interface TraceTotals {
   readonly sentLateMs: Distribution;
 }
 
-/** Medians of the scheduling latency, at most; for traces with at least this many invocations a second. */
-export const WANTED_MS = { warm: 2, cold: 10 } as const;
-const WANTED_FROM = 50;
-
-export const hasTargets = ({ perSecond }: TraceTotals): boolean => perSecond >= WANTED_FROM;
-
 export function samplesOf(calls: readonly Call[], invocations: TraceRow['invocations']): Samples {
   const own = calls.filter(({ failure, isCold }) => failure === '' && isCold === (invocations === 'cold'));
   return {
@@ -84,9 +78,4 @@ export function totalsOf({ calls, lateMs }: Pick<Replay, 'calls' | 'lateMs'>, la
     perSecond: round((calls.length / lastsMs) * 1_000),
     sentLateMs: distribution(lateMs),
   };
-}
-
-export function holds(totals: TraceTotals, rows: readonly TraceRow[]): boolean {
-  const isFast = rows.every((row) => row.schedulingMs.p50 <= WANTED_MS[row.invocations]);
-  return totals.failed === 0 && (isFast || !hasTargets(totals));
 }

@@ -5,8 +5,6 @@ import { timelineSvg } from '../lib/timeline.ts';
 import type { UpdatesRow } from './result.ts';
 import type { Run } from './run.ts';
 
-const WANTED_RATIO = 2;
-
 export function updatesTable(rows: readonly UpdatesRow[], p99Ratio: number, machine: Machine): string {
   const line = (label: string, of: (row: UpdatesRow) => number, wanted = ''): string[] => [
     label,
@@ -15,7 +13,7 @@ export function updatesTable(rows: readonly UpdatesRow[], p99Ratio: number, mach
   ];
   return [
     table([
-      line('changes', ({ changes }) => changes, 'target'),
+      line('changes', ({ changes }) => changes, 'required'),
       line('requests', ({ requests }) => requests),
       line('failed requests', ({ failed }) => failed, '0'),
       line('stale responses', ({ stale }) => stale, '0'),
@@ -27,7 +25,7 @@ export function updatesTable(rows: readonly UpdatesRow[], p99Ratio: number, mach
       line('slowest change, ms', ({ changeMaxMs }) => changeMaxMs),
       line('changes not applied in time', ({ unfollowed }) => unfollowed),
     ]),
-    `  p99 with changes: ${p99Ratio} times that without (target: at most ${WANTED_RATIO})\n`,
+    `  p99 with changes: ${p99Ratio} times that without\n`,
     `  ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}; everything on one machine\n`,
   ].join('\n');
 }

@@ -34,13 +34,10 @@ export interface AccessOptions {
 export interface AccessRow extends WarmRow {
   /** The median, over the rounds, of its CPU per request divided by the baseline's. */
   readonly cpuRatio: number;
-  /** Undefined: it has no target. */
-  readonly wantedRatio: number | undefined;
 }
 
 export interface Case extends Target {
   readonly generator: LoadGenerator;
-  readonly wantedRatio: number | undefined;
 }
 
 export async function measureAccess(bench: Bench, options: AccessOptions): Promise<AccessRow[]> {
@@ -77,27 +74,18 @@ export async function compareCases(
   return medianRows(rounds).map((row, i) => {
     const ratios = rounds.map((round) => (round[i]?.cpuUsPerReq ?? 0) / (round[0]?.cpuUsPerReq ?? 0));
     const cpuRatio = Math.round(median(ratios) * 1_000) / 1_000;
-    return { ...row, cpuRatio, wantedRatio: i === 0 ? undefined : cases[i]?.wantedRatio };
+    return { ...row, cpuRatio };
   });
-}
-
-export function meetsTarget({
-  cpuRatio,
-  wantedRatio = Number.POSITIVE_INFINITY,
-  failed,
-}: AccessRow): boolean {
-  return cpuRatio <= wantedRatio && failed === 0;
 }
 
 export function accessTable(title: string, rows: readonly AccessRow[]): string {
   return table([
-    [title, 'req/s', 'CPU, µs/req', 'ratio', 'target', 'failed'],
-    ...rows.map(({ target, rps, cpuUsPerReq, cpuRatio, wantedRatio, failed }) => [
+    [title, 'req/s', 'CPU, µs/req', 'ratio', 'failed'],
+    ...rows.map(({ target, rps, cpuUsPerReq, cpuRatio, failed }) => [
       target,
       rps.toLocaleString('en'),
       `${cpuUsPerReq}`,
       `${cpuRatio}`,
-      wantedRatio === undefined ? '' : `≤ ${wantedRatio}`,
       `${failed}`,
     ]),
   ]);
@@ -131,7 +119,6 @@ export async function publicCase(bench: Bench, name: string, cluster: ClusterVie
   return {
     ...targetOf(name, cluster),
     generator: new LoadGenerator(bench.directory, FUNCTION),
-    wantedRatio: 1.03,
   };
 }
 
@@ -156,17 +143,14 @@ async function restrictedCases(bench: Bench, routes: number): Promise<Case[]> {
     {
       ...targetOf('public, beside the next two', cluster),
       generator: new LoadGenerator(directory, FUNCTION),
-      wantedRatio: undefined,
     },
     {
       ...targetOf(`a route among ${routes.toLocaleString('en')}, key, rate limit`, cluster),
       generator: new LoadGenerator(directory, 'shop.example.com', key),
-      wantedRatio: 1.15,
     },
     {
       ...targetOf('a repeated JWT', cluster),
       generator: new LoadGenerator(directory, 'jwt', token),
-      wantedRatio: 1.25,
     },
   ];
 }

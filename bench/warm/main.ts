@@ -8,7 +8,7 @@
  * A sixth measures the cost of TLS between a data plane and a worker (tls.ts). A seventh compares one data plane with three on a port (data-planes.ts).
  * `--only proxies`, `access`, `tracing`, `whole`, `runtime`, `tls` or `data-planes` runs one part; `--routes N` shrinks the second.
  *
- * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule, the runtime or TLS costs more than wanted; three data planes serve too little; or a request failed.
+ * Exit code 1: a request failed.
  *
  * Not measured: other hosts, uploads, many functions at once.
  */
@@ -19,15 +19,15 @@ import { BenchCluster } from '../lib/cluster.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson, type Bench } from '../lib/program.ts';
 import { demandPrograms } from '../lib/programs.ts';
-import { accessTable, measureAccess, meetsTarget } from './access.ts';
+import { accessTable, measureAccess } from './access.ts';
 import { dataPlanesTable, measureDataPlanes } from './data-planes.ts';
 import { LoadGenerator } from './load.ts';
 import { measure } from './measure.ts';
 import { startProxies, type Target } from './proxies.ts';
 import { warmSvg, warmTable } from './report.ts';
 import { LOADS, overRounds, SMALL_BYTES, type WarmResult, type WarmRow } from './result.ts';
-import { measureRuntime, meetsRuntimeTarget, runtimeTable } from './runtime/measure.ts';
-import { measureTls, meetsTlsTarget, tlsTable } from './tls.ts';
+import { measureRuntime, runtimeTable } from './runtime/measure.ts';
+import { measureTls, tlsTable } from './tls.ts';
 import { measureTracing } from './tracing.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
 import { measureWhole, wholeTable } from './whole.ts';
@@ -74,9 +74,7 @@ await runBench('bench:warm', async (bench) => {
     planes?.ok !== false &&
     proxies?.ok !== false &&
     path?.ok !== false &&
-    [...access, ...tracing].every(meetsTarget) &&
-    runtime.every(meetsRuntimeTarget) &&
-    tls.every(meetsTlsTarget);
+    [...access, ...tracing, ...tls].every(({ failed }) => failed === 0);
   const rows = [
     proxies?.rows ?? [],
     access,

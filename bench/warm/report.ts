@@ -3,7 +3,7 @@ import { barsSvg, type Panel } from '../lib/bars.ts';
 import type { Machine } from '../lib/machine.ts';
 import { table } from '../lib/table.ts';
 import type { Load } from './load.ts';
-import { isOf, LOADS, WANTED, type WarmResult, type WarmRow } from './result.ts';
+import { isOf, LOADS, type WarmResult, type WarmRow } from './result.ts';
 
 const BLUE = '#4477aa';
 const GREY = '#999999';
@@ -34,9 +34,9 @@ export function warmTable({ rows, cpuRatioToNginx, p99RatioToNginx }: WarmResult
   });
   parts.push(
     table([
-      ['compared with nginx', 'ratio', 'target'],
-      ['CPU per request, 32 connections', `${cpuRatioToNginx}`, `≤ ${WANTED.cpuRatioToNginx}`],
-      ['p99, 256 connections', `${p99RatioToNginx}`, `≤ ${WANTED.p99RatioToNginx}`],
+      ['compared with nginx', 'ratio'],
+      ['CPU per request, 32 connections', `${cpuRatioToNginx}`],
+      ['p99, 256 connections', `${p99RatioToNginx}`],
     ]),
     `  ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}; everything on one machine\n`,
   );

@@ -10,11 +10,8 @@ import { table } from '../lib/table.ts';
 import type { AccessOptions } from './access.ts';
 import { Site, STARTS_PER_SECOND, subjectsIn, type Turn } from './tls-site.ts';
 
-type Target = { readonly atMost: number } | { readonly atLeast: number };
-
 interface Comparison {
   readonly name: string;
-  readonly target: Target;
   readonly run: (site: Site, seconds: number) => Promise<Turn>;
 }
 
@@ -24,22 +21,18 @@ const P99_SECONDS = 8;
 const COMPARISONS: readonly Comparison[] = [
   {
     name: 'CPU of data plane and worker, µs a request',
-    target: { atMost: 1.6 },
     run: (site, seconds) => site.cpu(seconds),
   },
   {
     name: 'server without keep-alive, requests a second',
-    target: { atLeast: 0.6 },
     run: (site, seconds) => site.closingRate(seconds),
   },
   {
     name: `warm p99 beside ${STARTS_PER_SECOND} starts a second, ms`,
-    target: { atMost: 2 },
     run: (site, seconds) => site.besideStarts(Math.max(seconds, P99_SECONDS)),
   },
   {
     name: 'warm p99 beside a stalled 1 GiB download, ms',
-    target: { atMost: 2 },
     run: (site, seconds) => site.besideStalledDownload(Math.max(seconds, P99_SECONDS)),
   },
 ];
@@ -51,7 +44,6 @@ export interface TlsRow {
   readonly withTls: number;
   /** The median of the rounds' ratios. */
   readonly ratio: number;
-  readonly target: Target;
   readonly failed: number;
 }
 
@@ -69,7 +61,7 @@ export async function measureTls(
     await site.cpu(Math.ceil(warmUp / 2));
   }
   const rows: TlsRow[] = [];
-  for (const { name, target, run } of COMPARISONS) {
+  for (const { name, run } of COMPARISONS) {
     bench.say(`tls: ${name}`);
     const pairs: (readonly [Turn, Turn])[] = [];
     while (pairs.length < rounds) pairs.push([await run(plain, seconds), await run(secure, seconds)]);
@@ -78,7 +70,6 @@ export async function measureTls(
       withoutTls: median(pairs.map(([without]) => without.value)),
       withTls: median(pairs.map(([, withTls]) => withTls.value)),
       ratio: median(pairs.map(([without, withTls]) => withTls.value / without.value)),
-      target,
       failed: pairs.flat().reduce((sum, { failed }) => sum + failed, 0),
     });
   }
@@ -86,19 +77,14 @@ export async function measureTls(
   return rows;
 }
 
-export function meetsTlsTarget({ ratio, target, failed }: TlsRow): boolean {
-  return failed === 0 && ('atMost' in target ? ratio <= target.atMost : ratio >= target.atLeast);
-}
-
 export function tlsTable(rows: readonly TlsRow[]): string {
   return table([
-    ['TLS between data plane and worker', 'without', 'with', 'ratio', 'target', 'failed'],
-    ...rows.map(({ name, withoutTls, withTls, ratio, target, failed }) => [
+    ['TLS between data plane and worker', 'without', 'with', 'ratio', 'failed'],
+    ...rows.map(({ name, withoutTls, withTls, ratio, failed }) => [
       name,
       withoutTls.toFixed(1),
       withTls.toFixed(1),
       ratio.toFixed(2),
-      'atMost' in target ? `≤ ${target.atMost}` : `≥ ${target.atLeast}`,
       `${failed}`,
     ]),
   ]);

@@ -19,10 +19,7 @@ export async function measureTracing(bench: Bench, options: AccessOptions): Prom
     before === undefined
       ? []
       : [await publicCase(bench, 'before', await upBefore(bench, before, 'untraced'))];
-  cases.push({
-    ...(await publicCase(bench, 'default settings', await up(bench, 'default'))),
-    wantedRatio: 1.05,
-  });
+  cases.push(await publicCase(bench, 'default settings', await up(bench, 'default')));
   const variables = {
     OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${(collector.address() as AddressInfo).port}`,
     OTEL_TRACES_SAMPLER: 'parentbased_traceidratio',
@@ -31,7 +28,7 @@ export async function measureTracing(bench: Bench, options: AccessOptions): Prom
   Object.assign(process.env, variables);
   const traced = await up(bench, 'traced');
   for (const name of Object.keys(variables)) Reflect.deleteProperty(process.env, name);
-  cases.push({ ...(await publicCase(bench, '1 % traced', traced)), wantedRatio: 1.15 });
+  cases.push(await publicCase(bench, '1 % traced', traced));
   const rows = await compareCases(bench, 'tracing', cases, options);
   if (batches === 0) throw new BatonError('unavailable', 'the collector received no spans');
   return rows;

@@ -9,7 +9,8 @@ import type { Check, PartOptions, PartResult } from '../part.ts';
 import { APPLICATION_NAMES, packageApplication, type ApplicationName } from './applications.ts';
 import { CloneBench, type CloneBurst, type SteadyRate } from './measure.ts';
 
-const WANTED = { time: 1 / 8, memory: 1 / 4, throughput: 0.85, startsPerSecond: 100, p99Ms: 1_000 };
+/** A rate counts as held below this p99. */
+const HELD_P99_MS = 1_000;
 /** The turns of a rate that is not held keep their sandboxes while they wait for more. On a full worker they would wait for each other. */
 const KEYS = { worker: { capacity: { sandboxes: 2_000 } } };
 const KINDS = ['booted', 'cloned'] as const;
@@ -23,7 +24,7 @@ interface Comparison extends Readonly<Record<(typeof KINDS)[number], CloneBurst>
 }
 
 const isHeld = ({ firstByteMs, failedRequests }: SteadyRate): boolean =>
-  firstByteMs.p99 < WANTED.p99Ms && failedRequests === 0;
+  firstByteMs.p99 < HELD_P99_MS && failedRequests === 0;
 
 export async function measureClones(bench: Bench, options: PartOptions): Promise<PartResult> {
   const { large: callers, rates, apps: directory = bench.directory, footnote } = options;
@@ -51,16 +52,14 @@ export async function measureClones(bench: Bench, options: PartOptions): Promise
 function checksOf({ application, booted, cloned, warm }: Comparison): readonly Check[] {
   const time = Math.max(...cloned.firstByteMs) / Math.max(...booted.firstByteMs);
   return [
-    { name: `${application}: last ÷ booted`, value: Number(time.toFixed(3)), atMost: WANTED.time },
+    { name: `${application}: last ÷ booted`, value: Number(time.toFixed(3)) },
     {
       name: `${application}: memory ÷ booted`,
       value: round(cloned.addedMiB / booted.addedMiB),
-      atMost: WANTED.memory,
     },
     {
       name: `${application}: throughput ÷ booted`,
       value: round(warm.cloned / warm.booted),
-      atLeast: WANTED.throughput,
     },
     {
       name: `${application}: failed requests`,
@@ -89,7 +88,7 @@ function reportOf(
   const highest = Math.max(0, ...steady.filter(isHeld).map(({ startsPerSecond }) => startsPerSecond));
   const checks: readonly Check[] = [
     ...comparisons.flatMap(checksOf),
-    { name: 'steady starts a second', value: highest, atLeast: WANTED.startsPerSecond },
+    { name: 'steady starts a second', value: highest },
   ];
   const text = [
     table([

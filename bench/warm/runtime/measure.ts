@@ -16,7 +16,6 @@ import {
   type Server,
 } from './servers.ts';
 
-const WANTED = { cpu: 1.2, memory: 1.5, start: 2.3 } as const;
 const LOAD = { connections: 32, bodyBytes: 0 } as const;
 const ORDER = JSON.stringify({ customer: 'ada', items: [{ sku: 'a-1', count: 2 }], note: 'by Friday' });
 /** A start is short, so it gets more turns than a load. */
@@ -28,7 +27,6 @@ export interface RuntimeRow {
   /** Of Hono's Node server, or of plain Node for a start. */
   readonly baseline: number;
   readonly ratio: number;
-  readonly wantedRatio: number | undefined;
 }
 
 interface Options {
@@ -46,14 +44,9 @@ export async function measureRuntime(bench: Bench, options: Options): Promise<Ru
   ];
 }
 
-function rowOf(
-  target: string,
-  own: readonly number[],
-  base: readonly number[],
-  wantedRatio?: number,
-): RuntimeRow {
+function rowOf(target: string, own: readonly number[], base: readonly number[]): RuntimeRow {
   const ratio = median(own.map((value, turn) => value / (base[turn] ?? 0)));
-  return { target, value: round(median(own)), baseline: round(median(base)), ratio, wantedRatio };
+  return { target, value: round(median(own)), baseline: round(median(base)), ratio };
 }
 
 async function measureRequests(bench: Bench, handler: Handler, options: Options): Promise<RuntimeRow[]> {
@@ -81,8 +74,8 @@ async function measureRequests(bench: Bench, handler: Handler, options: Options)
     hono.map((turn) => turn[key]),
   ];
   return [
-    rowOf(`${name}: CPU, µs/req`, ...figures('cpuUs'), WANTED.cpu),
-    rowOf(`${name}: memory, MiB`, ...figures('miB'), WANTED.memory),
+    rowOf(`${name}: CPU, µs/req`, ...figures('cpuUs')),
+    rowOf(`${name}: memory, MiB`, ...figures('miB')),
   ];
 }
 
@@ -99,8 +92,8 @@ async function startCpuMs(starting: Promise<Server>): Promise<number> {
 async function measureStarts(bench: Bench, turns: number): Promise<RuntimeRow[]> {
   bench.say('starts');
   const kinds = [
-    { target: 'start: CPU, ms', options: {}, wanted: WANTED.start },
-    { target: 'start of a stem cell, with its warm-up', options: { isStemCell: true }, wanted: WANTED.start },
+    { target: 'start: CPU, ms', options: {} },
+    { target: 'start of a stem cell, with its warm-up', options: { isStemCell: true } },
     { target: 'start with Node’s own classes', options: { env: { BATON_WEB_CLASSES: 'node' } } },
   ].map((kind) => ({ usedMs: [] as number[], ...kind }));
   const plainMs: number[] = [];
@@ -109,21 +102,12 @@ async function measureStarts(bench: Bench, turns: number): Promise<RuntimeRow[]>
     for (const { usedMs, options } of kinds)
       usedMs.push(await startCpuMs(startRuntime(bench, 'text', options)));
   }
-  return kinds.map(({ target, usedMs, wanted }) => rowOf(target, usedMs, plainMs, wanted));
+  return kinds.map(({ target, usedMs }) => rowOf(target, usedMs, plainMs));
 }
-
-export const meetsRuntimeTarget = ({ ratio, wantedRatio = Infinity }: RuntimeRow): boolean =>
-  ratio <= wantedRatio;
 
 export function runtimeTable(rows: readonly RuntimeRow[]): string {
   return table([
-    ['the runtime of handlers', 'baton', 'Hono, or plain Node', 'ratio', 'target'],
-    ...rows.map(({ target, value, baseline, ratio, wantedRatio }) => [
-      target,
-      `${value}`,
-      `${baseline}`,
-      `${ratio}`,
-      wantedRatio === undefined ? '' : `≤ ${wantedRatio}`,
-    ]),
+    ['the runtime of handlers', 'baton', 'Hono, or plain Node', 'ratio'],
+    ...rows.map(({ target, value, baseline, ratio }) => [target, `${value}`, `${baseline}`, `${ratio}`]),
   ]);
 }

@@ -14,12 +14,12 @@ const VARIABLES = '/root/variables';
 export interface Workstation {
   /** In an overlay of this checkout. */
   readonly operator: Shell;
-  /** In an overlay of a checkout of 0.6. */
+  /** In an overlay of a checkout of 0.5. */
   readonly previous: Shell;
 }
 
 export async function startWorkstation(checkout: string = CHECKOUT): Promise<Workstation> {
-  const release = join(previousProgram('0.6'), '../../../..');
+  const release = join(previousProgram('0.5'), '../../../..');
   const { machine } = await boot(ADDRESS, [
     { source: (await rootOn([checkout])).path, target: '/checkout', isWritable: true },
     { source: (await rootOn([release])).path, target: '/previous', isWritable: true },

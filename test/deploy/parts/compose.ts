@@ -5,11 +5,11 @@ import { upgradeAndOperate } from '../compose/operations.ts';
 import { batonImage, natsImage } from '../docker.ts';
 import { CHECKOUT, step } from '../steps.ts';
 
-const images = await step('build the images of 0.6 and of this version', async () => [
+const images = await step('build the images of 0.5 and of this version', async () => [
   await natsImage(),
-  // The name in the Compose file of 0.6.
+  // The name in the Compose file of 0.5.
   await natsImage('nats:2.15.0-alpine3.22'),
-  await batonImage({ commit: '79d11f1d' }),
+  await batonImage({ commit: '796325d0' }),
   await batonImage({ checkout: CHECKOUT }),
 ]);
 const engine = await step('start Docker', () => startEngine(images));

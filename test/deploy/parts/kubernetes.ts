@@ -1,4 +1,4 @@
-/** Follows the manual on Kubernetes with three kubelets: new installations, then an upgrade from 0.6 and the operations under load. */
+/** Follows the manual on Kubernetes with three kubelets: new installations, then an upgrade from 0.5 and the operations under load. */
 import { batonImage, engineLayers, natsImage } from '../docker.ts';
 import { describePods } from '../kubernetes/checks.ts';
 import { startCluster } from '../kubernetes/cluster.ts';
@@ -13,7 +13,7 @@ import { CHECKOUT, step } from '../steps.ts';
 
 await step('the programs of Debian and conda-forge', () => engineLayers().then(programs));
 const images = [
-  await step('the image of 0.6', () => batonImage({ commit: '79d11f1d' })),
+  await step('the image of 0.5', () => batonImage({ commit: '796325d0' })),
   await step('the image of this checkout', () => batonImage({ checkout: CHECKOUT })),
   await natsImage(),
 ];

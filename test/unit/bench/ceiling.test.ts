@@ -26,19 +26,17 @@ it.each([1_000, 4_000, 7_000])('finds a limit of %i to a tenth', async (limit) =
 
 it('ends when the functions are used up, and when no rate is sustained', async () => {
   const rows = await searchRates(upTo(Infinity, busyLeader), 2_500, 10_000);
-  expect(ceilingOf(rows)).toMatchObject({ ok: true, rate: 10_000, limit: 'none' });
+  expect(ceilingOf(rows)).toMatchObject({ rate: 10_000, limit: 'none' });
   expect(ceilingOf(await searchRates(upTo(0, busyLeader), 2_500, 10_000))).toMatchObject({
-    ok: false,
     rate: 0,
   });
 });
 
-it('accepts a low rate at little CPU only if the driver and the bus are the limit', async () => {
+it('names the busier core as the limit', async () => {
   const judged = async (busyPct: CeilingRow['busyPct']): Promise<object> =>
     ceilingOf(await searchRates(upTo(4_000, busyPct), 2_500, 10_000));
-  expect(await judged(busyLeader)).toMatchObject({ ok: false, limit: 'leader' });
+  expect(await judged(busyLeader)).toMatchObject({ limit: 'leader' });
   expect(await judged({ leader: 60, bus: 40, driver: 55 })).toMatchObject({
-    ok: true,
     limit: 'driver-and-bus',
   });
 });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { cdfSvg, sharesOf } from '../../../bench/lib/cdf.ts';
 import type { Call } from '../../../bench/trace/replay.ts';
-import { holds, samplesOf, totalsOf, traceRow } from '../../../bench/trace/result.ts';
+import { samplesOf, totalsOf, traceRow } from '../../../bench/trace/result.ts';
 import { traceOf } from '../../../bench/trace/source.ts';
 import { synthesize } from '../../../bench/trace/synthetic.ts';
 import { countsOf, endingBy, functionsOf, needsOf, sampler, type Trace } from '../../../bench/trace/trace.ts';
@@ -130,16 +130,9 @@ describe('the result', () => {
     ]);
   });
 
-  it('holds when nothing failed and both medians are low enough', () => {
-    const verdict = (all: readonly Call[], lastsMs = 20): boolean =>
-      holds(totalsOf({ calls: all, lateMs: [0] }, lastsMs), rows(all));
-    expect(verdict([call(f, 2), call(f, 10, true)])).toBe(true);
-    expect(verdict([call(f, 2.1), call(f, 10, true)])).toBe(false);
-    expect(verdict([call(f, 2), call(f, 10.1, true)])).toBe(false);
-    expect(verdict([call(f, 1), { ...call(f, 1), failure: '504 timeout' }])).toBe(false);
-    // Less than 50 a second: only failures count.
-    expect(verdict([call(f, 2.1)], 1_000)).toBe(true);
-    expect(verdict([{ ...call(f, 1), failure: '504 timeout' }], 1_000)).toBe(false);
+  it('counts failed invocations, and not slow ones', () => {
+    const all = [call(f, 5_000), { ...call(f, 1), failure: '504 timeout' }];
+    expect(totalsOf({ calls: all, lateMs: [0] }, 20).failed).toBe(1);
   });
 
   it('is drawn with the share of values up to each', () => {
