@@ -57,7 +57,6 @@ x-control-plane: &control-plane
   <<: *baton
   # An empty replica rejoins the others. Only if all three are empty do they start a new cluster.
   command: [control-plane, --config, /etc/baton/control-plane.json, --bootstrap-if-new]
-  environment: &node { NODE_OPTIONS: --max-semi-space-size=32 }
   healthcheck:
     <<: *health
     test: [CMD, node, -e, *probe, '7200', '/readyz?joined', /etc/baton/tls/control-plane/tls.crt]
@@ -148,13 +147,13 @@ services:
     secrets: [{ source: dp1, target: /etc/baton/data-plane.json }]
     volumes: ['dp1:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/dp1:/etc/baton/tls/data-plane:ro']
     ports: ['127.0.0.1:8081:8080']
-    environment: { <<: *node, BATON_PUBLISHED_ADDRESS: '127.0.0.1:8081' }
+    environment: { BATON_PUBLISHED_ADDRESS: '127.0.0.1:8081' }
   dp2:
     <<: *data-plane
     secrets: [{ source: dp2, target: /etc/baton/data-plane.json }]
     volumes: ['dp2:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/dp2:/etc/baton/tls/data-plane:ro']
     ports: ['127.0.0.1:8082:8080']
-    environment: { <<: *node, BATON_PUBLISHED_ADDRESS: '127.0.0.1:8082' }
+    environment: { BATON_PUBLISHED_ADDRESS: '127.0.0.1:8082' }
 
   w1:
     <<: *worker

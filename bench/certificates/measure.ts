@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
-import { NODE_FLAGS } from '../../src/config/cluster.ts';
+import { roleFlags } from '../../src/os/role-flags.ts';
 import { sleep, until } from '../../src/lib/waiting.ts';
 import { median } from '../lib/figures.ts';
 import { cpuUs, rssMiB } from '../lib/machine.ts';
@@ -48,7 +48,7 @@ class Running {
     const beganMs = performance.now();
     this.#child = spawn(
       process.execPath,
-      [...NODE_FLAGS, batonProgram(), 'data-plane', '--config', this.subject.config],
+      ['--no-warnings', ...roleFlags(), batonProgram(), 'data-plane', '--config', this.subject.config],
       { stdio: 'ignore' },
     );
     await until(

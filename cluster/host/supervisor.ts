@@ -24,7 +24,6 @@ import { serviceDirectory, socketPath, type SupervisorReply } from './supervised
 /** As in deploy/systemd. */
 const RESTARTS: RestartPolicy = { delayMs: 1_000, maxPauseMs: 0 };
 const STOP_GRACE_MS = 30_000;
-const NODE_OPTIONS = '--max-semi-space-size=32';
 const LOG_CHECK_MS = 60_000;
 const ALL: readonly Service[] = ['host', ...STOP_ORDER];
 
@@ -215,7 +214,7 @@ function commandOf(paths: HostPaths, name: Service): Command {
   }
   const config = ['--config', configFile(paths, name)];
   const env = memoryEnvironment(name, existsSync(configFile(paths, 'control-plane')));
-  if (name !== 'nats') return { file: baton, args: [unitOf(name), ...config], env: { NODE_OPTIONS, ...env } };
+  if (name !== 'nats') return { file: baton, args: [unitOf(name), ...config], env };
   const path = `PATH=${join(current, 'bin')}:${process.env['PATH'] ?? '/usr/bin:/bin'}`;
   return {
     file: '/usr/bin/env',

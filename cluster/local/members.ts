@@ -2,13 +2,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { NODE_FLAGS, type LocalCluster } from '../../src/config/cluster.ts';
+import type { LocalCluster } from '../../src/config/cluster.ts';
 import { addKey } from '../../src/config/key-file.ts';
 import { fleetIds } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { natsMemoryMiB } from '../../src/lib/host-memory.ts';
 import { writeAtomically } from '../../src/os/atomic-file.ts';
 import { totalMemoryMiB } from '../../src/os/memory-limits.ts';
+import { roleFlags } from '../../src/os/role-flags.ts';
 import { configIn, natsConfIn, type WholeSite } from '../deployment/whole-site.ts';
 import { batonProgram } from '../package-root.ts';
 import { filesIn } from '../../src/tls/files.ts';
@@ -102,7 +103,7 @@ export function prepareMember(member: Member, cluster: LocalCluster, natsServer:
     `${JSON.stringify({ ...configOf(member, cluster), ...queue }, null, 2)}\n`,
   );
   const role = member.kind === 'replica' ? 'control-plane' : member.kind;
-  const args = [...NODE_FLAGS, batonProgram(), role, '--config', config];
+  const args = ['--no-warnings', ...roleFlags(), batonProgram(), role, '--config', config];
   return { file: process.execPath, args };
 }
 

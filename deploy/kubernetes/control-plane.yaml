@@ -123,7 +123,6 @@ spec:
           # An empty replica rejoins the others. Only if all three are empty do they start a new cluster.
           args: [control-plane, --config, /etc/baton/control-plane.json, --bootstrap-if-new]
           env:
-            - { name: NODE_OPTIONS, value: --max-semi-space-size=32 }
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
           ports:

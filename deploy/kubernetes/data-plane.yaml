@@ -107,7 +107,6 @@ spec:
           image: baton:0.7.0
           args: [data-plane, --config, /etc/baton/data-plane.json, --ephemeral]
           env:
-            - { name: NODE_OPTIONS, value: --max-semi-space-size=32 }
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
           ports:
@@ -131,7 +130,8 @@ spec:
             preStop: { exec: { command: [sleep, '5'] } }
           resources:
             requests: { cpu: 250m, memory: 192Mi }
-            limits: { memory: 1Gi }
+            # Below 1.75 GiB, it discards its optimized code when it is idle (docs/operate/hosts.md#memory).
+            limits: { memory: 2Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

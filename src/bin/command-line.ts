@@ -4,4 +4,5 @@ export { run } from '../cli/program.ts';
 export { addSettingOptions } from '../cli/setting-flags.ts';
 export { addBuildOptions } from '../cli/build-keys.ts';
 export { renderError, terminal } from '../cli/terminal.ts';
+export { applyRoleFlags } from '../os/role-flags.ts';
 export { batonVersion } from './version.ts';

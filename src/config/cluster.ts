@@ -87,9 +87,3 @@ export function loadLocalCluster(directory: string): LocalCluster {
 export function urlOf({ host, tls }: LocalCluster, port: number): string {
   return `${tls ? 'https' : 'http'}://${host}:${port}`;
 }
-
-/**
- * A new leader receives reports about thousands of sandboxes at once, and keeps them. With V8's usual nursery of 16 MiB, copying young
- * objects takes a sixth of a reconstruction's CPU time.
- */
-export const NODE_FLAGS: readonly string[] = ['--no-warnings', '--max-semi-space-size=32'];

@@ -8,13 +8,10 @@ import { promisify } from 'node:util';
 import { makeFiles } from '../../cluster/deployment/cli.ts';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { provision } from '../../cluster/provision/provision.ts';
-import { NODE_FLAGS } from '../../src/config/cluster.ts';
 
 export const ADDRESSES: readonly string[] = ['192.0.2.1', '192.0.2.2', '192.0.2.3'];
 const UNITS = ['control-plane', 'data-plane', 'worker'];
 const BATON = [process.execPath, batonProgram()];
-/** With the flags of a local cluster, so that both use the same compiled code. */
-const SERVICE = [process.execPath, ...NODE_FLAGS, batonProgram()];
 
 /** Writes every frame that enters the switch (packet(7): AF_PACKET, SOCK_RAW, ETH_P_ALL), with a buffer of 64 MiB (SO_RCVBUFFORCE). */
 const OPEN_CAPTURE =
@@ -92,7 +89,7 @@ export class Hosts {
     const own = join(this.#files, host);
     const commands = [
       [(await provision('nats-server', () => undefined)).path, '-c', join(own, 'nats.conf')],
-      ...UNITS.map((unit) => [...SERVICE, unit, '--config', join(own, `${unit}.yaml`)]),
+      ...UNITS.map((unit) => [...BATON, unit, '--config', join(own, `${unit}.yaml`)]),
     ];
     const processes = commands.map((command) => spawn('nsenter', [this.#enter(host), ...command]));
     for (const output of processes.flatMap(({ stdout, stderr }) => [stdout, stderr]))

@@ -7,7 +7,7 @@ import { Script } from 'node:vm';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { packageRoot } from '../../cluster/package-root.ts';
 import { CodeCache } from '../../src/bin/code-cache.ts';
-import { NODE_FLAGS } from '../../src/config/cluster.ts';
+import { roleFlags } from '../../src/os/role-flags.ts';
 
 const SOURCE = Buffer.from('1 + 1');
 const CODE = new Script(SOURCE.toString()).createCachedData();
@@ -38,7 +38,14 @@ function stored(): { readonly cache: CodeCache; readonly file: string } {
 it('a process stores its code at the first start, and uses it at the next', () => {
   const program = join(packageRoot(), 'dist/src/bin/baton.js');
   const start = (): Readonly<Record<string, number>> => {
-    const argv = [...NODE_FLAGS, program, 'data-plane', '--config', join(home, 'missing.yaml')];
+    const argv = [
+      '--no-warnings',
+      ...roleFlags(),
+      program,
+      'data-plane',
+      '--config',
+      join(home, 'missing.yaml'),
+    ];
     expect(spawnSync(process.execPath, argv, { encoding: 'utf8' }).stderr).toContain('missing.yaml');
     return Object.fromEntries(files().map((file) => [file, fs.statSync(file).mtimeMs]));
   };

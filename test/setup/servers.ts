@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { provision } from '../../cluster/provision/provision.ts';
-import { NODE_FLAGS } from '../../src/config/cluster.ts';
+import { roleFlags } from '../../src/os/role-flags.ts';
 
 /** Each project loads this module anew. */
 const PREPARED = Symbol.for('baton.test.prepared');
@@ -17,5 +17,5 @@ export async function setup(): Promise<void> {
   ]);
   // Each stores its compiled code, and then fails for lack of a configuration. Otherwise all processes of the first cluster would compile it.
   for (const role of ['control-plane', 'data-plane', 'worker'])
-    spawnSync(process.execPath, [...NODE_FLAGS, batonProgram(), role, '--config', '']);
+    spawnSync(process.execPath, ['--no-warnings', ...roleFlags(), batonProgram(), role, '--config', '']);
 }

@@ -1,0 +1,37 @@
+/** The flags of Node for replicas, data planes and workers (docs/internals/adr/0066-roles-set-their-flags.md). */
+import { explain } from '../lib/errors.ts';
+import { SMALL_HOST_MIB } from '../lib/host-memory.ts';
+import { totalMemoryMiB } from './memory-limits.ts';
+import { replaceProcess } from './replace-process.ts';
+
+export function roleFlags(memoryMiB: number = totalMemoryMiB()): string[] {
+  return [
+    // With a young generation of 16 MiB, a new leader spends a sixth of its reconstruction on copying the records of sandboxes.
+    '--max-semi-space-size=32',
+    // The reducer returns memory when a process is idle, and discards optimized code with it. The next burst then needs twice the CPU.
+    ...(memoryMiB < SMALL_HOST_MIB ? [] : ['--no-memory-reducer']),
+  ];
+}
+
+const nameOf = (flag: string): string => flag.replaceAll('_', '-').replaceAll(/^--(no-)?|=.*$/g, '');
+
+/** A flag that is given with another value, or negated, is the operator's choice. */
+export function missingFlags(wanted: readonly string[], given: readonly string[]): string[] {
+  const names = new Set(given.map(nameOf));
+  return wanted.filter((flag) => !names.has(nameOf(flag)));
+}
+
+/**
+ * V8 reads these flags only at its start, and NODE_OPTIONS rejects some. So a process that lacks one starts again, under the same pid.
+ * @param warn is called if that is impossible; the process then continues without the flags
+ */
+export function applyRoleFlags(warn: (line: string) => void): void {
+  const { execPath, execArgv, argv, env } = process;
+  const missing = missingFlags(roleFlags(), [...execArgv, ...(env['NODE_OPTIONS'] ?? '').split(/[\s"]+/)]);
+  if (missing.length === 0) return;
+  try {
+    replaceProcess(execPath, [...missing, ...execArgv, '--', ...argv.slice(1)]);
+  } catch (error) {
+    warn(`for full speed, start Node with ${missing.join(' ')}; baton cannot add that: ${explain(error)}\n`);
+  }
+}

@@ -1,0 +1,44 @@
+/** Replicas, data planes and workers get their Node flags however they are started. */
+import { spawnSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+import { batonProgram } from '../../cluster/package-root.ts';
+import { missingFlags, roleFlags } from '../../src/os/role-flags.ts';
+
+const REPORT = `process.on('exit', () => console.log(JSON.stringify({ pid: process.pid, flags: process.execArgv })))`;
+
+/** Starts it as units and containers do. @returns the flags that it has when it fails for lack of its configuration */
+function flagsOf(command: readonly string[], options = ''): string[] {
+  const { pid, stdout, stderr } = spawnSync(
+    process.execPath,
+    ['--', batonProgram(), ...command, '--config', 'no such fïle.yaml'],
+    {
+      encoding: 'utf8',
+      env: {
+        ...process.env,
+        NODE_OPTIONS: `${options} --import=data:text/javascript,${encodeURIComponent(REPORT)}`,
+      },
+    },
+  );
+  const report = JSON.parse(stdout) as { pid: number; flags: string[] };
+  expect(stderr).toContain('no such fïle.yaml');
+  expect(report.pid).toBe(pid);
+  return report.flags;
+}
+
+it.each(['control-plane', 'data-plane', 'worker'])('baton %s adds its flags, under the same pid', (role) => {
+  expect(flagsOf([role])).toEqual(roleFlags());
+});
+
+it('other commands get none', () => {
+  expect(flagsOf(['recover', '--force'])).toEqual([]);
+});
+
+it('a flag of the operator takes precedence', () => {
+  expect(flagsOf(['worker'], '--max_semi_space_size=8').join()).not.toContain('semi-space');
+  expect(missingFlags(['--no-memory-reducer'], ['--memory-reducer'])).toEqual([]);
+});
+
+it('only a small host or container returns memory at rest', () => {
+  expect(roleFlags(1_024)).not.toContain('--no-memory-reducer');
+  expect(roleFlags(2_048)).toContain('--no-memory-reducer');
+});
