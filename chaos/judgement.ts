@@ -2,6 +2,7 @@
 import { explain, isBatonError } from '../src/lib/errors.ts';
 import type { Play } from './play.ts';
 import type { ScenarioResult } from './scenario.ts';
+import { judgeEffects, type EffectsVerdict } from './verifiers/effects.ts';
 import { metTheEnd } from './verifiers/excuses.ts';
 import { judgeLedger, type Failure } from './verifiers/ledger.ts';
 import { excess, type Usage } from './verifiers/resources.ts';
@@ -44,6 +45,7 @@ export async function judge(play: Play, end: PlayEnd): Promise<ScenarioResult> {
 interface Answers {
   readonly verdicts: Readonly<Record<string, Verdict>>;
   readonly registry: RegistryVerdicts | undefined;
+  readonly effects: EffectsVerdict | undefined;
   /** At the end, idle again. */
   readonly usage: ReadonlyMap<string, Usage>;
 }
@@ -60,6 +62,7 @@ async function ask(play: Play, end: PlayEnd): Promise<Answers> {
   // Requests that never end are reported by the ledger.
   await answer(() => stage.until('the last request', ENDED_TIMEOUT_MS, () => ledger.open === 0), '');
   play.caller.close();
+  const effects = await play.keys?.judge();
   const registry = await play.clients?.judge(`seed ${play.world.options.seed}`, (line) => play.say(line));
   const hash = await equalHashes(stage);
   play.say('checking for resource leaks');
@@ -80,6 +83,7 @@ async function ask(play: Play, end: PlayEnd): Promise<Answers> {
     ),
     ...end.verdicts?.(),
     ...(lin === undefined || lost === undefined ? {} : { lin, lost }),
+    ...(effects && { effects: judgeEffects(effects) }),
     conv,
     res,
     hash,
@@ -91,7 +95,7 @@ async function ask(play: Play, end: PlayEnd): Promise<Answers> {
     conduct: verdict(wrong, 'correct behaviour under every fault'),
     faults: injected(chronicle.faults.length, play.leaderChanges, end),
   };
-  return { verdicts, registry: registry?.verdicts, usage };
+  return { verdicts, registry: registry?.verdicts, effects, usage };
 }
 
 /** A run without its faults proves nothing. */
@@ -141,7 +145,7 @@ async function resources(play: Play, { unbounded = () => [] }: PlayEnd): Promise
   return verdict(wrong, `${baseline.size} processes are back at their baseline resource usage`);
 }
 
-function result(play: Play, end: PlayEnd, { verdicts, registry, usage }: Answers): ScenarioResult {
+function result(play: Play, end: PlayEnd, { verdicts, registry, effects, usage }: Answers): ScenarioResult {
   const { chronicle, ledger, clients, caller, observer } = play;
   const counts: Record<string, number> = {};
   for (const { kind } of chronicle.faults) counts[kind] = (counts[kind] ?? 0) + 1;
@@ -175,6 +179,6 @@ function result(play: Play, end: PlayEnd, { verdicts, registry, usage }: Answers
       ),
     ],
     timeline: chronicle.timeline(),
-    pictures: registry?.pictures ?? new Map(),
+    pictures: new Map([...(registry?.pictures ?? []), ...(effects?.pictures ?? [])]),
   };
 }

@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { explain, isBatonError } from '../src/lib/errors.ts';
 import { Obstacle } from '../src/lib/waiting.ts';
+import { KeyTraffic } from './effects/traffic.ts';
 import { Chronicle } from './histories/chronicle.ts';
 import { Observer } from './observer.ts';
 import { usageOf } from './proc.ts';
@@ -68,6 +69,7 @@ export class Play {
   /** Undefined: the scenario has none of them. */
   trickle: ColdTrickle | undefined;
   clients: RegistryClients | undefined;
+  readonly keys: KeyTraffic | undefined;
   /** Resources before any traffic. */
   baseline: ReadonlyMap<string, Usage> = new Map();
   /** Before there was any fault. */
@@ -90,6 +92,7 @@ export class Play {
     const { ratePerSecond } = options;
     this.warm = new WarmTraffic({ caller, chronicle, functions: this.warmFunctions, ratePerSecond });
     this.cold = new ColdBursts({ caller, chronicle, timeoutMs: COLD_TIMEOUT_MS });
+    this.keys = stage.store && new KeyTraffic(stage, stage.store, chronicle);
     this.#teller = setInterval(() => this.#tell(), PROGRESS_MS);
   }
 
@@ -105,6 +108,7 @@ export class Play {
         ...(timeoutMs === undefined ? {} : { timeoutMs }),
         ...(takesMs === undefined ? {} : { env: { TAKES_MS: String(takesMs) } }),
       });
+      await play.keys?.deploy();
       if (cold !== undefined) await play.#prepareCold(cold);
       if (clients !== undefined) play.clients = await RegistryClients.prepare(stage, observer, chronicle);
       await play.untilSettled(SETTLE_TIMEOUT_MS);
@@ -112,6 +116,7 @@ export class Play {
       play.baseline = play.usage();
       play.#changesBefore = chronicle.leaderChanges;
       play.trickle?.start();
+      play.keys?.start();
       if (clients !== undefined) play.clients?.start(clients, world.random.fork('clients'));
       if (functions > 0) warm.start();
       await stage.until('the first requests', FIRST_TIMEOUT_MS, () => {
@@ -202,6 +207,7 @@ export class Play {
   /** One fault, from the strike to the repair; `strike` returns what shows that it happened. */
   async fault(kind: string, target: string, strike: () => Promise<string>): Promise<void> {
     const over = this.chronicle.fault(kind, target);
+    this.keys?.burst();
     try {
       over(await strike());
     } catch (error) {
@@ -265,6 +271,7 @@ export class Play {
     clearInterval(this.#teller);
     this.warm.stop();
     this.trickle?.stop();
+    this.keys?.stop();
     await this.clients?.stop();
     await this.observer.stop();
     this.caller.close();

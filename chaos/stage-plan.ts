@@ -12,6 +12,8 @@ export interface StagePlan extends TopologyOptions {
   readonly proxied: readonly Proxied[];
   /** Replicas that have addresses, users and proxies, but take no part until they are enlisted. */
   readonly spareReplicas: number;
+  /** Sandboxes reach a store, and the effects of requests are checked. It needs the `process` driver. */
+  readonly hasStore?: true;
   /** Lower limits for the queue. */
   readonly queue?: { readonly maxMiB: number; readonly maxBacklog: number };
 }

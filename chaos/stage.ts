@@ -10,6 +10,7 @@ import { createFiles, Testbed, type ClusterFiles, type DataPlaneUrls } from '../
 import type { Replica } from '../src/api/client/client.ts';
 import type { LocalCluster } from '../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../src/lib/errors.ts';
+import { StoreServer } from './effects/store.ts';
 import { Network } from './network/network.ts';
 import type { NatsTls } from './network/probes.ts';
 import { isStopped } from './proc.ts';
@@ -32,6 +33,7 @@ export class Stage extends Testbed {
   readonly natsTls: NatsTls;
   /** By `performance.now()`. */
   readonly endings: Ending[] = [];
+  readonly store: StoreServer | undefined;
   readonly #network: Network | undefined;
   /** Command lines of other builds, by who runs them. */
   readonly #programs = new Map<string, string>();
@@ -40,6 +42,7 @@ export class Stage extends Testbed {
     files: ClusterFiles,
     plan: StagePlan,
     network: Network | undefined,
+    store: StoreServer | undefined,
     signal: AbortSignal,
   ) {
     const { leaseMs, callerIdleMs, spareReplicas, queue } = plan;
@@ -55,6 +58,7 @@ export class Stage extends Testbed {
     };
     super(files, { keys, signal });
     this.#network = network;
+    this.store = store;
     this.roster = new Roster(files.directory, files.config, spareReplicas, STATUS_TIMEOUT_MS);
     const identity = clientIdentity(files.directory, files.config, files.config.dataPlanes[0]?.id);
     this.dispatcher = new Agent(identity && { connect: { secureContext: identity.context } });
@@ -71,14 +75,16 @@ export class Stage extends Testbed {
     signal: AbortSignal,
     progress: (line: string) => void,
   ): Promise<Stage> {
-    const { config: first, nats } = await createFiles(directory, plan, progress);
+    const store = plan.hasStore && (await new StoreServer().listen('127.0.0.1'));
+    const topology = { ...plan, ...(store && { hostPorts: [store.address.port] }) };
+    const { config: first, nats } = await createFiles(directory, topology, progress);
     const config = await addSpares(directory, first, plan.spareReplicas);
     const { proxied } = plan;
     const network =
       proxied.length === 0
         ? undefined
         : await Network.open(directory, config, proxied, nats, signal, progress);
-    return new Stage({ directory, config, nats }, plan, network, signal);
+    return new Stage({ directory, config, nats }, plan, network, store, signal);
   }
 
   override startAll(progress: (line: string) => void): Promise<void> {
@@ -200,6 +206,7 @@ export class Stage extends Testbed {
   /** Resources have been checked already, so killing is enough; it is also fast after an interruption. */
   override async close(): Promise<void> {
     this.roster.close();
+    this.store?.close();
     await this.dispatcher.destroy();
     await this.#network?.close();
     await super.close(false);

@@ -10,6 +10,8 @@ type Repair = () => Promise<string>;
 export type HostFault = (play: HostPlay, victim: HostMachine) => Promise<Repair>;
 
 const LOSS_PCT = 20;
+/** For this long, the kernel of a frozen host still receives requests. */
+const BUFFERING_MS = 300;
 
 /** @param probe would end at once without the fault; `false` counts as no end @returns the check that it has not ended */
 function blocked({ stage }: HostPlay, what: string, probe: Promise<unknown>): () => string {
@@ -43,8 +45,12 @@ export const crashHost: HostFault = (play, victim) =>
     await victim.powerOn();
   });
 
-/** The host continues afterwards, with its outdated state. */
-export const freezeHost: HostFault = (play, victim) => silence(play, victim, () => victim.wake());
+/** The host continues afterwards, with its outdated state and the requests in its sockets. */
+export const freezeHost: HostFault = async (play, victim) => {
+  victim.freeze();
+  await play.stage.pause(BUFFERING_MS);
+  return silence(play, victim, () => victim.wake());
+};
 
 export const stallDisk: HostFault = async (play, victim) => {
   await victim.stallDisk();

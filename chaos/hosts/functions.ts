@@ -10,12 +10,15 @@ import type { HostStage } from './stage.ts';
 export const COLD_FUNCTIONS = 15;
 export const SHORT_LIVED = { stableWindowMs: 1_000, scaleToZeroGraceMs: 0 } as const;
 const CONCURRENCY = 4;
+/** Short, because requests for keys share their slots with timed requests. */
+const SLOW_KEY_MS = 50;
 
 /** Responds with its name, and with 409 above its concurrency limit. It reports the start of a tick, and of a request with a query. */
 const HANDLER = `const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 let open = 0;
 export default async (request, env) => {
   const { pathname, search } = new URL(request.url);
+  if (pathname.includes('/keys/')) return serveKey(request);
   const tick = request.headers.get('x-baton-tick');
   const subject = tick === null ? search.slice(1) : Date.parse(tick);
   await request.text();
@@ -62,7 +65,7 @@ export class Functions {
   /** Uploads the handler, and deploys the cold functions. */
   static async create(stage: HostStage): Promise<Functions> {
     const file = join(stage.testbed.directory, 'handler.mjs');
-    writeFileSync(file, HANDLER);
+    writeFileSync(file, `const serveKey = ${stage.store.handler(SLOW_KEY_MS)};\n${HANDLER}`);
     await stage.testbed.baton(['deploy', file, '--no-trial']);
     const { spec } = await stage.api.call('getFunction', { name: 'handler' });
     const functions = new Functions(stage, { artifact: spec?.artifact, entry: spec?.entry });

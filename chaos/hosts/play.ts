@@ -5,6 +5,7 @@ import type { Prng } from '../../src/lib/prng.ts';
 import { drawn, pick } from '../draw.ts';
 import { Extent } from '../extent.ts';
 import type { ScenarioOptions, ScenarioResult } from '../scenario.ts';
+import { judgeEffects } from '../verifiers/effects.ts';
 import { figuresOf, judgeSafety, stepOf, summaryOf, type Round } from '../verifiers/hosts.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
 import { Functions, type Cast } from './functions.ts';
@@ -126,10 +127,11 @@ export class HostPlay {
     for (const { kind } of chronicle.faults) faults[kind] = (faults[kind] ?? 0) + 1;
     const sum = (counts: readonly number[]): number => counts.reduce((a, b) => a + b, 0);
     const failures = sum(timeline.failed);
+    const effects = stage.keyCallers.judge();
     return {
       verdicts: {
         ...verdicts,
-        ...(rounds.length > 0 && judgeSafety(rounds)),
+        ...(rounds.length > 0 && { ...judgeSafety(rounds), effects: judgeEffects(effects) }),
         observed: verdict(leaders.size === 0 ? ['no leader in the logs'] : violations, 'one leader per term'),
         conduct: verdict(
           this.#misconduct,
@@ -142,7 +144,7 @@ export class HostPlay {
       figures: { requests: sum(timeline.served) + failures, failures, work: figuresOf(rounds) },
       summary: rounds.length > 0 ? summaryOf(rounds) : [],
       timeline,
-      pictures: new Map(),
+      pictures: effects.pictures,
     };
   }
 }

@@ -7,6 +7,8 @@ import { systemClock } from '../../src/adapters/system/clock.ts';
 import type { ApiClient, ClusterStatus } from '../../src/api/client/client.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';
 import { Obstacle, sleep, until, type Attempt } from '../../src/lib/waiting.ts';
+import { KeyCallers } from '../effects/callers.ts';
+import { StoreServer } from '../effects/store.ts';
 import { Chronicle } from '../histories/chronicle.ts';
 import { ProcessLog } from '../histories/process-log.ts';
 import { Agreement } from '../verifiers/agreement.ts';
@@ -26,8 +28,9 @@ export interface Response {
 }
 
 export interface RequestOptions {
-  /** Makes it a POST. */
-  readonly body?: string;
+  /** The default is POST with a body, and GET without one. */
+  readonly method?: string;
+  readonly body?: string | undefined;
   /** Replaces the time limit. */
   readonly signal?: AbortSignal;
   readonly onData?: () => void;
@@ -38,6 +41,8 @@ export class HostStage {
   readonly api: ApiClient;
   readonly chronicle: Chronicle = new Chronicle();
   readonly sink: Sink = new Sink();
+  readonly store: StoreServer = new StoreServer();
+  readonly keyCallers: KeyCallers = new KeyCallers(this.store, () => this.chronicle.now());
   readonly progress: (line: string) => void;
   readonly #agent: Agent;
 
@@ -53,6 +58,7 @@ export class HostStage {
     await testbed.start({ settings, progress, isAtSwitch: true });
     const stage = new HostStage(testbed, progress);
     await stage.sink.listen(stage.chronicle);
+    await stage.store.listen(SWITCH_ADDRESS);
     return stage;
   }
 
@@ -90,7 +96,7 @@ export class HostStage {
   /** One attempt, over TLS. It never rejects. */
   request(via: HostMachine, path: string, options: RequestOptions = {}): Promise<Response> {
     const { body: sent, signal = AbortSignal.timeout(PATIENCE_MS), onData } = options;
-    const method = sent === undefined ? 'GET' : 'POST';
+    const method = options.method ?? (sent === undefined ? 'GET' : 'POST');
     return new Promise((resolve) => {
       const fail = (error: NodeJS.ErrnoException): void =>
         resolve({ failure: signal.aborted ? 'no response' : (error.code ?? error.message), body: '' });

@@ -6,12 +6,14 @@ import { Load, steadily } from '../../cluster/testbed/load.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { explain } from '../../src/lib/errors.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
+import type { SendKeyRequest } from '../effects/callers.ts';
 import { longestGap, WRONG_BYTES, type Observation, type Work } from '../verifiers/hosts.ts';
 import { COLD_FUNCTIONS, SHORT_LIVED, type Cast } from './functions.ts';
 import { PATIENCE_MS, type HostStage, type RequestOptions } from './stage.ts';
 
 const POST = { body: 'x' };
 const TICK_MS = 1_000;
+const KEYS_EVERY_MS = 1_000;
 const DEPLOY_TIMEOUT_MS = 20_000;
 /** Longer than a function's timeout, after which a call runs again in any case. */
 const LAST_CALLS_MS = 90_000;
@@ -35,6 +37,7 @@ export class Traffic {
   readonly #stream = new AbortController();
   /** When the stream received data, and when it ended. */
   readonly #streamedMs: number[] = [];
+  #keyTimer: NodeJS.Timeout | undefined;
   #streamEnd: string | undefined;
   #slowPost: Promise<string> = Promise.resolve('');
 
@@ -45,7 +48,7 @@ export class Traffic {
     this.#entrances = entrances;
   }
 
-  /** 25 requests a second. */
+  /** 25 timed requests a second, and about 10 for keys. */
   start(): void {
     const { pair, only, limited } = this.#cast;
     this.repeat('GET min 2', 5, (via) => this.#invoke(via, pair));
@@ -56,7 +59,21 @@ export class Traffic {
     this.repeat('POST only sandbox', 4, (via) => this.#invoke(via, only, POST));
     this.repeat('POST limit', 2, (via) => this.#invoke(via, limited, POST));
     this.repeat('submit', 2, (via, turn) => this.#submit(via, `call-${turn}`));
+    const { keyCallers } = this.#stage;
+    this.#keyTimer = setInterval(
+      () => keyCallers.start([pair, only, limited], this.#sendKey),
+      KEYS_EVERY_MS,
+    ).unref();
   }
+
+  /** Sends requests for keys with every method. Call it as a fault begins. */
+  burst(): void {
+    const { pair, only, limited } = this.#cast;
+    this.#stage.keyCallers.burst([pair, only, limited], this.#sendKey);
+  }
+
+  readonly #sendKey: SendKeyRequest = ({ path, ...options }, turn) =>
+    this.#stage.request(this.#via(turn), path, options);
 
   /** @param send returns the failure, or an empty text */
   repeat(work: Work, perSecond: number, send: (via: HostMachine, turn: number) => Promise<string>): void {
@@ -145,7 +162,9 @@ export class Traffic {
     for (let ms = Math.ceil(this.#beganWallMs / TICK_MS + 1) * TICK_MS; ms < Date.now(); ms += TICK_MS)
       this.#promised.push({ work: 'schedule', subject: `${ms}`, atMs: chronicle.atWall(ms) });
     for (const load of this.#loads) load.halt();
+    clearInterval(this.#keyTimer);
     await this.drain(LAST_CALLS_MS);
+    await this.#stage.until('the callers of keys are done', () => this.#stage.keyCallers.open === 0);
     for (const { work, subject, atMs } of this.#promised) {
       const [first] = sink.of(called, subject);
       const ms = (first?.atMs ?? chronicle.now()) - atMs;

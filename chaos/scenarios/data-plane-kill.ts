@@ -8,7 +8,7 @@ import { verdict } from '../verifiers/verdict.ts';
 export const dataPlaneKill: Scenario = siege({
   name: 'data-plane-kill',
   about: 'a data plane killed with requests in flight',
-  plan: { driver: 'process' },
+  plan: { driver: 'process', hasStore: true },
   traffic: { takesMs: 200, cold: { functions: 8, everyMs: 2_500 } },
   strike: killDataPlane,
   leaderChanges: () => 0,

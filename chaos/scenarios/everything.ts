@@ -135,7 +135,7 @@ const faults: readonly SwarmFault[] = [
 export const everything: Scenario = siege({
   name: 'everything',
   about: 'all kinds of faults, alone and in pairs, chosen by the seed',
-  plan: { nats: 3, workers: 3, driver: 'process', proxied: ['bus'] },
+  plan: { nats: 3, workers: 3, driver: 'process', hasStore: true, proxied: ['bus'] },
   async prepare(progress) {
     const tool = await faketime(progress);
     if (tool.kind === 'missing') progress(`everything: skipping clock skew: ${tool.why}`);

@@ -30,6 +30,7 @@ export async function pauseHosts(play: HostPlay): Promise<Record<string, Verdict
       const over = chronicle.fault('host-pause', host.name);
       const frozenMs = chronicle.now();
       host.freeze();
+      traffic.burst();
       await stage.pause(done % 3 === 0 ? LONGEST_PAUSE_MS : drawn(random, PAUSE_MS));
       host.thaw();
       over(`frozen for ${Math.round(chronicle.now() - frozenMs)} ms`);

@@ -93,6 +93,7 @@ async function strike(
   const over = chronicle.fault(outage.name, target);
   const fromMs = chronicle.now();
   traffic.watchLongWork(fromMs, outage.isHostLost);
+  traffic.burst();
   const repair = await outage.fault(play, victim);
   const called = server?.callWithout(victim);
   await stage.pause(RECOVERY_MS);

@@ -3,6 +3,7 @@ import type { AnyScenario } from '../scenario.ts';
 import { asyncCalls } from './async.ts';
 import { blackout } from './blackout.ts';
 import { dataPlaneKill } from './data-plane-kill.ts';
+import { edgePause } from './edge-pause.ts';
 import { everything } from './everything.ts';
 import { hostScenarios } from './hosts.ts';
 import { inflight } from './inflight.ts';
@@ -51,6 +52,7 @@ export const scenarios: readonly AnyScenario[] = [
   natsPause,
   dataPlaneKill,
   workerKill,
+  edgePause,
   sandboxCrash,
   sickSandboxes,
   pausedSandboxes,

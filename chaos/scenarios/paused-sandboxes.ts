@@ -20,7 +20,7 @@ const killedTemplates = new WeakMap<Play, number>();
 export const pausedSandboxes: Scenario = siege({
   name: 'paused-sandboxes',
   about: 'leaders and workers killed while sandboxes and clones pause and resume',
-  plan: { driver: 'process' },
+  plan: { driver: 'process', hasStore: true },
   traffic: { functions: 1, ratePerSecond: 20, cold: COLD },
   usual: { kind: 'time', faultsMs: 30_000, least: 4 },
   async strike(play, random, n) {

@@ -36,7 +36,7 @@ interface Round {
 export const recovery: Scenario = {
   name: 'recovery',
   about: 'the leader and a worker killed in the same instant under warm traffic',
-  plan: { dataPlanes: 2, workers: 3 },
+  plan: { dataPlanes: 2, workers: 3, hasStore: true },
 
   async play(world) {
     const random = world.random.fork('victims');

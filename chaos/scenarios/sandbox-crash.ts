@@ -7,7 +7,7 @@ import { diedWithSandbox } from '../verifiers/excuses.ts';
 export const sandboxCrash: Scenario = siege({
   name: 'sandbox-crash',
   about: 'sandboxes killed with requests in flight',
-  plan: { driver: 'process' },
+  plan: { driver: 'process', hasStore: true },
   traffic: { takesMs: 200, cold: { functions: 8, everyMs: 2_500 } },
   strike: crashSandbox,
   leaderChanges: () => 0,

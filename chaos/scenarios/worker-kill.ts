@@ -7,7 +7,8 @@ import { diedWithSandbox } from '../verifiers/excuses.ts';
 export const workerKill: Scenario = siege({
   name: 'worker-kill',
   about: 'a worker killed with its sandboxes',
-  plan: { workers: 3 },
+  plan: { workers: 3, driver: 'process', hasStore: true },
+  traffic: { cold: { functions: 8, everyMs: 2_500 } },
   strike: killWorker,
   leaderChanges: () => 0,
   isStable: false,

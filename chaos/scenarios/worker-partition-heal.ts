@@ -10,7 +10,8 @@ import { siege } from '../siege.ts';
 export const workerPartitionHeal: Scenario = siege({
   name: 'worker-partition-heal',
   about: 'a worker, or its host, partitioned until it is replaced, then reconnected',
-  plan: { nats: 3, workers: 3, proxied: ['bus'] },
+  plan: { nats: 3, workers: 3, driver: 'process', hasStore: true, proxied: ['bus'] },
+  traffic: { cold: { functions: 8, everyMs: 2_500 } },
   strike: (play, random, n) => {
     const isAlone = (play.world.options.seed + n) % 2 === 0;
     return isAlone ? partitionWorker(play, random) : partitionWorkerHost(play, random);

@@ -1,7 +1,7 @@
 /** Which promise of the simulator a violation speaks of: the text that oracles write, without its particulars. */
 
 const NAMED =
-  /^(?:R\d+|INVARIANT|FENCE|LEDGER|LIN|ONCE|APART|WHOLE|COUNT|RAN|OUTPUT|[a-z][a-z -]+ safety|log matching|leader completeness|durable majority|disruption)(?=:)/;
+  /^(?:R\d+|INVARIANT|FENCE|LEDGER|EFFECTS|LIN|ONCE|APART|WHOLE|COUNT|RAN|OUTPUT|[a-z][a-z -]+ safety|log matching|leader completeness|durable majority|disruption)(?=:)/;
 
 const DESCRIBED: readonly (readonly [RegExp, string])[] = [
   [/is not on its disk|has (?:one of term )?\d+ on its disk/, 'persist before reply'],

@@ -2,7 +2,7 @@
  * `npm run sim -- --seed N` runs one seed and tells its story; `--seeds N [--from M] [--json FILE] [--resume]` runs many, on
  * all processors; `--regressions` runs those that failed once. Each is five virtual minutes unless `--length quick` says otherwise;
  * `--length membership` adds and removes replicas, `--length blocked` blocks their main threads, and `--length tasks` aims faults at runs and
- * release commands; `--length hosts` hits whole hosts; a failure is shrunk to the faults it needs.
+ * release commands; `--length effects` aims them at requests, and `--length hosts` hits whole hosts; a failure is shrunk to the faults it needs.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -43,7 +43,7 @@ function lengthOf(fallback: Length): Length {
   const { length = fallback } = values;
   if (isLength(length)) return length;
   return flags.refuse(
-    `--length: ${JSON.stringify(length)}: give quick, long, membership, blocked, tasks or hosts`,
+    `--length: ${JSON.stringify(length)}: give quick, long, membership, blocked, tasks, effects or hosts`,
   );
 }
 

@@ -8,6 +8,10 @@ import type { World } from './world.ts';
 
 type Replica = World['replicas'][number];
 
+const PAUSE_MS = 2_500;
+/** Long enough for the others to give the process up. */
+const LONG_PAUSE_MS = 10_000;
+
 export class Nemesis {
   readonly #world: World;
   readonly faultsByKind: Map<FaultKind, number> = new Map();
@@ -48,7 +52,8 @@ export class Nemesis {
 
   /** False: there was nothing to strike. */
   #strike(kind: FaultKind): boolean {
-    const { replicas, workers, planes } = this.#world;
+    const { replicas, workers, planes, options } = this.#world;
+    const pauseMs = options.checksEffects ? LONG_PAUSE_MS : PAUSE_MS;
     switch (kind) {
       case 'crash-leader':
         return this.#crashReplica(this.#world.leader());
@@ -111,9 +116,9 @@ export class Nemesis {
       case 'pause-replica':
         return this.#pause(this.#pick(this.#world.alive(replicas)));
       case 'pause-worker':
-        return this.#pause(this.#pick(this.#world.alive(workers)));
+        return this.#pause(this.#pick(this.#world.alive(workers)), pauseMs);
       case 'pause-data-plane':
-        return this.#pause(this.#pick(this.#world.alive(planes)));
+        return this.#pause(this.#pick(this.#world.alive(planes)), pauseMs);
       case 'slow-link':
         return this.#slowLink();
       case 'clock-jump':
@@ -206,10 +211,13 @@ export class Nemesis {
   }
 
   /** SIGSTOP, and SIGCONT when others may have taken its place. */
-  #pause(victim: { readonly id: string; process: SimProcess | undefined } | undefined): boolean {
+  #pause(
+    victim: { readonly id: string; process: SimProcess | undefined } | undefined,
+    longestMs = PAUSE_MS,
+  ): boolean {
     const process = victim?.process;
     if (victim === undefined || process === undefined || process.paused) return false;
-    const forMs = 100 + this.#random.below(2_400);
+    const forMs = 100 + this.#random.below(longestMs - 100);
     this.#world.tell(`stop ${victim.id}`);
     this.#world.keepApart(victim.id, forMs);
     process.pause();

@@ -104,6 +104,8 @@ export interface SimOptions {
   readonly hasSettings?: true;
   /** The run ends with the history of missed-updates.ts. */
   readonly missesUpdates?: true;
+  /** Callers also change keys of a store (effects.ts), and workers and data planes pause for longer. */
+  readonly checksEffects?: true;
 }
 
 const OTHERS: readonly FaultKind[] = [
@@ -137,9 +139,11 @@ const OTHERS: readonly FaultKind[] = [
   'lost-disk',
 ];
 
-const OF_REPLICAS: readonly FaultKind[] = OTHERS.filter((kind) => !/worker|data-plane/.test(kind));
+export const isOnRequestPath = (kind: FaultKind): boolean => /worker|data-plane|host/.test(kind);
 
-const LENGTHS = ['quick', 'long', 'membership', 'blocked', 'tasks', 'hosts'] as const;
+const OF_REPLICAS: readonly FaultKind[] = OTHERS.filter((kind) => !isOnRequestPath(kind));
+
+const LENGTHS = ['quick', 'long', 'membership', 'blocked', 'tasks', 'effects', 'hosts'] as const;
 
 export type Length = (typeof LENGTHS)[number];
 
@@ -175,6 +179,31 @@ function drawTaskOptions(seed: number): SimOptions {
   };
 }
 
+/** Most faults hit workers and data planes, and there is little other traffic. */
+function drawEffectOptions(seed: number): SimOptions {
+  const random = prng(`effects/${seed}`);
+  const kinds: FaultKind[] = [
+    ...OTHERS.filter(isOnRequestPath),
+    'pause-worker',
+    'pause-data-plane',
+    'crash-leader',
+  ];
+  const faultyMs = 30_000;
+  return {
+    ...drawOptions(seed),
+    checksEffects: true,
+    replicas: 3,
+    dataPlanes: 2 + random.below(2),
+    functions: 1,
+    registrars: 1,
+    callEveryMs: 1_000,
+    operateEveryMs: 2_000,
+    faultyMs,
+    schedule: drawSchedule(random.fork('schedule'), kinds, faultyMs, 2_000 + random.below(3_000)),
+    timing: drawTiming(prng(`timing/${seed}`), true),
+  };
+}
+
 /** Each fault of a host comes once, after the previous one is repaired. */
 function drawHostOptions(seed: number): SimOptions {
   const random = prng(`hosts/${seed}`);
@@ -190,6 +219,7 @@ function drawHostOptions(seed: number): SimOptions {
   return {
     ...drawOptions(seed),
     hostFaults: isMixed ? 'mixed' : 'alone',
+    checksEffects: true,
     hasDiskProbes: true,
     replicas: 3,
     dataPlanes: 3,
@@ -234,6 +264,7 @@ export function drawOptions(seed: number, length: Length = 'quick'): SimOptions 
   if (length === 'membership') return drawMembershipOptions(seed);
   if (length === 'blocked') return drawBlockedOptions(seed);
   if (length === 'hosts') return drawHostOptions(seed);
+  if (length === 'effects') return drawEffectOptions(seed);
   if (length === 'tasks') return drawTaskOptions(seed);
   const random = prng(`options/${seed}`);
   const isLong = length === 'long';
@@ -262,6 +293,7 @@ export function drawOptions(seed: number, length: Length = 'quick'): SimOptions 
     lyingDisks: false,
     ...(seed % 4 === 1 && { tasks: 'plain' }),
     ...(seed % 4 === 2 && { missesUpdates: true }),
+    ...(isLong && { checksEffects: true }),
     ...(isLong && seed % 3 === 0 && { hasSettings: true }),
   };
 }

@@ -16,6 +16,7 @@ export interface Row {
   readonly leaderChanges: number;
   readonly changes?: SimResult['changes'];
   readonly tasks?: SimResult['tasks'];
+  readonly effects?: SimResult['effects'];
   readonly violations: readonly string[];
   /** Of one processor. */
   readonly seconds: number;
@@ -49,6 +50,7 @@ export function rowOf(result: SimResult, beganMs: number): Row {
     leaderChanges: result.leaderChanges,
     changes: result.changes,
     tasks: result.tasks,
+    effects: result.effects,
     violations: result.violations,
   };
 }
@@ -102,6 +104,7 @@ export function summary(rows: readonly Row[], wallSeconds: number, ranOn: string
     leaderChanges: sum((row) => row.leaderChanges),
     ...(changes.length > 0 && { membershipChanges: sumByKey(changes) }),
     opsChecked: sum((row) => row.operations),
+    effectsChecked: sumByKey(rows.map((row) => row.effects ?? {})),
     violations: sum((row) => row.violations.length),
     least: {
       virtualMs: least((row) => row.virtualMs),

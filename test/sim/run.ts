@@ -3,6 +3,7 @@ import type { FunctionRecord } from '../../src/core/model/function.ts';
 import { explain } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { ARTIFACT, Clients } from './clients.ts';
+import { EffectsWorkload } from './effects.ts';
 import { playMembership } from './membership/play.ts';
 import { missUpdates } from './missed-updates.ts';
 import { Nemesis } from './nemesis.ts';
@@ -40,6 +41,8 @@ export interface SimResult {
   readonly changes?: Readonly<Record<string, number>> | undefined;
   /** Commands that began, by kind, and the answers that their clients got. */
   readonly tasks?: Readonly<Record<string, number>> | undefined;
+  /** Requests whose effects were checked, by outcome. */
+  readonly effects?: Readonly<Record<string, number>> | undefined;
   /** Of histories that no single copy fits, by name. */
   readonly pictures: ReadonlyMap<string, string>;
 }
@@ -95,7 +98,7 @@ export async function simulate(seed: number, options: SimOptions = drawOptions(s
   };
 }
 
-type Played = Pick<SimResult, 'settledMs' | 'pictures' | 'changes' | 'tasks'>;
+type Played = Pick<SimResult, 'settledMs' | 'pictures' | 'changes' | 'tasks' | 'effects'>;
 
 async function play(
   world: World,
@@ -108,10 +111,13 @@ async function play(
   const hasLeader = await world.scheduler.runUntil(BOOT_MS, () => isBroken() || world.leader() !== undefined);
   if (!hasLeader) world.violation(`no leader ${BOOT_MS} ms after the start`);
 
+  const effects = world.options.checksEffects && new EffectsWorkload(world);
+  await effects?.deploy();
   const tasks = world.options.tasks && (await startTasks(world, nemesis));
   clients.start();
   registrars.start();
   if (world.options.hostFaults === 'alone') nemesis.hosts.clients = clients;
+  effects?.start();
   nemesis.start(world.options.schedule);
   await world.scheduler.runUntil(world.nowMs + world.options.faultyMs, isBroken);
   await demandLeaderCrash(world, nemesis);
@@ -123,14 +129,17 @@ async function play(
   clients.running = false;
   registrars.stop();
   tasks?.stop();
-  const settledMs = await settle(world, () => oracles.unsettled() ?? tasks?.unsettled(), endedMs);
+  const unsettled = (): string | undefined =>
+    effects?.unsettled() ?? oracles.unsettled() ?? tasks?.unsettled();
+  const settledMs = await settle(world, unsettled, endedMs);
   if (!isBroken()) await lastWord(world, clients);
   if (!isBroken() && world.options.missesUpdates) await missUpdates(world, clients, nemesis);
   for (const breach of clients.ledger.breaches) world.violation(`LEDGER: ${breach}`);
   // A run that broke ended in the midst of operations.
-  const pictures = isBroken() ? new Map<string, string>() : registrars.check();
+  const checked = isBroken() ? undefined : effects?.check();
+  const pictures = isBroken() ? new Map(checked?.pictures) : registrars.check();
   checkVacuity(world, oracles, nemesis, registrars.operations);
-  return { settledMs, pictures, tasks: tasks?.counts };
+  return { settledMs, pictures, tasks: tasks?.counts, effects: checked?.counts };
 }
 
 /** The faults begin when processes run, so that even a short run has all kinds of tasks in its failovers. */

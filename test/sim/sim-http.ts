@@ -1,5 +1,6 @@
 /** The data plane's listener and its way to sandboxes, without a socket: requests are calls, sandboxes are looked up. */
 import type { ConnectionCheck } from '../../src/core/model/condition.ts';
+import { sourceOf as sourceOfBytes } from '../../src/data-plane/http/byte-source.ts';
 import type { ByteSink, ByteSource } from '../../src/ports/byte-stream.ts';
 import type { HeaderList, HttpFront, InboundRequest } from '../../src/ports/http-front.ts';
 import type { Clock } from '../../src/ports/system.ts';
@@ -37,19 +38,28 @@ export class SimFront implements HttpFront {
     return Promise.resolve({ port: 80 });
   }
 
+  get isListening(): boolean {
+    return this.#handler !== undefined;
+  }
+
   close(): Promise<void> {
     this.#handler = undefined;
     return Promise.resolve();
   }
 
   /**
-   * One GET; `answer` is called once, or never if the data plane dies.
+   * One request, by default a GET; `answer` is called once, or never if the data plane dies.
    *
    * @returns false: nobody listens
    */
-  send(target: string, headers: HeaderList, answer: (answer: SimAnswer) => void): boolean {
+  send(
+    target: string,
+    headers: HeaderList,
+    answer: (answer: SimAnswer) => void,
+    more: Pick<SimRequest, 'method' | 'body'> = {},
+  ): boolean {
     const leave = this.receive(
-      { target, headers, remoteAddress: 'client' },
+      { target, headers, remoteAddress: 'client', ...more },
       (status, responseHeaders, body) => {
         const reason = reasonIn(responseHeaders);
         if (body === undefined || body instanceof Uint8Array) {
@@ -111,6 +121,8 @@ export interface Scripted {
   readonly isBlocked?: boolean;
   /** A call that the sandbox makes after `takesMs`. It then responds with that status. */
   readonly call?: () => Promise<number>;
+  /** Evaluated when the sandbox responds. */
+  readonly body?: () => string;
 }
 
 /** A sandbox that listens. */
@@ -127,6 +139,8 @@ export type SimTarget =
   | { readonly kind: 'nobody' }
   /** What is sent there is lost on the way. */
   | { readonly kind: 'unreachable' }
+  /** It responds only to probes. */
+  | { readonly kind: 'worker'; readonly process: SimProcess }
   | { readonly kind: 'sandbox'; readonly served: Served }
   | { readonly kind: 'peer'; readonly front: SimFront; readonly process: SimProcess };
 
@@ -169,11 +183,11 @@ export class SimUpstream implements Upstream {
     return exchange;
   }
 
-  /** As without TLS: a worker's kernel answers, and a data plane's process. */
+  /** A process responds once it runs. Without one, the kernel's refusal is the response. */
   probe({ address }: ConnectionCheck, onAnswer: () => void): void {
     const target = this.#find(address);
     const answer = (): void => void this.#process.clock.after(HOP_MS, onAnswer);
-    if (target.kind === 'peer') target.process.enter(answer);
+    if (target.kind === 'peer' || target.kind === 'worker') target.process.enter(answer);
     else if (target.kind !== 'unreachable') answer();
   }
 
@@ -222,6 +236,7 @@ class SimExchange implements Exchange {
     this.#isSent = target.kind !== 'unreachable';
     switch (target.kind) {
       case 'nobody':
+      case 'worker':
         return this.#fail('refused');
       case 'unreachable':
         return void this.#clock.after(CONNECT_TIMEOUT_MS, () => this.#fail('refused'));
@@ -244,6 +259,7 @@ class SimExchange implements Exchange {
       mayTimeOut,
       isBlocked = false,
       call,
+      body,
     } = served.arrive(this.#request);
     this.#isBlocked = isBlocked;
     if (mayTimeOut === true)
@@ -252,7 +268,9 @@ class SimExchange implements Exchange {
       });
     const finish = (result: number): void => {
       served.leave();
-      this.#hear(deadlineMs, () => this.#respond(result, headers, oneChunk(served.body, isEndless)));
+      this.#hear(deadlineMs, () =>
+        this.#respond(result, headers, oneChunk(body?.() ?? served.body, isEndless)),
+      );
     };
     this.#clock.after(takesMs, () => {
       if (call === undefined) finish(status);
@@ -272,16 +290,23 @@ class SimExchange implements Exchange {
   }
 
   #hop(front: SimFront, peer: SimProcess): void {
-    const { target, headers, headTimeoutMs } = this.#request;
+    const { method, target, headers, headTimeoutMs, body: sent } = this.#request;
     const deadlineMs = this.#clock.now() + headTimeoutMs;
     peer.onExit(() => void this.#clock.after(HOP_MS, () => this.#fail('lost')));
-    const leave = front.receive({ target, headers, remoteAddress: 'peer' }, (status, answered, body) => {
+    if (!front.isListening) return this.#fail('refused');
+    const request = {
+      method,
+      target,
+      headers,
+      remoteAddress: 'peer',
+      body: sent && sourceOfBytes(readNow(sent)),
+    };
+    const leave = front.receive(request, (status, answered, body) => {
       this.#clock.after(HOP_MS, () =>
         this.#hear(deadlineMs, () => this.#respond(status, answered, sourceOf(body))),
       );
     });
-    if (leave === undefined) return this.#fail('refused');
-    this.#onCancel = leave;
+    this.#onCancel = () => leave?.();
     this.#clock.after(headTimeoutMs, () => this.#fail('timeout'));
   }
 
@@ -324,6 +349,13 @@ class SimExchange implements Exchange {
     this.#isAbandoned = true;
     if (!this.#isBlocked) this.#clock.soon(() => this.#respond(0, [], oneChunk('')));
   }
+}
+
+/** Simulated callers have their whole body in memory. */
+export function readNow(body: ByteSource): Buffer {
+  const chunks: Uint8Array[] = [];
+  body.start({ write: (chunk) => chunks.push(chunk) > 0, end: () => undefined, fail: () => undefined });
+  return Buffer.concat(chunks);
 }
 
 function sourceOf(body: Uint8Array | ByteSource | undefined): ByteSource {

@@ -443,6 +443,7 @@ export class World {
     const process = served?.process ?? peer?.process;
     const worker = this.workers.find(({ id }) => address === listenerOf(id));
     if (worker !== undefined && !this.#connects(from, worker.id)) return { kind: 'unreachable' };
+    if (worker?.process?.alive === true) return { kind: 'worker', process: worker.process };
     if (process === undefined) return { kind: 'nobody' };
     if (!this.#connects(from, process.id) || this.sandboxes.paused.has(address))
       return { kind: 'unreachable' };

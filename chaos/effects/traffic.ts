@@ -1,0 +1,71 @@
+/** The check of effects on a local cluster: two functions, with and without a concurrency limit, and a steady flow of callers. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { request } from 'undici';
+import { explain } from '../../src/lib/errors.ts';
+import type { Chronicle } from '../histories/chronicle.ts';
+import type { Stage } from '../stage.ts';
+import type { EffectsVerdict } from '../verifiers/effects.ts';
+import { KeyCallers, type SendKeyRequest } from './callers.ts';
+import type { StoreServer } from './store.ts';
+
+const CONCURRENCY = { keys: 0, 'keys-limited': 4 };
+const FUNCTIONS = Object.keys(CONCURRENCY);
+const EVERY_MS = 250;
+const SLOW_MS = 400;
+const PATIENCE_MS = 15_000;
+
+export class KeyTraffic {
+  readonly #stage: Stage;
+  readonly #store: StoreServer;
+  readonly #callers: KeyCallers;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(stage: Stage, store: StoreServer, chronicle: Chronicle) {
+    this.#stage = stage;
+    this.#store = store;
+    this.#callers = new KeyCallers(store, () => chronicle.now());
+  }
+
+  /** The scale is fixed, because the check of resources counts processes. */
+  async deploy(): Promise<void> {
+    const file = join(this.#stage.directory, 'keys.mjs');
+    writeFileSync(file, `export default ${this.#store.handler(SLOW_MS)};\n`);
+    for (const [name, concurrency] of Object.entries(CONCURRENCY)) {
+      const keys = ['min=2', 'max=2', `concurrency=${concurrency}`].flatMap((key) => ['--set', key]);
+      await this.#stage.baton('deploy', file, '--name', name, ...keys);
+    }
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#callers.start(FUNCTIONS, this.#send), EVERY_MS);
+  }
+
+  burst(): void {
+    this.#callers.burst(FUNCTIONS, this.#send);
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  async judge(): Promise<EffectsVerdict> {
+    this.stop();
+    await this.#stage.until('the last callers of keys', 4 * PATIENCE_MS, () => this.#callers.open === 0);
+    await this.#stage.pause(SLOW_MS);
+    return this.#callers.judge();
+  }
+
+  readonly #send: SendKeyRequest = async ({ method, path, body = null }, turn) => {
+    const url = this.#stage.dataPlaneInTurn(turn).url + path;
+    try {
+      // Connections that stay open would count as a leak of the data plane.
+      const options = { method, body, reset: true, signal: AbortSignal.timeout(PATIENCE_MS) };
+      const { statusCode, headers, body: content } = await request(url, options);
+      const code = String(headers['x-baton-error'] ?? 'by the function');
+      return { failure: statusCode === 200 ? '' : `${statusCode} ${code}`, body: await content.text() };
+    } catch (error) {
+      return { failure: explain(error), body: '' };
+    }
+  };
+}
