@@ -17,6 +17,7 @@ import {
   type Sandbox,
   type WorkerNode,
 } from './nodes.ts';
+import { movesFor } from './sandboxes/move-reasons.ts';
 import { isOutdated } from './sandboxes/outdated.ts';
 import type { LeaderState } from './state.ts';
 
@@ -68,16 +69,14 @@ function isSum(counter: Readonly<Room>, parts: readonly { readonly resources: Re
 }
 
 function checkSandboxIndexes(s: LeaderState, servers: readonly Placed[]): void {
-  const { placed, withdrawing, confirmed, refusing, outdated, withheld } = s.sandboxes;
+  const { placed, withdrawing, confirmed, moving, withheld } = s.sandboxes;
   const trials = new Set(Array.from(s.rollouts.trials.values(), (trial) => trial.placed));
   const lists = {
     confirmed,
-    refusing,
-    outdated,
+    moving,
     withheld,
     trials,
     moves: s.scaling.moves,
-    crowded: new Set([...s.scaling.crowded].flat()),
     spares: s.scaling.spares,
     chained: s.capacity.chained,
   };
@@ -141,6 +140,8 @@ function checkServer(s: LeaderState, placed: Placed): void {
   const { id, state, worker } = placed;
   const node = s.revisions.peek(placed.revision);
   if (s.writer.has(id)) check(node !== undefined, 'R7: an endpoint has a revision', id);
+  const isListed = worker.view.draining ? s.sandboxes.moving.has(placed) : !movesFor(s, placed, 'drain');
+  check(isListed, 'a sandbox moves for a drain as long as that lasts', id);
   if (node === undefined) return;
   check(isSame(placed.quotas, node.quotas), 'QT1: a sandbox counts towards its quotas', id);
   if (state === 'pending')
@@ -152,7 +153,7 @@ function checkServer(s: LeaderState, placed: Placed): void {
     status.task === undefined &&
     isOutdated(s, placed, status)
   )
-    check(s.sandboxes.outdated.has(placed), 'OU1: an outdated sandbox is listed', id);
+    check(movesFor(s, placed, 'outdated'), 'OU1: an outdated sandbox is listed', id);
   // A data plane that has reported a refusal knows the endpoint anyway.
   if (!s.writer.has(id) || s.sandboxes.confirmed.has(placed)) return;
   check(!node.isHeldBack, 'RO1: sandboxes are published together', id);

@@ -2,6 +2,7 @@
 import type { WorkerId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import { isEnding, isStarting, type RevisionNode, type Sandbox, type WorkerNode } from '../nodes.ts';
+import { noteDrain } from '../sandboxes/move-reasons.ts';
 import { hastenRound, watchScale } from '../scaling/agenda.ts';
 import type { LeaderState } from '../state.ts';
 import { superviseSoon } from '../tasks/agenda.ts';
@@ -14,6 +15,7 @@ import { edit } from './edit.ts';
 export function noteDraining(s: LeaderState, node: WorkerNode): void {
   const { draining } = node.view;
   if (draining === s.cluster.draining.has(node)) return;
+  for (const placed of node.placed.values()) if (placed.kind === 'server') noteDrain(s, placed);
   if (draining) {
     edit(s.cluster).draining.add(node);
     for (const placed of node.placed.values())

@@ -10,6 +10,7 @@ import type { LeaderState } from '../state.ts';
 import { superviseSoon, tasksOf } from '../tasks/agenda.ts';
 import type { PlacedState } from '../types.ts';
 import { edit } from './edit.ts';
+import { noteDrain } from './move-reasons.ts';
 
 /** A record begins as `pending` if this leader created it, and otherwise as `unconfirmed` or `starting`. Any state may be its last. */
 const PREDECESSORS: Readonly<Record<PlacedState, readonly PlacedState[]>> = {
@@ -79,6 +80,7 @@ export function addServer(s: LeaderState, known: Origin & Known): Placed {
     quotas: known.quotas,
   };
   add(s, placed);
+  noteDrain(s, placed);
   const node = s.revisions.get(placed.revision);
   if (node !== undefined) edit(node).placed.add(placed);
   return placed;
@@ -139,8 +141,7 @@ function removeServer(s: LeaderState, placed: Placed): void {
   forgetMove(s, placed);
   forgetChained(s, placed);
   edit(s.sandboxes).confirmed.delete(placed);
-  edit(s.sandboxes).refusing.delete(placed);
-  edit(s.sandboxes).outdated.delete(placed);
+  edit(s.sandboxes).moving.delete(placed);
   edit(s.sandboxes).withheld.delete(placed);
   s.starts.take(placed.id);
   watchScale(s, placed.revision);

@@ -21,6 +21,7 @@ import { endBackoff } from '../scaling/failures.ts';
 import type { LeaderState } from '../state.ts';
 import { countOutdatedInstances, noteFunction, restartProcesses } from '../tasks/processes.ts';
 import { edit } from './edit.ts';
+import { clearMoveReason, movesFor, setMoveReason } from './move-reasons.ts';
 import { evictUnused, recheckPaused } from './pausing.ts';
 import { withdraw } from './withdrawal.ts';
 
@@ -57,7 +58,7 @@ function replaceOutdated(s: LeaderState, record: FunctionRecord): void {
     for (const placed of node.placed) {
       const status = placed.worker.view.sandboxes.get(placed.id);
       if (status !== undefined) noteSecrets(s, placed, status);
-      else if (placed.state === 'pending') edit(s.sandboxes).outdated.add(placed);
+      else if (placed.state === 'pending') setMoveReason(s, placed, { kind: 'outdated' });
     }
     watchScale(s, node.id);
     decideNextTick(s, node.id);
@@ -66,8 +67,8 @@ function replaceOutdated(s: LeaderState, record: FunctionRecord): void {
 
 /** OU1. */
 export function noteSecrets(s: LeaderState, placed: Placed, status: SandboxStatus): void {
-  if (isOutdated(s, placed, status)) edit(s.sandboxes).outdated.add(placed);
-  else edit(s.sandboxes).outdated.delete(placed);
+  if (isOutdated(s, placed, status)) setMoveReason(s, placed, { kind: 'outdated' });
+  else clearMoveReason(s, placed, 'outdated');
 }
 
 export function isOutdated(s: LeaderState, placed: Placed, status: SandboxStatus): boolean {
@@ -109,10 +110,9 @@ export function withdrawWithheld(s: LeaderState): void {
 
 /** OU3. @returns false: none was withdrawn */
 export function withdrawOutdated(s: LeaderState, node: RevisionNode, leaving: readonly Placed[]): boolean {
-  if (s.sandboxes.outdated.size === 0 || [...node.placed].some(({ state }) => state !== 'ready'))
-    return false;
+  if ([...node.placed].some(({ state }) => state !== 'ready')) return false;
   const first = leaving.find(
-    (placed) => s.sandboxes.outdated.has(placed) && wouldFit(node, placed.worker, [placed]),
+    (placed) => movesFor(s, placed, 'outdated') && wouldFit(node, placed.worker, [placed]),
   );
   if (first === undefined) return false;
   withdraw(
@@ -136,7 +136,7 @@ export function countOutdated(s: LeaderState, uid: FunctionUid): number | undefi
     placed.filter(
       (one) =>
         one.state === 'unconfirmed' ||
-        (s.sandboxes.outdated.has(one) && one.state !== 'withdrawing' && one.state !== 'draining'),
+        (movesFor(s, one, 'outdated') && one.state !== 'withdrawing' && one.state !== 'draining'),
     ).length
   );
 }

@@ -25,7 +25,7 @@ export function isToPause(s: LeaderState, placed: Placed): boolean {
   if (!node?.spec.sandbox.keepPausedMs || !isInUse(node.record, node)) return false;
   const { id, worker, owner, readySinceMs = Number.NEGATIVE_INFINITY } = placed;
   const hasRefused = s.sandboxes.confirmed.has(placed) || worker.rechecked.has(id);
-  if (hasRefused || worker.view.draining || s.sandboxes.outdated.has(placed)) return false;
+  if (hasRefused || s.sandboxes.moving.has(placed)) return false;
   for (const { live, heardMs } of s.cluster.dataPlanes.values())
     if (!live && heardMs + s.options.leaseMs >= readySinceMs) return false;
   if (owner === undefined) return true;

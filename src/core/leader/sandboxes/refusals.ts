@@ -11,6 +11,7 @@ import { decideNextTick } from '../scaling/agenda.ts';
 import { avoid } from '../scaling/failures.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
+import { setMoveReason } from './move-reasons.ts';
 
 /** After this time a confirmation expires, and the worker is asked again. */
 const CONFIRMED_MS = 30_000;
@@ -32,12 +33,9 @@ export function noteRefused(
   placed: Placed,
   isFailing: boolean,
 ): void {
-  const known = s.sandboxes.refusing.get(placed);
-  if (known !== undefined)
-    return void edit(s.sandboxes).refusing.set(placed, {
-      ...known,
-      reporters: new Set(known.reporters).add(dataPlane.id),
-    });
+  const known = s.sandboxes.moving.get(placed);
+  if (known?.kind === 'refusing')
+    return setMoveReason(s, placed, { ...known, reporters: new Set(known.reporters).add(dataPlane.id) });
   const confirmed = s.sandboxes.confirmed.get(placed);
   const node = s.revisions.get(placed.revision);
   if (!s.closed || node === undefined || confirmed === undefined) return;
@@ -46,7 +44,7 @@ export function noteRefused(
   if (compareFence(dataPlane.fence, s.options.fence) !== 0 || dataPlane.endpointSeq < confirmed.seq) return;
   if (!isDue(node, placed, s.nowMs)) return;
   avoid(s, node, placed.worker);
-  edit(s.sandboxes).refusing.set(placed, { reporters: new Set([dataPlane.id]), isFailing });
+  setMoveReason(s, placed, { kind: 'refusing', reporters: new Set([dataPlane.id]), isFailing });
   decideNextTick(s, placed.revision);
 }
 

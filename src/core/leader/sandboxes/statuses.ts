@@ -13,7 +13,6 @@ import {
 import { publish } from '../rollouts/handover.ts';
 import { proceed, settleTrial } from '../rollouts/trials.ts';
 import { decideAfterReport, watchScale } from '../scaling/agenda.ts';
-import { hasMoves } from '../scaling/draining.ts';
 import { endedByItself, startFailed, withNextTry } from '../scaling/failures.ts';
 import type { LeaderState } from '../state.ts';
 import { superviseSoon } from '../tasks/agenda.ts';
@@ -104,7 +103,7 @@ function adoptReady(s: LeaderState, placed: Placed, status: SandboxStatus): void
   }
   if (status.resumes === undefined) edit(revision).notCloned = status.notCloned;
   publish(s, revision, placed);
-  if (hasMoves(s)) decideAfterReport(s, placed.revision);
+  if (s.sandboxes.moving.size > 0) decideAfterReport(s, placed.revision);
 }
 
 function adoptTaskStatus(

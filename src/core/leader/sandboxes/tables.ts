@@ -4,6 +4,16 @@ import type { Readable } from '../editing.ts';
 import type { Placed, Sandbox } from '../nodes.ts';
 import { PausedIndex } from './paused-index.ts';
 
+export type MoveReason =
+  /** Its worker is being drained. */
+  | { readonly kind: 'drain' }
+  /** It has earlier secrets, or its function was restarted (outdated.ts). */
+  | { readonly kind: 'outdated' }
+  /** Data planes cannot use it (refusals.ts). `isFailing`: it responds, but with errors. */
+  | { readonly kind: 'refusing'; readonly reporters: ReadonlySet<DataPlaneId>; readonly isFailing: boolean }
+  /** Its siblings are on the same host or in the same zone (scaling/rebalancing.ts). */
+  | { readonly kind: 'crowded'; readonly replacement: Placed };
+
 export class SandboxTables {
   readonly placed: ReadonlyMap<SandboxId, Sandbox> = new Map();
   readonly withdrawing: ReadonlySet<Placed> = new Set();
@@ -11,14 +21,9 @@ export class SandboxTables {
   readonly templates: Readable<PausedIndex, 'of' | 'all'> = new PausedIndex();
   /** Sandboxes that refused a data plane and were confirmed by their workers since: when, and with which seq. */
   readonly confirmed: ReadonlyMap<Placed, { readonly atMs: number; readonly seq: number }> = new Map();
-  /** Sandboxes that refused again after that: to be replaced. `isFailing`: it responds, but with errors. */
-  readonly refusing: ReadonlyMap<
-    Placed,
-    { readonly reporters: ReadonlySet<DataPlaneId>; readonly isFailing: boolean }
-  > = new Map();
-  /** Sandboxes with earlier secrets: to be replaced (outdated.ts). */
-  readonly outdated: ReadonlySet<Placed> = new Set();
-  /** Those of them that this leader found on a worker, and that no data plane has reported: they are not published. */
+  /** Sandboxes that are to be replaced (move-reasons.ts). */
+  readonly moving: ReadonlyMap<Placed, MoveReason> = new Map();
+  /** Outdated sandboxes that this leader found on a worker, and that no data plane has reported: they are not published. */
   readonly withheld: ReadonlySet<Placed> = new Set();
   /** Counts the sandbox ids of this term. */
   readonly created: number = 0;

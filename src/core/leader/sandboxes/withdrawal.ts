@@ -12,11 +12,7 @@ import { isToPause } from './pausing.ts';
 const MIN_GRACE_MS = 1_000;
 
 /** It is withdrawn once its replacement is ready (draining.ts). */
-export const isToMove = (s: LeaderState, placed: Placed): boolean =>
-  placed.worker.view.draining ||
-  s.sandboxes.refusing.has(placed) ||
-  s.sandboxes.outdated.has(placed) ||
-  s.scaling.crowded.has(placed);
+export const isToMove = (s: LeaderState, placed: Placed): boolean => s.sandboxes.moving.has(placed);
 
 /** @param end `pause`: it is only surplus, and is paused if its function has `keepPausedMs`. A later `stop` overrides that */
 export function withdraw(

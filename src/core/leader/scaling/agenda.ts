@@ -39,10 +39,7 @@ export function takeStart(s: LeaderState): boolean {
 
 /** The sandbox has ended, so it no longer counts as a replacement (DR3) or a spare. */
 export function forgetMove(s: LeaderState, placed: Placed): void {
-  const { moves, crowded, spares } = edit(s.scaling);
+  const { moves, spares } = edit(s.scaling);
   moves.delete(placed);
   spares.delete(placed);
-  // MV2.
-  for (const [leaving, replacement] of crowded)
-    if (leaving === placed || replacement === placed) crowded.delete(leaving);
 }

@@ -1,15 +1,16 @@
 /**
- * Drained workers: their sandboxes are replaced elsewhere before they stop. Sandboxes that refuse connections (refusals.ts) or have
- * earlier secrets (outdated.ts) are moved the same way.
+ * Sandboxes that must move, such as those of a drained worker, are replaced before they stop. `MoveReason` lists the reasons.
  *
  *   DR1  a sandbox there is withdrawn once enough others are ready elsewhere, in the same batch that publishes the last of those: a
  *        function at its maximum never serves from more;
  *   DR2  moves are counted, not paired with sandboxes: a new leader can continue from the sandboxes that it finds;
  *   DR3  nothing moves before reconciliation closes, and at most limits.drainMoves are on their way at once.
  */
+import { assert, unreachable } from '../../../lib/assert.ts';
 import { limits } from '../../../lib/limits.ts';
 import type { CurrentScale } from '../../autoscaler/kpa.ts';
-import { isStarting, type Placed, type RevisionNode } from '../nodes.ts';
+import { isEnding, isStarting, type Placed, type RevisionNode } from '../nodes.ts';
+import { clearMoveReason, movesFor } from '../sandboxes/move-reasons.ts';
 import { whyOutdated } from '../sandboxes/outdated.ts';
 import { isForeign } from '../sandboxes/ownership.ts';
 import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
@@ -18,23 +19,26 @@ import { edit } from './edit.ts';
 
 const NONE: readonly Placed[] = [];
 
-const FAILING = 'its requests fail while those of other sandboxes succeed';
-
-const isFailing = (s: LeaderState, placed: Placed): boolean =>
-  s.sandboxes.refusing.get(placed)?.isFailing === true;
-
-export const hasMoves = (s: LeaderState): boolean =>
-  s.cluster.draining.size + s.sandboxes.refusing.size + s.sandboxes.outdated.size + s.scaling.crowded.size >
-  0;
+/** MV2: a move to a chosen worker ends with its replacement. Another one might start on the host that the sandbox is to leave. */
+export function cancelFailedMoves(s: LeaderState, node: RevisionNode): void {
+  if (s.sandboxes.moving.size === 0) return;
+  for (const placed of node.placed) {
+    const reason = s.sandboxes.moving.get(placed);
+    if (reason === undefined || !('replacement' in reason) || isEnding(placed)) continue;
+    const { kind, replacement } = reason;
+    if (!node.placed.has(replacement) || isEnding(replacement) || isToMove(s, replacement))
+      clearMoveReason(s, placed, kind);
+  }
+}
 
 /** Sandboxes that are to be moved and are not being withdrawn yet. */
 export function leavingOf(s: LeaderState, node: RevisionNode): readonly Placed[] {
-  if (!hasMoves(s)) return NONE;
+  if (s.sandboxes.moving.size === 0) return NONE;
   // The rollout withdraws the outdated sandboxes of a revision that it replaces. Its code may not work with the new secrets.
   const isReplaced = s.rollouts.open.has(node.record.uid) && node.percent === 0;
   let leaving: Placed[] | undefined;
   for (const placed of node.placed) {
-    if (!isToMove(s, placed) || (isReplaced && s.sandboxes.outdated.has(placed))) continue;
+    if (!isToMove(s, placed) || (isReplaced && movesFor(s, placed, 'outdated'))) continue;
     if (placed.state === 'withdrawing' || placed.state === 'draining' || isForeign(s, node, placed)) continue;
     (leaving ??= []).push(placed);
   }
@@ -67,18 +71,17 @@ export function movesLeft(s: LeaderState): number {
 
 /** If there is no room for a replacement, withdraws a sandbox that refuses the connections of every caller. @returns false: there is none */
 export function withdrawUseless(s: LeaderState, node: RevisionNode, leaving: readonly Placed[]): boolean {
-  if (s.sandboxes.refusing.size === 0) return false;
   const callers = s.liveDataPlanes().filter(({ loads }) => loads.has(node.id));
   const useless = leaving.find((placed) => {
-    const refusedBy = s.sandboxes.refusing.get(placed)?.reporters;
-    return refusedBy !== undefined && callers.every(({ id }) => refusedBy.has(id));
+    const reason = s.sandboxes.moving.get(placed);
+    return reason?.kind === 'refusing' && callers.every(({ id }) => reason.reporters.has(id));
   });
   if (useless === undefined) return false;
   withdraw(
     s,
     useless,
     node.spec.routing.timeoutMs,
-    `${isFailing(s, useless) ? FAILING : 'it is unreachable'}, and no worker has capacity for a replacement`,
+    `${whyMoved(s, useless)}, and no worker has capacity for a replacement`,
   );
   return true;
 }
@@ -96,9 +99,20 @@ export function release(s: LeaderState, node: RevisionNode, leaving: readonly Pl
 }
 
 function whyMoved(s: LeaderState, placed: Placed): string {
-  const { id, view } = placed.worker;
-  if (s.sandboxes.outdated.has(placed)) return whyOutdated(s, placed);
-  if (view.draining) return `worker ${id} is draining`;
-  if (s.scaling.crowded.has(placed)) return 'its replacement runs on another host';
-  return isFailing(s, placed) ? FAILING : `it is unreachable on worker ${id}`;
+  const reason = s.sandboxes.moving.get(placed);
+  assert(reason !== undefined, 'a sandbox that moves has a reason');
+  switch (reason.kind) {
+    case 'outdated':
+      return whyOutdated(s, placed);
+    case 'drain':
+      return `worker ${placed.worker.id} is draining`;
+    case 'crowded':
+      return 'its replacement runs on another host';
+    case 'refusing':
+      return reason.isFailing
+        ? 'its requests fail while those of other sandboxes succeed'
+        : `it is unreachable on worker ${placed.worker.id}`;
+    default:
+      return unreachable(reason, 'reason of a move');
+  }
 }

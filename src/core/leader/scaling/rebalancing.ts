@@ -10,6 +10,7 @@ import type { PlacementRequest } from '../../placement/placement.ts';
 import { interleaved } from '../../placement/spread.ts';
 import { isListed } from '../cluster/forgetting.ts';
 import { fitRequestOf, isEnding, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import { setMoveReason } from '../sandboxes/move-reasons.ts';
 import { isOrphaned } from '../sandboxes/ownership.ts';
 import type { LeaderState } from '../state.ts';
 import { watchScale } from './agenda.ts';
@@ -112,7 +113,7 @@ function moveOne(
   watchScale(s, node.id);
   if (replacement === undefined || 'why' in replacement) return;
   edit(s.scaling).moves.add(replacement);
-  edit(s.scaling).crowded.set(leaving, replacement);
+  setMoveReason(s, leaving, { kind: 'crowded', replacement });
   edit(node).rebalancePauseMs = Math.min(MAX_PAUSE_MS, Math.max(SOUND_MS, 2 * node.rebalancePauseMs));
   edit(node).rebalanceMs = s.nowMs + node.rebalancePauseMs;
 }

@@ -41,16 +41,23 @@ import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { lackText, whyOf } from '../views/reason.ts';
 import { takeStart, watchScale } from './agenda.ts';
-import { leavingOf, movesLeft, release, withdrawUseless, withoutMoves } from './draining.ts';
+import {
+  cancelFailedMoves,
+  leavingOf,
+  movesLeft,
+  release,
+  withdrawUseless,
+  withoutMoves,
+} from './draining.ts';
 import { edit } from './edit.ts';
 import { awaitsHolder, overtakenStart, placeNext } from './placing.ts';
 import { scaleOf } from './scale.ts';
 import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } from './spares.ts';
-import { cancelFailedMoves, inOrderOfKeeping } from './spreading.ts';
+import { inOrderOfKeeping } from './spreading.ts';
 
 export function evaluate(s: LeaderState, node: RevisionNode): void {
   if (isOrphaned(s, node)) ensureOwner(s, node);
-  if (s.scaling.crowded.size > 0) cancelFailedMoves(s);
+  cancelFailedMoves(s, node);
   const all = scaleOf(s, node);
   const leaving = leavingOf(s, node);
   const scale = leaving.length === 0 ? all : withoutMoves(node, all, leaving);

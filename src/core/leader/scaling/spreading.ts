@@ -5,7 +5,6 @@ import { isEnding, type Placed, type RevisionNode, type Sandbox } from '../nodes
 import { isForeign } from '../sandboxes/ownership.ts';
 import { isToMove } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
-import { edit } from './edit.ts';
 
 /** A strategy that the function or the cluster has chosen keeps its meaning. */
 export const isSpread = (s: LeaderState, { scaling }: FunctionSpec): boolean =>
@@ -33,11 +32,4 @@ export function holdsSpread(s: LeaderState, placed: Placed, chosen: readonly Pla
     (one) => one !== placed && !chosen.includes(one) && stays(s, node, one),
   );
   return isOnlyElsewhere(placed, others);
-}
-
-/** MV2: another replacement might start on the crowded host. */
-export function cancelFailedMoves(s: LeaderState): void {
-  for (const [leaving, replacement] of s.scaling.crowded)
-    if (!isEnding(leaving) && (isEnding(replacement) || isToMove(s, replacement)))
-      edit(s.scaling).crowded.delete(leaving);
 }

@@ -23,8 +23,6 @@ export class ScalingTables {
   readonly nextDecideMs: number = 0;
   /** Replacements for sandboxes that are to be moved. Those that have started are removed when the next one is to begin. */
   readonly moves: ReadonlySet<Placed> = new Set();
-  /** Sandboxes that move to another host or zone, with their replacements (rebalancing.ts). */
-  readonly crowded: ReadonlyMap<Placed, Placed> = new Map();
   readonly nextRebalanceMs: number = 0;
   /** Sandboxes that were started as spares (XS3). */
   readonly spares: ReadonlySet<Placed> = new Set();
