@@ -64,10 +64,13 @@ export function withTasks(document: Document, tasks: PackagedTasks | undefined, 
         `add one, as in --process ${name}=COMMAND; --procfile takes those of a Procfile`,
       );
   if (tasks === undefined) return document;
+  const hasCount = (name: string): boolean => before[name]?.['count'] !== undefined;
+  const getsNoInstance = (name: string): boolean =>
+    tasks.hasOlderRules
+      ? name === 'console' && !hasCount(name)
+      : isOneOff(name) && !(tasks.counted?.includes(name) ?? hasCount(name));
   const oneOff = tasks.fromProcfile
-    .filter(
-      (name) => isOneOff(name) && !(tasks.counted?.includes(name) ?? before[name]?.['count'] !== undefined),
-    )
+    .filter(getsNoInstance)
     .map((name) => [name, { ...before[name], count: 0 }] as const);
   const processes = { ...before, ...Object.fromEntries(oneOff) };
   return { ...withCommands({ ...document, processes }, commands), web: tasks.web };

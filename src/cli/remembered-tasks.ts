@@ -1,6 +1,7 @@
 /** The part of the revision key `packaging` that records where the release command and the processes come from. */
 import { z } from 'zod';
 import { gainsDefault, hasDefault } from '../lib/defaults.ts';
+import { PREFER_BASH } from '../lib/text.ts';
 import type { PackagedTasks } from '../packaging/tasks/commands.ts';
 import { usage } from './flags.ts';
 import type { Described } from './functions-file.ts';
@@ -59,7 +60,9 @@ export function recallTasks(
   // A new default must not fail in a cluster that cannot store the keys yet.
   const isProcfileOptIn = !isGained || earlier?.isStorable === false;
   const recalled = { ...described, buildKeys: { ...buildKeys, procfile } };
-  const tasks = { ...described.tasks, isProcfileOptIn };
+  const keepsProcfileRules =
+    !hasDefault(defaults?.before, 'procfileRules') && showsProcfileRules(inForce, stored);
+  const tasks = { ...described.tasks, isProcfileOptIn, keepsProcfileRules };
   if (changes === undefined) return { ...recalled, tasks };
   const settings = changedSettings(inForce && ownKeys(inForce, stored), changes);
   const omitted = new Set([...((asked === undefined && stored.omitted) || []), ...removedCommands(changes)]);
@@ -71,6 +74,12 @@ export function recallTasks(
   );
   const counted = countedIn(changedSettings({ processes: Object.fromEntries(kept) }, changes));
   return { ...recalled, tasks: { ...tasks, counted, own: commandsOf(settings), web, omitted: [...omitted] } };
+}
+
+/** Release 0.6 applied them to functions with older defaults too, and these may depend on them by now. */
+function showsProcfileRules(inForce: Document | undefined, { inBash, uncounted }: StoredTasks): boolean {
+  const command = (inForce?.['command'] ?? []) as readonly string[];
+  return (inBash ?? uncounted) !== undefined || command.some((word) => word.includes(PREFER_BASH));
 }
 
 /** The keys in force as the user wrote them, without those of the Procfile. */
@@ -93,8 +102,9 @@ function countedIn(document: Document): readonly string[] {
 
 export function procfileFacts(
   { tasks: request, document }: Pick<Described, 'tasks' | 'document'>,
-  { fromProcfile, inBash }: PackagedTasks,
+  { fromProcfile, inBash, hasOlderRules }: PackagedTasks,
 ): ProcfileFacts {
+  if (hasOlderRules) return {};
   const counted = request?.counted ?? countedIn(document);
   const uncounted = fromProcfile.filter(
     (name) => name !== 'release' && !isOneOff(name) && !counted.includes(name),

@@ -29,7 +29,7 @@ export const DEFAULTS = {
   },
   sparedChildren: {
     release: '0.6',
-    text: 'the children of a running program get no SIGTERM at the end of its grace period',
+    text: 'the children of a running program get no SIGTERM',
   },
   laterProcfile: {
     release: '0.6',
@@ -44,6 +44,18 @@ export const DEFAULTS = {
     text: 'a trial with an open port fails at most a minute after its startTimeoutMs',
   },
   netlifyRules: { release: '0.6', text: 'all redirects and headers of netlify.toml apply' },
+  procfileRules: {
+    release: '0.6',
+    text: 'a Procfile runs in bash; its one-off lines, and those that exit with 0, stay stopped',
+  },
+  ownDirectory: {
+    release: '0.6',
+    text: 'without jails, revisions with the same code do not share written files',
+  },
+  contentTimes: {
+    release: '0.7',
+    text: 'data files and the web files of packages get a time that follows their content',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

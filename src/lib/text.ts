@@ -16,6 +16,7 @@ export const inShell = (line: string): readonly string[] => ['/bin/sh', '-c', li
 
 export const shellQuoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
+export const PREFER_BASH = 'exec "$(command -v bash || echo /bin/sh)" -c';
+
 /** A line for any shell that runs this line in bash where there is one. */
-export const preferringBash = (line: string): string =>
-  `exec "$(command -v bash || echo /bin/sh)" -c ${shellQuoted(line)}`;
+export const preferringBash = (line: string): string => `${PREFER_BASH} ${shellQuoted(line)}`;

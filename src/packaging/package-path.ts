@@ -31,7 +31,7 @@ import { sourcesOf, type Code, type Plan } from './artifact/plan.ts';
 import { invalidPath, locate } from './files/source.ts';
 import { stateWarnings } from './files/state-in-files.ts';
 import { pythonEnvironment } from './python/python.ts';
-import { taskLabel, type Commands } from './tasks/commands.ts';
+import { taskLabel, type Commands, type PackagedTasks } from './tasks/commands.ts';
 import { missingProgramWarnings, runnableCommands } from './tasks/lines.ts';
 import { variableFiles, variableValues } from './files/variable-files.ts';
 import { mayNeedBash } from './programs/shell-line.ts';
@@ -277,11 +277,11 @@ async function packageResult(
   const hasWeb = start.kind !== 'program' || start.command.length > 0;
   const commands = commandsOf(project, plan);
   const inBash = project.tasks.fromProcfile.filter((name) => mayNeedBash(commands[name] ?? ''));
-  const tasks = {
+  const tasks: PackagedTasks = {
     ...project.tasks,
     commands,
     counted: request.tasks?.counted,
-    ...(inBash.length > 0 && { inBash }),
+    ...(project.hasProcfileRules ? inBash.length > 0 && { inBash } : { hasOlderRules: true }),
     web: hasWeb && request.tasks?.web,
   };
   if (start.kind === 'image') {

@@ -111,6 +111,7 @@ const sandbox = {
   keepPausedMs: whole(0, 604_800_000).optional(),
   clone: z.boolean().optional(),
   allowSharedRandomness: z.boolean().optional(),
+  signalChildren: z.boolean().optional(),
   defaults: z
     .string()
     .regex(/^(?:latest|\d{1,3}\.\d{1,3})$/, 'neither latest nor a release such as 0.6')
@@ -348,6 +349,8 @@ function startProblemOf(parsed: Parsed): Problem | undefined {
       'a javascript function does not listen on a port',
       'omit it, or deploy a program that listens',
     ];
+  if (runtime === 'javascript' && parsed.signalChildren === true && parsed.processes === undefined)
+    return ['signalChildren', 'a handler stops its own children', 'omit it, or deploy a program'];
   if (runtime !== 'image' && args !== undefined)
     return ['args', 'only an image takes args', 'omit it, and add the arguments to the command'];
   if (runtime !== 'image' && parsed.user !== undefined) return ['user', 'only an image has users', 'omit it'];

@@ -102,6 +102,8 @@ export interface SandboxSpec {
   readonly clone?: boolean | undefined;
   /** With `clone`: random values that were drawn during the load, and that all clones would share, are no obstacle. */
   readonly allowSharedRandomness?: boolean | undefined;
+  /** Whether the stop signal also goes to the children of a running program. Undefined: it depends on `defaults`. */
+  readonly signalChildren?: boolean | undefined;
   /** `javascript`: the Node that runs it, as a path in the artifact or an absolute one. Undefined: the worker's own. */
   readonly interpreter?: string | undefined;
   /** The release whose defaults it has (lib/defaults.ts). Undefined: 0.5 or earlier. */

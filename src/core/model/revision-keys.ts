@@ -70,6 +70,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     keepPausedMs: { since: 'pausing', short: 'keepPaused', inert: 0 },
     clone: { since: 'clones', inert: false },
     allowSharedRandomness: { since: 'sharedRandomness', inert: false },
+    signalChildren: { since: 'signalChildren' },
     parts: { since: 'parts', isList: true },
     interpreter: { since: 'interpreters' },
     defaults: { since: 'defaultsKey', isAdvisory: true },

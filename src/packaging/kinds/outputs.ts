@@ -83,7 +83,7 @@ function startOf(
       return program(isCopy ? withInstalledPrograms(directory, command) : command);
     }
     case 'shell':
-      return program(shell(directory, output.line, output.isOfProcfile));
+      return program(shell(directory, output.line, output.isOfProcfile && built.hasProcfileRules));
     case 'start-script': {
       const { line } = output;
       // With its extension, a module that has a fixed port gets $PORT.

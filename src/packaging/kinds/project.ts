@@ -1,7 +1,7 @@
 /** A directory that is to be deployed, and what the user has asked for. The kinds of projects read it. */
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DeploymentDefaults } from '../../lib/defaults.ts';
+import { hasDefault, LATEST_DEFAULTS, type DeploymentDefaults } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
 import { thisMachine } from '../../os/machine.ts';
@@ -122,6 +122,13 @@ export class Project {
 
   get tasks(): Tasks {
     return (this.#tasks ??= tasksOf(this.directory, this.request.procfile, this.request.tasks));
+  }
+
+  get hasProcfileRules(): boolean {
+    const { tasks, defaults } = this.request;
+    return (
+      tasks?.keepsProcfileRules === true || hasDefault(defaults?.release ?? LATEST_DEFAULTS, 'procfileRules')
+    );
   }
 
   /** Whether the kind that is asked for, if any, agrees with it. */

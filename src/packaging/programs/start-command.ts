@@ -55,7 +55,7 @@ export function withInstalledPrograms(directory: string, command: readonly strin
 }
 
 /** The command for a line of a script or of a Procfile. Heroku runs the latter in bash. */
-export function shell(directory: string, line: string, isOfProcfile = false): readonly string[] {
+export function shell(directory: string, line: string, prefersBash = false): readonly string[] {
   const run = rewritten(line, (words) => {
     const [program = ''] = words;
     const start = hasFixedPort(directory, line, words)
@@ -69,7 +69,7 @@ export function shell(directory: string, line: string, isOfProcfile = false): re
   return [
     'sh',
     '-c',
-    `${searchPath(directory)}; ${isOfProcfile && mayNeedBash(line) ? preferringBash(whole) : whole}`,
+    `${searchPath(directory)}; ${prefersBash && mayNeedBash(line) ? preferringBash(whole) : whole}`,
   ];
 }
 

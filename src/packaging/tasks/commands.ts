@@ -19,6 +19,8 @@ export interface TaskRequest {
   readonly counted?: readonly string[] | undefined;
   /** The Procfile applies only if the key `procfile` is true. */
   readonly isProcfileOptIn?: boolean;
+  /** The function has the default `procfileRules`, whatever its release. */
+  readonly keepsProcfileRules?: boolean;
 }
 
 export interface Tasks {
@@ -32,6 +34,8 @@ export interface PackagedTasks extends Tasks, Pick<TaskRequest, 'counted'> {
   readonly web: boolean | undefined;
   /** The names of the Procfile's commands that may need bash. */
   readonly inBash?: readonly string[];
+  /** The function lacks the default `procfileRules`. */
+  readonly hasOlderRules?: true;
 }
 
 export function tasksOf(

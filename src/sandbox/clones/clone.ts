@@ -10,6 +10,7 @@ import type { Enclosure, SandboxProcess } from '../process/place.ts';
 import { textOf } from '../../os/kernel-files.ts';
 import { stopGroup } from '../process/stopping.ts';
 import type { CloneAddress, CloneGroup } from './site.ts';
+import type { ChildSignals } from '../process/child-signals.ts';
 
 /** Of /proc/PID/stat, counted from the state, which follows the name (proc_pid_stat(5)). */
 const EXIT_STATUS_FIELD = 49;
@@ -93,10 +94,10 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     this.#parts.group.thaw();
   }
 
-  signal(signal: NodeJS.Signals, allAfterMs?: number): void {
+  signal(signal: NodeJS.Signals, children?: ChildSignals): void {
     if (this.#hasExited) return;
     this.thaw();
-    if (signal !== 'SIGKILL') return void stopGroup(this.pid, () => this.#hasExited, allAfterMs);
+    if (signal !== 'SIGKILL') return void stopGroup(this.pid, () => this.#hasExited, children);
     this.#wasKilled = true;
     this.#parts.group.kill();
     this.replies.resume();

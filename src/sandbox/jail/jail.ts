@@ -33,6 +33,7 @@ import { startRuntime } from './runtime-start.ts';
 import { writeJailSecrets } from './secret-files.ts';
 import { stopBelowInit, stopImage, stopInGvisor, type JailStop } from './stop-jail.ts';
 import { writtenFiles } from './written-files.ts';
+import type { ChildSignals } from '../process/child-signals.ts';
 
 /** Where the function's files are, inside. */
 /** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
@@ -337,7 +338,7 @@ export class Jail implements Place {
     this.#freezer?.thaw();
   }
 
-  signal(wanted: NodeJS.Signals, allAfterMs?: number): void {
+  signal(wanted: NodeJS.Signals, children?: ChildSignals): void {
     this.thaw();
     const signal = wanted === 'SIGTERM' ? this.#stopSignal : wanted;
     if (signal === 'SIGKILL') this.#wasKilled = true;
@@ -345,7 +346,7 @@ export class Jail implements Place {
     const first = this.#first;
     // Before there is one, the runtime's process group is all there is.
     if (first === undefined || signal === 'SIGKILL') send(first ?? -this.#runtime.pid, signal);
-    else if (!this.#isStopping) void this.#stop(first, { signal, allAfterMs, isOver: () => this.#isOver });
+    else if (!this.#isStopping) void this.#stop(first, { signal, children, isOver: () => this.#isOver });
   }
 
   #stop(first: number, stop: JailStop): Promise<void> {

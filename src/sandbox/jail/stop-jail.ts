@@ -2,12 +2,12 @@
 import { systemClock } from '../../adapters/system/clock.ts';
 import { until } from '../../lib/waiting.ts';
 import { childrenOf, groupOf, hasDefaultAction, send } from '../process/proc.ts';
-import { treesAt, treesIn } from '../process/process-tree.ts';
+import { descendantsOf, treesAt, treesIn } from '../process/process-tree.ts';
 import { programsAt, stopProcesses, type Stoppable } from '../process/stopping.ts';
 
 const POLLING = { everyMs: 50 };
 
-export interface JailStop extends Pick<Stoppable, 'isOver' | 'allAfterMs'> {
+export interface JailStop extends Pick<Stoppable, 'isOver' | 'children'> {
   readonly signal: NodeJS.Signals;
 }
 
@@ -27,7 +27,8 @@ export async function stopInGvisor(
   runsc: (...words: readonly string[]) => Promise<string>,
   { signal, ...stop }: JailStop,
 ): Promise<void> {
-  await runsc('kill', id, signal);
+  const isForAll = !hasInit && stop.children?.rule === 'at-once';
+  await runsc('kill', ...(isForAll ? ['--all'] : []), id, signal);
   if (!hasInit) return;
   await stopProcesses({
     roots: async () => treesIn(await runsc('ps', id)).flatMap((init) => init.children()),
@@ -40,11 +41,11 @@ export async function stopInGvisor(
 export async function stopImage(
   first: number,
   kill: () => void,
-  { signal, isOver }: JailStop,
+  { signal, isOver, children }: JailStop,
 ): Promise<void> {
-  const programs = treesAt([first], signal)
-    .flatMap(programsAt)
-    .filter(({ pid }) => pid !== first);
+  const all = treesAt([first], signal).flatMap(programsAt);
+  if (children?.rule === 'at-once') for (const { pid } of all.flatMap(descendantsOf)) send(pid, signal);
+  const programs = all.filter(({ pid }) => pid !== first);
   // The shell of `serve & tail -f log` would exit with `tail`.
   const handling = programs.filter(({ handles }) => handles);
   const awaited = handling.length > 0 ? handling : programs;

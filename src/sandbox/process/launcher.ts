@@ -20,6 +20,7 @@ import { startTimeout } from './start-timeout.ts';
 import { SharedLimitWatch } from './shared-limit-watch.ts';
 import type { StemCells } from './stem-cells.ts';
 import { runTask } from './task-start.ts';
+import type { ChildRule } from './child-signals.ts';
 
 /** A running sandbox. */
 export interface Running extends StartingClone {
@@ -31,7 +32,7 @@ export interface Running extends StartingClone {
   /** Undefined: it is starting. */
   started?: StartedSandbox;
   isPaused?: boolean;
-  sparesChildren?: boolean;
+  childRule?: ChildRule;
   /** The check of readiness has ended it, so its start begins again, and no exit is reported. */
   isRepeated?: boolean;
 }

@@ -13,6 +13,7 @@ import type { PortUse } from './connected-ports.ts';
 import type { PortChoice } from './port-choice.ts';
 import type { PortCursor, PortRange } from './ports.ts';
 import type { Terminal } from './terminal.ts';
+import type { ChildSignals } from './child-signals.ts';
 
 export interface PlaceOptions {
   /** The worker's own. */
@@ -146,7 +147,7 @@ export interface Enclosure {
   /** Also cancels a freeze that has not finished. */
   thaw(): void;
   /** SIGKILL ends all its processes; SIGTERM follows stopping.ts. */
-  signal(signal: NodeJS.Signals, allAfterMs?: number): void;
+  signal(signal: NodeJS.Signals, children?: ChildSignals): void;
   /** Whether processes that {@link signal} reaches have outlived the first one. Undefined: none can. */
   hasProcesses?(): boolean;
   /** Reports connections that the place has refused, for the function's log. */

@@ -20,6 +20,7 @@ import { PortCursor } from './ports.ts';
 import { isGroupAlive, pidsBy, send } from './proc.ts';
 import { writeSecretFiles } from './secrets.ts';
 import { stopGroup } from './stopping.ts';
+import type { ChildSignals } from './child-signals.ts';
 
 const EVERYWHERE = '0.0.0.0';
 
@@ -213,11 +214,11 @@ class PlainPlace implements Place {
     this.#stopped = undefined;
   }
 
-  signal(signal: NodeJS.Signals, allAfterMs?: number): void {
+  signal(signal: NodeJS.Signals, children?: ChildSignals): void {
     const pid = this.#child?.pid;
     if (pid === undefined) return;
     if (signal !== 'SIGTERM') return send(-pid, signal);
-    if (!this.#isStopping) void stopGroup(pid, () => this.#isOver, allAfterMs);
+    if (!this.#isStopping) void stopGroup(pid, () => this.#isOver, children);
     this.#isStopping = true;
   }
 

@@ -13,7 +13,6 @@ import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { QUEUE_STAGE, type StartStage } from '../../core/model/sandbox.ts';
 import type { HostMemory } from '../../core/worker/types.ts';
-import { hasDefault } from '../../lib/defaults.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import type {
   LogLine,
@@ -24,6 +23,7 @@ import type {
   StartRequest,
 } from '../../ports/sandbox-driver.ts';
 import { Templates } from '../clones/templates.ts';
+import { childRuleOf } from './child-signals.ts';
 import { commonEnvironment } from './environment.ts';
 import { Launcher, type Running } from './launcher.ts';
 import { maskOf, type Mask } from './masking.ts';
@@ -43,7 +43,7 @@ const START_TIMEOUT_MS = 10_000;
 const IN_USE_POLL_MS = 50;
 /** The part of a drain's grace that is left for a program's own work at SIGTERM, or for the closing of sockets. */
 const LAST_WORD_MS = 1_000;
-/** The part of the grace for the children of a program with older defaults (SG5). */
+/** The last part of the grace, in which a program's remaining children are logged or signaled (SG5). */
 const CHILDREN_MS = 3_000;
 const REPEATED =
   'baton: the check OPTIONS * ended the server, so it starts again without it; the key ready names a path to check instead';
@@ -159,7 +159,7 @@ export class ProcessDriver implements SandboxDriver {
 
   async #attempt(request: StartRequest, running: Running): Promise<StartedSandbox> {
     const { lifecycle, ended } = running;
-    running.sparesChildren = hasDefault(request.spec.defaults, 'sparedChildren');
+    running.childRule = childRuleOf(request.spec, request.task !== undefined);
     try {
       const pid = (): number | undefined => lifecycle.pid ?? this.#templates.loaderOf(request);
       const queuedMs = await Promise.race([this.#gate.enter(request, pid), ended]);
@@ -221,9 +221,13 @@ export class ProcessDriver implements SandboxDriver {
     running.place?.thaw();
     running.lifecycle.endAfter(graceMs);
     const { clock } = this.#options;
-    const allAtMs = clock.now() + graceMs - Math.min(CHILDREN_MS, graceMs / 10);
+    const lateAtMs = clock.now() + graceMs - Math.min(CHILDREN_MS, graceMs / 10);
     const stop = (): void =>
-      running.lifecycle.signal('SIGTERM', running.sparesChildren ? undefined : allAtMs - clock.now());
+      running.lifecycle.signal('SIGTERM', {
+        rule: running.childRule ?? 'never',
+        lateMs: lateAtMs - clock.now(),
+        log: (line) => running.lifecycle.log('stderr', line),
+      });
     if (running.shim !== undefined) running.shim.send({ kind: 'drain', isInUse, withinMs, graceMs });
     else if (isInUse) void this.#endUnused(running, withinMs, stop);
     else stop();

@@ -1,10 +1,13 @@
 /** The processes of a sandbox, from Linux' /proc or from the table that `ps` prints. */
 import { readlinkSync } from 'node:fs';
+import { basename } from 'node:path';
 import { textOf } from '../../os/kernel-files.ts';
 import { childrenOf, groupOf, hasDefaultAction } from './proc.ts';
 
 export interface TreeProcess {
   readonly pid: number;
+  /** Its process group, if that is known. */
+  readonly group?: number | undefined;
   /** Its arguments, with NUL between them. */
   readonly line: string;
   /** It handles or ignores the signal. */
@@ -15,12 +18,18 @@ export interface TreeProcess {
   readonly children: () => readonly TreeProcess[];
 }
 
+export const nameOf = ({ line }: TreeProcess): string => basename(line.split('\0', 1)[0] ?? '');
+
+export const descendantsOf = (one: TreeProcess): TreeProcess[] =>
+  one.children().flatMap((child) => [child, ...descendantsOf(child)]);
+
 /** Leaves out the processes that have ended. */
 export function treesAt(pids: readonly number[], signal: NodeJS.Signals): TreeProcess[] {
   return pids
     .filter((pid) => groupOf(pid) !== undefined)
     .map((pid) => ({
       pid,
+      group: groupOf(pid),
       line: textOf(`/proc/${pid}/cmdline`),
       handles: !hasDefaultAction(pid, signal),
       input: pipeAt(pid, 0),

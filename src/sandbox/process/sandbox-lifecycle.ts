@@ -12,6 +12,7 @@ import type { Mask } from './masking.ts';
 import type { Enclosure, Hints, SandboxProcess } from './place.ts';
 import { DISCARDED } from '../../core/model/task.ts';
 import { shortened } from '../../lib/text.ts';
+import type { ChildSignals } from './child-signals.ts';
 
 /** How long to wait for output that a process outside the sandbox still holds open. */
 const LAST_WORDS_MS = 500;
@@ -125,8 +126,8 @@ export class SandboxLifecycle {
     return until(systemClock, () => !this.#isShuttingDown(), { everyMs: SHUTDOWN_POLL_MS });
   }
 
-  signal(signal: NodeJS.Signals, allAfterMs?: number): void {
-    this.#place?.signal(signal, allAfterMs);
+  signal(signal: NodeJS.Signals, children?: ChildSignals): void {
+    this.#place?.signal(signal, children);
   }
 
   /** Kills it at once, for what it did. */

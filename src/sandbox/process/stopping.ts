@@ -5,15 +5,15 @@
  *   SG2  a child gets it when its parent has exited;
  *   SG3  the reader of a program's output gets none: the `tee` of `serve | tee` ends when its input does;
  *   SG4  a shell with a trap is a real program. A command in its foreground defers the trap, so children with a handler get the signal later;
- *   SG5  a program with older defaults may wait for children that it never signals, so these get it shortly before the kill.
+ *   SG5  the key `signalChildren` and older defaults send it to the children of a running program too (child-signals.ts).
  */
 import { execFile } from 'node:child_process';
-import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { until } from '../../lib/waiting.ts';
+import { childSteps, type ChildSignals } from './child-signals.ts';
 import { rootsOfGroup, send } from './proc.ts';
-import { treesAt, treesIn, type TreeProcess } from './process-tree.ts';
+import { nameOf, treesAt, treesIn, type TreeProcess } from './process-tree.ts';
 
 const SHELL = /^(?:a|ba|da|k|z)?sh$/;
 /** They run a script in a shell, and signal at most that shell. npm replaces its arguments by one title. */
@@ -32,13 +32,10 @@ export interface Stoppable {
   readonly signal: (pid: number) => unknown;
   readonly isOver: () => boolean;
   /** SG5. Undefined: never. */
-  readonly allAfterMs?: number | undefined;
+  readonly children?: ChildSignals | undefined;
 }
 
-const nameOf = ({ line }: TreeProcess): string => basename(line.split('\0', 1)[0] ?? '');
 const isShell = (one: TreeProcess): boolean => SHELL.test(nameOf(one));
-const descendantsOf = (one: TreeProcess): TreeProcess[] =>
-  one.children().flatMap((child) => [child, ...descendantsOf(child)]);
 
 function isLauncher(one: TreeProcess): boolean {
   if (IMAGE_INIT.test(nameOf(one))) return one.children().some(isLauncher);
@@ -68,14 +65,9 @@ function readersAmong(all: readonly TreeProcess[]): TreeProcess[] {
 }
 
 /** Resolves when the sandbox has ended. */
-export async function stopProcesses({
-  roots,
-  signal,
-  isOver,
-  allAfterMs = Infinity,
-}: Stoppable): Promise<void> {
+export async function stopProcesses({ roots, signal, isOver, children }: Stoppable): Promise<void> {
   const beganMs = systemClock.now();
-  let allAtMs = beganMs + allAfterMs;
+  let steps = children === undefined ? [] : childSteps(children);
   const done = new Set<number>();
   const round = async (): Promise<boolean> => {
     if (isOver()) return true;
@@ -83,8 +75,9 @@ export async function stopProcesses({
     const nowMs = systemClock.now();
     const overdue = nowMs - beganMs < TRAP_MS ? [] : recipients.filter(isShell);
     const deferred = overdue.flatMap((shell) => shell.children().flatMap(programsAt));
-    const rest = nowMs < allAtMs ? [] : recipients.flatMap(descendantsOf);
-    if (nowMs >= allAtMs) allAtMs = Infinity;
+    const due = steps.filter(({ afterMs }) => nowMs - beganMs >= afterMs);
+    steps = steps.filter((step) => !due.includes(step));
+    const rest = due.flatMap(({ take }) => take(recipients, done));
     for (const { pid } of readersAmong(recipients)) done.add(pid);
     for (const { pid } of [...recipients, ...deferred.filter(({ handles }) => handles), ...rest]) {
       if (done.has(pid)) continue;
@@ -94,15 +87,18 @@ export async function stopProcesses({
     return false;
   };
   const everyMs = (waitedMs: number): number =>
-    Math.max(MIN_POLL_MS, Math.min(MAX_POLL_MS, waitedMs / 4, allAtMs - systemClock.now()));
+    Math.max(
+      MIN_POLL_MS,
+      Math.min(MAX_POLL_MS, waitedMs / 4, ...steps.map(({ afterMs }) => afterMs - waitedMs)),
+    );
   await until(systemClock, round, { everyMs });
 }
 
 /** For a sandbox that is a process group of this host. */
-export function stopGroup(group: number, isOver: () => boolean, allAfterMs?: number): Promise<void> {
+export function stopGroup(group: number, isOver: () => boolean, children?: ChildSignals): Promise<void> {
   const roots = (): ReturnType<Stoppable['roots']> =>
     process.platform === 'linux' ? treesAt(rootsOfGroup(group), 'SIGTERM') : listedGroup(group);
-  return stopProcesses({ roots, signal: (pid) => send(pid, 'SIGTERM'), isOver, allAfterMs });
+  return stopProcesses({ roots, signal: (pid) => send(pid, 'SIGTERM'), isOver, children });
 }
 
 /** For systems without /proc. */

@@ -80,6 +80,7 @@ it.each([
   [5, { keepPausedMs: 0 }],
   [8, { clone: true }],
   [9, { clone: true, allowSharedRandomness: true }],
+  [11, { signalChildren: false }],
   [9, { packaging: '{}' }],
   [9, { runtime: 'javascript', entry: 'index.mjs', interpreter: 'bin/node' }],
   [9, { release: 'migrate' }],

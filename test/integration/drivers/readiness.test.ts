@@ -176,17 +176,37 @@ describe.concurrent('a server behind a shell', () => {
     expect(roots.map((root) => [root.pid, root.children().length])).toEqual([[pid, 1]]);
   });
 
+  /** A server that waits for a child, and never signals it. */
+  const waitingFor = (code: string) =>
+    nodeProgram(`process.on('SIGTERM', () => {});
+      const child = (await import('node:child_process')).spawn('sh', ${JSON.stringify(['-c', `${code}; echo; read line`])});
+      child.on('exit', (status, signal) => signal === 'SIGKILL' || (console.log('child:', signal ?? status), process.exit()));
+      await new Promise((resolve) => child.stdout.once('data', resolve));`);
+  const HANDLER = 'trap "exit 7" TERM';
+
   test.each([
-    ['0.5', 'SIGTERM'],
-    ['0.6', ''],
-  ])('with the defaults of %s, a child that it never stops ends with %j', async (defaults, log) => {
-    const waiting = nodeProgram(`process.on('SIGTERM', () => {});
-      (await import('node:child_process')).spawn('cat').on('exit', (_, signal) => signal === 'SIGTERM' && console.log(signal));`);
-    const { id } = await bench.start(waiting, { ...RUN_NODE_PROGRAM, defaults });
+    ['at once with signalChildren', { defaults: '0.6', signalChildren: true }, 'true', /^child: SIGTERM$/],
+    [
+      'soon with older defaults, if it handles it',
+      { defaults: '0.5' },
+      HANDLER,
+      /signalChildren=false.*\nchild: 7$/,
+    ],
+  ])('has a child that gets SIGTERM %s', async (_when, keys, code, log) => {
+    const { id } = await bench.start(waitingFor(code), { ...RUN_NODE_PROGRAM, ...keys });
+    bench.driver.drain(id, 600_000);
+    expect((await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT)).log).toMatch(log);
+  });
+
+  test.each([
+    [{ defaults: '0.5' }, /signalChildren=true.*\nchild: SIGTERM$/],
+    [{ defaults: '0.6' }, /will be killed.*signalChildren=true$/],
+  ])('with %j, logs a child that runs until the end of the grace period', async (keys, log) => {
+    const { id } = await bench.start(waitingFor('true'), { ...RUN_NODE_PROGRAM, ...keys });
     bench.driver.drain(id, 1_000);
     // A second drain moves the kill, so that a slow machine cannot miss the signal.
     bench.driver.drain(id, 4_000);
-    expect(await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT)).toMatchObject({ log });
+    expect((await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT)).log).toMatch(log);
   });
 
   test('is killed after the grace period', async () => {

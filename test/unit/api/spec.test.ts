@@ -61,6 +61,7 @@ const everything: FunctionDocument = {
   keepPausedMs: 3_600_000,
   clone: true,
   allowSharedRandomness: true,
+  signalChildren: true,
   packaging: '{"kind":"dockerfile"}',
   timeoutMs: 1,
   queueTimeoutMs: 2,

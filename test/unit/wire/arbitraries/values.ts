@@ -120,6 +120,7 @@ const laterKeys = fc.record(
     keepPausedMs: fc.nat(),
     clone: fc.boolean(),
     allowSharedRandomness: fc.boolean(),
+    signalChildren: fc.boolean(),
     interpreter: text,
   },
   { requiredKeys: [] },

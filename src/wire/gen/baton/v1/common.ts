@@ -178,6 +178,7 @@ export interface SandboxSpec {
   readonly keepPausedMs?: number | undefined;
   readonly clone?: boolean | undefined;
   readonly allowSharedRandomness?: boolean | undefined;
+  readonly signalChildren?: boolean | undefined;
   readonly interpreter?:
     | string
     | undefined;
@@ -1286,6 +1287,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     keepPausedMs: undefined,
     clone: undefined,
     allowSharedRandomness: undefined,
+    signalChildren: undefined,
     interpreter: undefined,
     parts: [],
     defaults: undefined,
@@ -1363,6 +1365,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.allowSharedRandomness !== undefined) {
       writer.uint32(5048).bool(message.allowSharedRandomness);
+    }
+    if (message.signalChildren !== undefined) {
+      writer.uint32(8240).bool(message.signalChildren);
     }
     if (message.interpreter !== undefined) {
       writer.uint32(6090).string(message.interpreter);
@@ -1579,6 +1584,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.allowSharedRandomness = reader.bool();
+            continue;
+          }
+          case 1030: {
+            if (tag !== 8240) {
+              break;
+            }
+
+            message.signalChildren = reader.bool();
             continue;
           }
           case 761: {

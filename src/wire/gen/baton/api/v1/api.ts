@@ -352,6 +352,10 @@ export interface FunctionDocument {
   readonly allowSharedRandomness?:
     | boolean
     | undefined;
+  /** Whether the stop signal also goes to the children of a running program. Absent: it depends on `defaults`. */
+  readonly signalChildren?:
+    | boolean
+    | undefined;
   /** The kind of project and the build flags of the deployment. Only the command line reads it. */
   readonly packaging?:
     | string
@@ -4943,6 +4947,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     keepPausedMs: undefined,
     clone: undefined,
     allowSharedRandomness: undefined,
+    signalChildren: undefined,
     packaging: undefined,
     defaults: undefined,
     interpreter: undefined,
@@ -5100,6 +5105,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.allowSharedRandomness !== undefined) {
       writer.uint32(5048).bool(message.allowSharedRandomness);
+    }
+    if (message.signalChildren !== undefined) {
+      writer.uint32(8240).bool(message.signalChildren);
     }
     if (message.packaging !== undefined) {
       writer.uint32(6082).string(message.packaging);
@@ -5537,6 +5545,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.allowSharedRandomness = reader.bool();
+            continue;
+          }
+          case 1030: {
+            if (tag !== 8240) {
+              break;
+            }
+
+            message.signalChildren = reader.bool();
             continue;
           }
           case 760: {
