@@ -6,6 +6,8 @@ export interface WantedCode {
   readonly parts?: readonly Digest[] | undefined;
   /** Identifies the sandbox's revision. Revisions share no writable tree, even if their code is the same. */
   readonly revision?: string;
+  /** It may take over a tree that sandboxes wrote to under release 0.5 or earlier. */
+  readonly inherits?: boolean;
   /** No start waits for it. */
   readonly isBackground?: boolean;
   /** Receives one line, again and again while the work goes on. */
@@ -53,6 +55,8 @@ export interface UnpackedArtifacts {
   onSandbox(directory: string, became: SandboxEvent): void;
   /** Does nothing while a sandbox uses it. */
   forget(digest: Digest): Promise<void>;
+  /** Syncs the trees that sandboxes may have written to, so that the next process keeps them. */
+  close?(): Promise<void>;
   /** From now on, unused code is removed whenever the disk is short or the cache is over its budget. */
   watchDisk?(onRemoved: (digest: Digest) => void): void;
 }

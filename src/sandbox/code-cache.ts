@@ -82,6 +82,10 @@ export class CodeCache implements UnpackedArtifacts {
     await Promise.all([this.#parts.artifacts.forget(digest), this.#parts.images.forget(digest)]);
   }
 
+  close(): Promise<void> {
+    return this.#parts.artifacts.close();
+  }
+
   watchDisk(onRemoved: (digest: Digest) => void): void {
     this.#onRemoved = onRemoved;
     const later = (): void =>
@@ -99,15 +103,17 @@ export class CodeCache implements UnpackedArtifacts {
   }
 
   async #evict(wantedBytes: number): Promise<void> {
-    const { space, logger } = this.#parts;
+    const { artifacts, space, logger } = this.#parts;
     const tried = new Set<Digest>();
     for (;;) {
       const cached = this.#cached().filter(({ digest }) => !tried.has(digest));
       const digest = nextEviction(cached, space(), wantedBytes);
       if (digest === undefined) return;
-      tried.add(digest);
-      this.#onRemoved(digest);
-      await this.forget(digest);
+      if (!(await artifacts.forgetCopy(digest))) {
+        tried.add(digest);
+        this.#onRemoved(digest);
+        await this.forget(digest);
+      }
       logger.info({ digest }, 'cached code removed to free disk space');
     }
   }

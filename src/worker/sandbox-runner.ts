@@ -1,4 +1,5 @@
 /** Starts, pauses and resumes sandboxes through the driver, with their artifacts and logs, and passes the results to the worker's core. */
+import { hasDefault } from '../lib/defaults.ts';
 import { BatonError, explain } from '../lib/errors.ts';
 import type { SandboxId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
@@ -65,9 +66,14 @@ export class SandboxRunner {
       if (needsIsolation(spec) && !driver.isolates)
         throw new BatonError('unsupported', `this worker does not isolate functions: ${driver.isolation}`);
       if (driver.needsArtifacts) {
-        const revision = `${name} ${number}`;
+        const inherits = !hasDefault(spec.defaults, 'ownDirectory');
+        const revision = inherits ? name : `${name} ${number}`;
         const wanted = wantedOf(codeOf(spec), (text) => this.#progress(sandbox, text));
-        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, { revision, ...wanted });
+        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, {
+          revision,
+          inherits,
+          ...wanted,
+        });
         this.#directories.set(sandbox, artifactDir);
         core.onArtifact(spec.artifact);
       }

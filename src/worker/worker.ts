@@ -396,6 +396,7 @@ export class Worker {
     await this.#ports.driver.close();
     this.#runner?.runs.close();
     await this.#keeper?.close();
+    await this.#ports.artifacts.close?.();
   }
 
   /** Reports that the worker is leaving, and waits: requests come until every data plane has applied that. */

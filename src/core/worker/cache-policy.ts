@@ -2,6 +2,7 @@
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 
+/** One stored copy. Without jails, an artifact may have several. */
 export interface CachedCode {
   readonly digest: Digest;
   readonly bytes: number;
@@ -21,11 +22,11 @@ export interface SharedFiles {
 export function chargeShared(
   cached: readonly (CachedCode & { readonly shared: readonly SharedFiles[] })[],
 ): readonly CachedCode[] {
-  const lastUsers = new Map<string, Digest>();
+  const lastUsers = new Map<string, CachedCode>();
   const inOrder = cached.toSorted((a, b) => Number(a.isInUse) - Number(b.isInUse) || a.usedMs - b.usedMs);
-  for (const { digest, shared } of inOrder) for (const { id } of shared) lastUsers.set(id, digest);
-  return cached.map(({ shared, ...code }) => {
-    const charged = shared.filter(({ id }) => lastUsers.get(id) === code.digest);
+  for (const user of inOrder) for (const { id } of user.shared) lastUsers.set(id, user);
+  return cached.map(({ shared, ...code }, at) => {
+    const charged = shared.filter(({ id }) => lastUsers.get(id) === cached[at]);
     return { ...code, bytes: charged.reduce((sum, { bytes }) => sum + bytes, code.bytes) };
   });
 }

@@ -4,15 +4,13 @@
  * A directory is synced in the background, and a restart keeps it only if that has finished.
  * A small artifact is stored as an archive first. Others are assembled from their parts (assembly.ts), and only their trees are kept.
  */
-import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { access, mkdtemp, rename } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { chargeShared, type CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
-import { isDigest, type Digest } from '../../lib/ids.ts';
+import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { syncPath } from '../../os/sync-tree.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../../ports/artifact-store.ts';
 import type { Logger } from '../../ports/system.ts';
@@ -28,9 +26,8 @@ import { FetchProgress } from './fetch-progress.ts';
 import { PartIndex } from './part-index.ts';
 import { removeTree } from './remove-tree.ts';
 import { isMarkedSynced, removeMark, syncAndMark } from './synced-mark.ts';
+import { measureTree, ownerId, Trees, UNPACKING, type StoredTree, type TreeSize } from './trees.ts';
 
-/** Prefix of directories that are being unpacked or removed; a restart deletes them. */
-const UNPACKING = 'unpacking-';
 /** An artifact whose starts fail is unpacked anew at most this often. */
 const PROBATION_MS = 300_000;
 /** Most directories of one artifact and revision that are in use at the same time. */
@@ -39,18 +36,15 @@ const MOST_COPIES = 3;
 const DISK_FACTOR = 5;
 /** The cold start has the disk first. */
 const SYNC_AFTER_MS = 500;
+/** A sync fails if a sandbox removes a file meanwhile. */
+const SYNC_ATTEMPTS = 3;
 
-/** A directory with an unpacked artifact. */
-interface Place {
+interface Order {
   readonly digest: Digest;
-  /** Sandboxes that run there or are being started. */
-  sandboxes: number;
-  /** A start that fails before this time is the function's own fault. A successful start resets it. */
-  suspectFromMs: number;
-  /** The only one whose sandboxes may write there. Empty: one of an earlier process. */
-  revision?: string | undefined;
-  /** No further sandbox starts there. */
-  isGivenUp?: boolean;
+  readonly sources: readonly string[];
+  readonly wanted: WantedArtifact | undefined;
+  readonly progress: FetchProgress;
+  readonly makeRoom: MakeRoom | undefined;
 }
 
 export interface ArtifactCacheOptions {
@@ -71,19 +65,13 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #owner: number | undefined;
   readonly #logger: Logger | undefined;
   readonly #index: PartIndex;
-  readonly #inFlight = new Map<
-    Digest,
-    { readonly work: Promise<string>; readonly progress: FetchProgress }
-  >();
+  readonly #inFlight = new Map<Digest, { readonly work: Promise<void>; readonly progress: FetchProgress }>();
   /** Artifacts that are being removed: a new request for one waits for that. */
   readonly #leaving = new Map<Digest, Promise<void>>();
-  /** By directory. */
-  readonly #places = new Map<string, Place>();
-  /** Fresh directories of artifacts whose first directory may be damaged, or belongs to another revision. */
-  readonly #renewed = new Map<Digest, string>();
-  #renewedMs = 0;
-  /** Of each artifact on the disk. The index has the size of an assembled tree; that of another is an estimate after a restart. */
-  readonly #usage = new Map<Digest, { readonly bytes: number; usedMs: number }>();
+  readonly #trees: Trees;
+  /** The sizes of the stored archives. */
+  readonly #archives = new Map<Digest, number>();
+  readonly #unsynced = new Set<StoredTree>();
   /** One sync at a time, so that a slow disk does not occupy the thread pool. */
   #syncing: Promise<void> = Promise.resolve();
 
@@ -101,78 +89,84 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#owner = options.owner;
     this.#logger = options.logger;
     this.#index = new PartIndex(`${directory}-parts`, this.#isReadOnly);
-    mkdirSync(directory, { recursive: true });
-    this.#settle();
-    for (const { digest, bytes } of store.list()) this.#usage.set(digest, { bytes, usedMs: 0 });
-    for (const name of readdirSync(directory)) {
-      const path = join(directory, name);
-      // A directory that cannot be removed only takes space; the next start tries again.
-      if (name.startsWith(UNPACKING)) removeTree(path).catch(() => undefined);
-      else if (isDigest(name)) this.#adopt(name, path);
-    }
+    this.#trees = new Trees(directory);
+    for (const { digest, bytes } of store.list()) this.#archives.set(digest, bytes);
+    for (const tree of this.#trees.all()) this.#adopt(tree);
     this.#index.prune();
+    void this.#measure(this.#trees.all().filter(({ shared }) => shared.length === 0));
   }
 
   /** After a power failure, a directory that was not synced may have empty files. It is unpacked again, from its archive or a replica. */
-  #adopt(digest: Digest, directory: string): void {
-    const stat = statSync(directory);
-    this.#usage.set(digest, { bytes: DISK_FACTOR * this.#store.bytesOf(digest), usedMs: stat.mtimeMs });
-    if (isMarkedSynced(stat) && this.#index.adopt(digest, directory)) {
-      if (!this.#isReadOnly) this.#placeOf(digest).revision = '';
-      return;
-    }
-    if (!this.#store.has(digest)) this.#usage.delete(digest);
-    // The index is about to forget why this tree is unusable.
-    removeMark(directory, stat);
-    this.#renew(digest);
-    this.#discard(directory).catch(() => undefined);
+  #adopt(tree: StoredTree): void {
+    const { digest, path, owner } = tree;
+    const stat = statSync(path);
+    const isSynced = isMarkedSynced(stat);
+    const isIndexed = isSynced && this.#index.adopt(digest, path);
+    const isAnonymous = !this.#isReadOnly && owner === undefined;
+    tree.bytes = DISK_FACTOR * (this.#archives.get(digest) ?? 0);
+    Object.assign(tree, this.#index.sizeOf(digest));
+    // Release 0.5 kept all archives, and marked no directory.
+    if (isAnonymous && !isSynced && this.#archives.has(digest)) tree.state = 'inherited';
+    else if (owner === undefined ? !isIndexed : !isSynced || this.#isReadOnly) {
+      // The index is about to forget why this tree is unusable.
+      removeMark(path, stat);
+      this.#discard(tree);
+    } else if (isAnonymous) tree.state = 'anonymous';
   }
 
-  #renew(digest: Digest): void {
-    // Names sort by age, also across restarts.
-    this.#renewedMs = Math.max(Date.now(), this.#renewedMs + 1);
-    this.#renewed.set(digest, join(this.#directory, `${digest}.${this.#renewedMs}`));
+  async #measure(trees: readonly StoredTree[]): Promise<void> {
+    for (const tree of trees) tree.bytes = (await measureTree(tree.path)) || tree.bytes;
   }
 
-  #syncLater(digest: Digest, directory: string): void {
-    // After a failure the directory has no mark, so the next start replaces it.
-    const sync = (): Promise<void> =>
-      this.#index
-        .sync(digest)
-        .then(() => syncAndMark(directory))
-        .catch(() => undefined);
-    setTimeout(() => void (this.#syncing = this.#syncing.then(sync)), SYNC_AFTER_MS).unref();
+  /** If the removal fails, the next start of the worker tries again. */
+  #discard(tree: StoredTree): void {
+    this.#trees.remove(tree).catch(() => undefined);
   }
 
-  /** At the start, before any sandbox runs: the latest directory of each artifact replaces the earlier ones. */
-  #settle(): void {
-    for (const name of readdirSync(this.#directory).sort()) {
-      const [digest = '', renewal] = name.split('.');
-      if (!isDigest(digest) || renewal === undefined) continue;
-      const directory = join(this.#directory, digest);
-      if (existsSync(directory)) renameSync(directory, join(this.#directory, `${UNPACKING}${name}`));
-      renameSync(join(this.#directory, name), directory);
-    }
+  #syncLater(tree: StoredTree): void {
+    this.#unsynced.add(tree);
+    setTimeout(() => this.#queueSync(tree), SYNC_AFTER_MS).unref();
+  }
+
+  #queueSync(tree: StoredTree): void {
+    if (this.#unsynced.delete(tree)) this.#syncing = this.#syncing.then(() => this.#sync(tree));
+  }
+
+  async #sync(tree: StoredTree): Promise<void> {
+    for (let attempt = 0; attempt < SYNC_ATTEMPTS && this.#trees.at(tree.path) === tree; attempt++)
+      try {
+        await this.#index.sync(tree.digest);
+        return await syncAndMark(tree.path);
+      } catch {
+        // A directory without a mark is replaced after a restart.
+      }
+  }
+
+  async close(): Promise<void> {
+    if (this.#isReadOnly) return;
+    for (const tree of this.#unsynced) this.#queueSync(tree);
+    await this.#syncing;
   }
 
   held(): readonly Digest[] {
-    return this.cached()
-      .toSorted((a, b) => a.usedMs - b.usedMs)
-      .map(({ digest }) => digest);
+    const inOrder = this.cached().toSorted((a, b) => a.usedMs - b.usedMs);
+    return [...new Set(inOrder.map(({ digest }) => digest))];
   }
 
+  /** One row for each directory, and for each archive without one. */
   cached(): readonly CachedCode[] {
+    const packed = [...this.#archives.keys()]
+      .filter((digest) => this.#trees.of(digest).length === 0)
+      .map((digest) => ({ digest, bytes: 0, usedMs: 0, sandboxes: 0, shared: [] }));
     return chargeShared(
-      [...this.#usage].map(([digest, { bytes, usedMs }]) => {
-        const tree = this.#index.get(digest);
-        const shared = Object.values(tree?.parts ?? {});
-        return { digest, bytes: tree?.ownBytes ?? bytes, usedMs, isInUse: this.#isInUse(digest), shared };
-      }),
+      [...packed, ...this.#trees.all()].map(({ digest, bytes, usedMs, sandboxes, shared }) => ({
+        digest,
+        bytes,
+        usedMs,
+        isInUse: sandboxes > 0 || this.#inFlight.has(digest),
+        shared: [...shared, { id: digest, bytes: this.#archives.get(digest) ?? 0 }],
+      })),
     );
-  }
-
-  #isInUse(digest: Digest): boolean {
-    return this.#inFlight.has(digest) || (this.#places.get(this.#directoryOf(digest))?.sandboxes ?? 0) > 0;
   }
 
   async ensure(
@@ -181,98 +175,71 @@ export class ArtifactCache implements UnpackedArtifacts {
     wanted?: WantedArtifact,
     makeRoom?: MakeRoom,
   ): Promise<string> {
-    const revision = this.#isReadOnly ? undefined : wanted?.revision;
+    const owner = this.#isReadOnly || wanted?.revision === undefined ? undefined : ownerId(wanted.revision);
     for (;;) {
-      const joined = revision === undefined ? undefined : this.#join(digest, revision);
-      if (joined !== undefined) return joined;
-      const directory = await this.#share(digest, sources, wanted, makeRoom);
-      // Otherwise the directory was given up meanwhile.
-      if (directory !== this.#directoryOf(digest)) continue;
-      const place = this.#placeOf(digest);
-      if (revision !== undefined && (place.revision ?? revision) !== revision) {
-        this.#renew(digest);
-        this.#discardIfUnused(digest, directory);
+      const tree = this.#treeOf(digest, owner);
+      if (tree === undefined) {
+        await this.#share(digest, wanted, (progress) =>
+          this.#provide({ digest, sources, wanted, makeRoom, progress }, owner),
+        );
         continue;
       }
-      place.revision ??= revision;
-      place.sandboxes++;
-      return directory;
+      const { path } = tree;
+      tree.sandboxes++;
+      // A start may be renaming the tree of a prefetch.
+      if (wanted?.isBackground === true || (await isThere(path))) return path;
+      await this.#trees.remove(tree);
     }
   }
 
-  /** Adds a sandbox to the directory in which its revision runs, if another revision has the newest one. */
-  #join(digest: Digest, revision: string): string | undefined {
-    for (const [directory, place] of this.#copiesOf(digest, revision)) {
-      if (place.sandboxes === 0 || place.isGivenUp || directory === this.#directoryOf(digest)) continue;
-      place.sandboxes++;
-      return directory;
-    }
-    return undefined;
-  }
-
-  #copiesOf(digest: Digest, revision: string | undefined): readonly (readonly [string, Place])[] {
-    return [...this.#places].filter(([, place]) => place.digest === digest && place.revision === revision);
+  /** Without an owner, nothing is written there, so any tree will do. */
+  #treeOf(digest: Digest, owner: string | undefined): StoredTree | undefined {
+    return this.#trees
+      .of(digest)
+      .findLast(
+        (tree) => (owner ?? tree.owner) === tree.owner && ['usable', 'anonymous'].includes(tree.state),
+      );
   }
 
   onSandbox(directory: string, became: SandboxEvent): void {
-    const place = this.#places.get(directory);
-    if (place === undefined) return;
-    const { digest } = place;
-    const usage = this.#usage.get(digest);
-    if (usage !== undefined) usage.usedMs = Date.now();
-    if (became === 'gone') place.sandboxes--;
-    else if (became === 'template') place.sandboxes++;
-    else if (became === 'started') place.suspectFromMs = 0;
-    else if (this.#isSuspect(place)) {
-      place.isGivenUp = true;
-      if (directory === this.#directoryOf(digest)) this.#renew(digest);
-    }
-    this.#discardIfUnused(digest, directory);
+    const tree = this.#trees.at(directory);
+    if (tree === undefined) return;
+    tree.usedMs = Date.now();
+    if (became === 'gone') tree.sandboxes--;
+    else if (became === 'template') tree.sandboxes++;
+    else if (became === 'started') tree.suspectFromMs = 0;
+    else if (this.#isSuspect(tree)) tree.state = 'given-up';
+    this.#discardReplaced(tree.digest);
   }
 
   /** A suspect tree stays until its successor has taken the unchanged parts from it. */
-  #discardIfUnused(digest: Digest, directory: string | undefined): void {
-    if (directory === undefined || (this.#places.get(directory)?.sandboxes ?? 0) > 0) return;
-    if (directory === this.#directoryOf(digest) || directory === this.#index.get(digest)?.root) return;
-    this.#places.delete(directory);
-    // As above: the next start tries again.
-    this.#discard(directory).catch(() => undefined);
+  #discardReplaced(digest: Digest): void {
+    for (const tree of this.#trees.of(digest).slice(0, -1))
+      if (tree.sandboxes === 0 && ['given-up', 'anonymous'].includes(tree.state)) this.#discard(tree);
   }
 
-  #isSuspect({ digest, revision, suspectFromMs }: Place): boolean {
-    return performance.now() >= suspectFromMs && this.#copiesOf(digest, revision).length < MOST_COPIES;
+  #isSuspect({ digest, owner, suspectFromMs }: StoredTree): boolean {
+    const copies = this.#trees.of(digest).filter((tree) => tree.owner === owner);
+    return performance.now() >= suspectFromMs && copies.length < MOST_COPIES;
   }
 
-  #directoryOf(digest: Digest): string {
-    return this.#renewed.get(digest) ?? join(this.#directory, digest);
-  }
-
-  #placeOf(digest: Digest): Place {
-    const directory = this.#directoryOf(digest);
-    const place = this.#places.get(directory) ?? { digest, sandboxes: 0, suspectFromMs: 0 };
-    this.#places.set(directory, place);
-    return place;
-  }
-
+  /** Waits for the running work on the artifact instead, if there is any. */
   #share(
     digest: Digest,
-    sources: readonly string[],
-    wanted?: WantedArtifact,
-    makeRoom?: MakeRoom,
-  ): Promise<string> {
+    wanted: WantedArtifact | undefined,
+    begin: (progress: FetchProgress) => Promise<void>,
+  ): Promise<void> {
     const running = this.#inFlight.get(digest);
     const progress = running?.progress ?? new FetchProgress();
     if (wanted !== undefined) progress.add(wanted);
     if (running !== undefined) return running.work;
-    const work = this.#ensure(digest, wanted?.parts, sources, progress, makeRoom).finally(() =>
-      this.#inFlight.delete(digest),
-    );
+    const work = begin(progress).finally(() => this.#inFlight.delete(digest));
     this.#inFlight.set(digest, { work, progress });
     return work;
   }
 
   async forget(digest: Digest): Promise<void> {
-    if (this.#isInUse(digest)) return;
+    if (this.#inFlight.has(digest) || this.#trees.of(digest).some(({ sandboxes }) => sandboxes > 0)) return;
     const leaving = this.#leaving.get(digest);
     if (leaving !== undefined) return leaving;
     const work = this.#remove(digest).finally(() => this.#leaving.delete(digest));
@@ -280,47 +247,55 @@ export class ArtifactCache implements UnpackedArtifacts {
     await work;
   }
 
+  /** Removes the least recently used of an artifact's idle directories. @returns false: it has none, or no other directory */
+  async forgetCopy(digest: Digest): Promise<boolean> {
+    const trees = this.#trees.of(digest);
+    const [oldest] = trees.filter(({ sandboxes }) => sandboxes === 0).sort((a, b) => a.usedMs - b.usedMs);
+    if (oldest === undefined || trees.length === 1) return false;
+    await this.#trees.remove(oldest);
+    return true;
+  }
+
   async #remove(digest: Digest): Promise<void> {
-    this.#usage.delete(digest);
-    await this.#store.remove(digest);
-    const directory = this.#directoryOf(digest);
-    this.#places.delete(directory);
-    await this.#discard(directory);
-    const suspect = this.#index.get(digest)?.root;
+    this.#archives.delete(digest);
+    const removals = this.#trees.of(digest).map((tree) => this.#trees.remove(tree));
+    await Promise.all([this.#store.remove(digest), ...removals]);
     await this.#index.remove(digest);
-    this.#discardIfUnused(digest, suspect);
   }
 
-  async #discard(directory: string): Promise<void> {
-    // Renamed first, so that a partly removed directory is never taken for a complete one.
-    const beside = join(this.#directory, `${UNPACKING}${basename(directory)}-${randomUUID()}`);
-    await rename(directory, beside).catch(() => undefined);
-    // The sync may fail on a full disk, which needs the removal most.
-    await syncPath(this.#directory).catch(() => undefined);
-    await removeTree(beside);
-  }
-
-  async #ensure(
-    digest: Digest,
-    parts: readonly Digest[] | undefined,
-    sources: readonly string[],
-    progress: FetchProgress,
-    makeRoom?: MakeRoom,
-  ): Promise<string> {
+  async #provide(order: Order, owner: string | undefined): Promise<void> {
+    const { digest, wanted } = order;
     await this.#leaving.get(digest)?.catch(() => undefined);
-    const directory = this.#directoryOf(digest);
-    if (await isThere(directory)) return directory;
+    const isFree = (tree: StoredTree): boolean =>
+      tree.state === 'inherited'
+        ? wanted?.inherits === true
+        : tree.state === 'usable' && tree.owner === undefined;
+    const tree = this.#trees.of(digest).find(isFree) ?? (await this.#create(order));
+    if (owner !== undefined) {
+      await this.#trees.assign(tree, owner).catch((cause: unknown) => {
+        this.#discard(tree);
+        throw unpackError('the artifact', cause);
+      });
+      this.#index.move(digest, tree.path);
+    }
+    this.#syncLater(tree);
+    this.#discardReplaced(digest);
+  }
+
+  async #create({ digest, sources, wanted, progress, makeRoom }: Order): Promise<StoredTree> {
+    const parts = wanted?.parts;
+    const path = this.#trees.pathForNew(digest);
+    let size: Partial<TreeSize> | undefined;
     if (parts !== undefined || (progress.bytes >= limits.slowFetchBytes && !this.#store.has(digest))) {
       await makeRoom?.(DISK_FACTOR * Math.max(0, progress.bytes - this.claim(parts ?? [])));
-      await this.#assemble(digest, directory, parts ?? [digest], sources, progress);
+      await this.#assemble(digest, path, parts ?? [digest], sources, progress);
+      size = this.#index.sizeOf(digest);
     } else {
       await makeRoom?.(DISK_FACTOR * progress.bytes);
       if (!this.#store.has(digest)) await this.#fetch(digest, sources, progress);
-      await this.#unpack(digest, directory, progress);
+      size = { bytes: await this.#unpack(digest, path, progress) };
     }
-    this.#syncLater(digest, directory);
-    this.#placeOf(digest).suspectFromMs = performance.now() + PROBATION_MS;
-    return directory;
+    return this.#trees.add(digest, path, { suspectFromMs: performance.now() + PROBATION_MS, ...size });
   }
 
   /** Marks trees with these parts as used, so that they are evicted last. @returns the packed size of the parts that need no disk space */
@@ -328,10 +303,12 @@ export class ArtifactCache implements UnpackedArtifacts {
     let bytes = 0;
     for (const part of parts) {
       const [holder] = this.#index.holdersOf(part);
-      const usage = holder && this.#usage.get(holder);
-      if (holder === undefined || usage === undefined) continue;
-      usage.usedMs = Date.now();
-      bytes += this.#index.get(holder)?.parts[part]?.packedBytes ?? 0;
+      const indexed = holder && this.#index.get(holder);
+      const tree = indexed && this.#trees.at(indexed.root);
+      const files = indexed?.parts[part];
+      if (tree === undefined || files === undefined) continue;
+      tree.usedMs = Date.now();
+      bytes += Math.min(files.packedBytes, files.bytes);
     }
     return this.#isReadOnly ? bytes : 0;
   }
@@ -344,7 +321,6 @@ export class ArtifactCache implements UnpackedArtifacts {
     progress: FetchProgress,
   ): Promise<void> {
     const beganMs = performance.now();
-    const suspect = this.#index.get(digest)?.root;
     const tree = await assemble(parts, {
       prefix: join(this.#directory, UNPACKING),
       isReadOnly: this.#isReadOnly,
@@ -361,12 +337,9 @@ export class ArtifactCache implements UnpackedArtifacts {
       await rename(tree.root, directory);
     } catch (cause) {
       await removeTree(tree.root);
-      if (!this.#usage.has(digest)) await this.#index.remove(digest);
+      if (this.#trees.of(digest).length === 0) await this.#index.remove(digest);
       throw unpackError('the artifact', cause);
-    } finally {
-      this.#discardIfUnused(digest, suspect);
     }
-    this.#usage.set(digest, { bytes: 0, usedMs: Date.now() });
     const { fetchedBytes } = tree;
     const isBackground = progress.isBackground();
     const ms = Math.round(performance.now() - beganMs);
@@ -389,17 +362,18 @@ export class ArtifactCache implements UnpackedArtifacts {
     throw notProvided(`artifact ${digest.slice(0, 12)}`, last);
   }
 
-  async #unpack(digest: Digest, directory: string, progress: FetchProgress): Promise<void> {
+  /** @returns the size of the tree */
+  async #unpack(digest: Digest, directory: string, progress: FetchProgress): Promise<number> {
     const beside = await mkdtemp(join(this.#directory, UNPACKING));
     try {
       const bytes = await extract(progress.of('unpacking', this.#store.read(digest)), beside, this.#limits);
       await rename(beside, directory);
-      this.#usage.set(digest, { bytes: bytes + this.#store.bytesOf(digest), usedMs: Date.now() });
+      this.#archives.set(digest, this.#store.bytesOf(digest));
+      return bytes;
     } catch (cause) {
-      await this.#discard(beside);
-      if (await isThere(directory)) return;
+      await removeTree(beside);
       // Nothing else would remove the archive of an artifact that was never unpacked.
-      if (!this.#usage.has(digest)) await this.#store.remove(digest);
+      if (!this.#archives.has(digest)) await this.#store.remove(digest);
       throw unpackError('the artifact', cause);
     }
   }

@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { setImmediate as turn } from 'node:timers/promises';
 import { BatonError } from '../../lib/errors.ts';
+import { isLinkedInArtifact } from '../linked-files.ts';
 import { diskBytes, extractFiles, type UnpackedLimits } from './extract.ts';
 
 /** Other jobs of the thread get a turn after this many files. */
@@ -32,6 +33,15 @@ export interface Tree {
 }
 
 export const fileBytesOf = ({ bytes, files }: Listing): number => diskBytes(bytes, files.length);
+
+/** The share of {@link fileBytesOf} that read-only trees have in common. */
+export function linkedBytesOf({ files }: Listing): number {
+  const linked = files.filter(([name]) => isLinkedInArtifact(name));
+  return diskBytes(
+    linked.reduce((sum, [, print]) => sum + Number(print.split(' ')[1]), 0),
+    linked.length,
+  );
+}
 
 /** No program can set the time of the last change (ctime). A new hard link moves it, so it is of no use in a read-only tree. */
 function fingerprint(path: string, { isReadOnly }: Tree): string {
@@ -80,6 +90,7 @@ export async function unpackPart(
  */
 export async function reusePart(from: string, listing: Listing, tree: Tree): Promise<Listing> {
   const created: string[] = [];
+  const isLinked = (name: string): boolean => tree.isReadOnly && isLinkedInArtifact(name);
   try {
     for (const [name] of listing.directories) {
       fs.mkdirSync(`${tree.root}/${name}`, { recursive: true });
@@ -88,8 +99,8 @@ export async function reusePart(from: string, listing: Listing, tree: Tree): Pro
     for (const [name, expected] of listing.files) {
       const source = `${from}/${name}`;
       const path = `${tree.root}/${name}`;
-      if (tree.isReadOnly) fs.linkSync(source, path);
-      else copy(source, path);
+      if (isLinked(name)) fs.linkSync(source, path);
+      else copy(source, path, tree);
       created.push(path);
       // After the copy, so that a write during it is noticed too.
       if (fingerprint(source, tree) !== expected) throw new BatonError('damaged', `${name} was changed`);
@@ -103,16 +114,18 @@ export async function reusePart(from: string, listing: Listing, tree: Tree): Pro
     for (const path of created) fs.unlinkSync(path);
     throw error;
   }
-  if (tree.isReadOnly) return listing;
-  const names = listing.files.map(([name]) => name);
-  return { ...listing, files: withFingerprints(names, tree) };
+  const files = listing.files.map(
+    ([name, print]) => [name, isLinked(name) ? print : fingerprint(`${tree.root}/${name}`, tree)] as const,
+  );
+  return { ...listing, files };
 }
 
 /** XFS and Btrfs share the blocks of the copy until one side writes. */
-function copy(source: string, path: string): void {
+function copy(source: string, path: string, tree: Tree): void {
   const stat = fs.lstatSync(source);
   // A pipe in its place would block the thread.
   if (!stat.isFile()) throw new BatonError('damaged', `${source} is no longer a file`);
   fs.copyFileSync(source, path, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE);
   fs.utimesSync(path, stat.atime, stat.mtime);
+  setOwner(path, tree);
 }

@@ -7,7 +7,8 @@ import { isDigest, type Digest } from '../../lib/ids.ts';
 import { syncPath, syncTree } from '../../os/sync-tree.ts';
 import type { AssembledTree, UnpackedPart } from './assembly.ts';
 import { BLOCK_BYTES } from './extract.ts';
-import { fileBytesOf, type Listing } from './part-files.ts';
+import { fileBytesOf, linkedBytesOf, type Listing } from './part-files.ts';
+import type { TreeSize } from './trees.ts';
 
 const SUMMARY = 'summary.json';
 /** A program that changes a file does so in each of its trees, so further copies are not worth a try. */
@@ -15,7 +16,9 @@ const MAX_COPIES_TRIED = 2;
 
 interface TreeSummary {
   readonly isReadOnly: boolean;
-  /** Of its directories and listings, which no other tree shares. */
+  /** Undefined: from release 0.6, which linked all files of a read-only tree. */
+  readonly copiesOwnFiles?: true;
+  /** Of its directories, listings and copied files, which no other tree shares. */
   readonly ownBytes: number;
   readonly parts: Readonly<Record<Digest, SharedFiles & { readonly packedBytes: number }>>;
 }
@@ -39,6 +42,17 @@ export class PartIndex {
     return this.#trees.get(artifact);
   }
 
+  sizeOf(artifact: Digest): TreeSize | undefined {
+    const tree = this.#trees.get(artifact);
+    return tree && { bytes: tree.ownBytes, shared: tree.isReadOnly ? Object.values(tree.parts) : [] };
+  }
+
+  /** The tree was renamed. */
+  move(artifact: Digest, root: string): void {
+    const tree = this.#trees.get(artifact);
+    if (tree !== undefined) this.#trees.set(artifact, { ...tree, root });
+  }
+
   /**
    * For a synced tree of an earlier process.
    * @returns false: do not use the tree. It may have links to the files of others, and this worker may have lost its jails
@@ -49,6 +63,7 @@ export class PartIndex {
     try {
       const summary = JSON.parse(readFileSync(join(directory, SUMMARY), 'utf8')) as TreeSummary;
       if (summary.isReadOnly !== this.#isReadOnly) return false;
+      if (summary.isReadOnly && summary.copiesOwnFiles !== true) return false;
       this.#trees.set(artifact, { root, ...summary });
       return true;
     } catch {
@@ -71,10 +86,11 @@ export class PartIndex {
     for (const [part, { listing, filesId, packedBytes }] of tree.parts) {
       const text = JSON.stringify(listing);
       await writeFile(join(directory, `${part}.json`), text);
-      ownBytes += text.length;
-      parts[part] = { id: filesId, bytes: fileBytesOf(listing), packedBytes };
+      const bytes = this.#isReadOnly ? linkedBytesOf(listing) : 0;
+      ownBytes += text.length + fileBytesOf(listing) - bytes;
+      parts[part] = { id: filesId, bytes, packedBytes };
     }
-    const summary: TreeSummary = { isReadOnly: this.#isReadOnly, ownBytes, parts };
+    const summary: TreeSummary = { isReadOnly: this.#isReadOnly, copiesOwnFiles: true, ownBytes, parts };
     await writeFile(join(directory, SUMMARY), JSON.stringify(summary));
     this.#trees.set(artifact, { root, ...summary });
   }

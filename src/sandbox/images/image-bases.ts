@@ -17,6 +17,7 @@ import { limits } from '../../lib/limits.ts';
 import { readImageFile } from './image-files.ts';
 import { ROOTFS } from './image-program.ts';
 import { blobPath, storedPaths } from '../../os/layer-pieces.ts';
+import { copyOwnFiles } from './own-copies.ts';
 import { PartLayout, TOP_FILES, type PartFiles, type PartSource } from './part-layout.ts';
 import { applyLayers, completeImage, LAYOUT } from './pull.ts';
 import { diskUsage, outputOf, type ToolOptions } from './tools.ts';
@@ -121,6 +122,7 @@ export class ImageBases {
     const { files } = layout;
     this.#records.set(digest, { files, bases: ids.map((id) => ({ id, bytes: 0 })) });
     await this.#makeRoot(layout, image, ids, tool);
+    await copyOwnFiles(tool);
     await completeImage(tool);
     const kept = ids.filter((id) => existsSync(this.#at(id)));
     const sizes = await diskUsage([...kept.map((id) => this.#at(id)), '.'], tool);

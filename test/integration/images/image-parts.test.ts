@@ -21,6 +21,8 @@ const SYSTEM = tarOf([
   { path: 'lib/large', content: randomBytes(2_000_000) },
   { path: 'lib/version', content: 'system' },
   { path: 'lib/old' },
+  { path: 'lib/table.gz' },
+  { path: 'home/data', content: 'own', mode: 0o640, uid: 7, mtime: new Date(5_000) },
 ]);
 
 const blob = (content: Buffer | string): Entry => ({ path: `blobs/sha256/${digestOf(content)}`, content });
@@ -90,6 +92,19 @@ describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`,
     expect(statSync(join(second, 'rootfs/home'))).toMatchObject({ uid: JAIL_USERS.first + 7, mode: 0o40750 });
     expect(imageProgram(second, { command: [] }).argv).toEqual(['serve']);
     expect(Math.round(store.cached().reduce((sum, { bytes }) => sum + bytes, 0) / 1e6)).toBe(2);
+  });
+
+  it('shows its program no links on its own files, or on compressed ones', async () => {
+    for (const image of [first, await unpack(system, two)]) {
+      expect(statSync(join(image, 'rootfs/lib/table.gz')).nlink).toBe(1);
+      expect(statSync(join(image, 'rootfs/home/data'))).toMatchObject({
+        nlink: 1,
+        size: 3,
+        mode: 0o100640,
+        uid: JAIL_USERS.first + 7,
+        mtimeMs: 5_000,
+      });
+    }
   });
 
   it.each([true, false])('has its layers after a restart only if it was synced: %s', async (isSynced) => {

@@ -24,7 +24,7 @@ beforeEach(() => {
   folder = new Folder();
   replicas = new Replicas();
   library = replicas.add(
-    { path: 'lib/large', content: LARGE, mode: 0o755, mtime: new Date(5_000) },
+    { path: 'lib/node_modules/large', content: LARGE, mode: 0o755, mtime: new Date(5_000) },
     { path: 'lib/data', content: 'shipped', mtime: new Date(5_000) },
     { path: 'lib/same', type: 'Link', linkpath: 'lib/data' },
     { path: 'bin/main', type: 'SymbolicLink', linkpath: '../lib/main' },
@@ -60,7 +60,7 @@ describe.each([
     cache.onSandbox(await start(library, app('one')), 'gone');
     const tree = await start(library, app('two'));
     expect(replicas.fetched).toEqual([app('two')]);
-    const { nlink, mode, mtimeMs } = fs.statSync(join(tree, 'lib/large'));
+    const { nlink, mode, mtimeMs } = fs.statSync(join(tree, 'lib/node_modules/large'));
     expect([nlink, mode & 0o700, mtimeMs]).toEqual([isReadOnly ? 2 : 1, 0o700, 5_000]);
     await cache.forget(idOf(library, app('one')));
     expect([text(tree, 'bin/main'), text(tree, 'lib/same')]).toEqual(['two', 'shipped']);
@@ -79,6 +79,17 @@ describe.each([
     expect(text(await start(library, app('two')), 'lib/data')).toBe('shipped');
     expect(replicas.fetched).toContain(library);
   });
+});
+
+it('with jails, a new revision adds no link to a program’s own files, or to compressed ones', async () => {
+  const { cache, start } = worker({ isReadOnly: true });
+  const paths = ['places.db', 'node_modules/geo/places.db.gz'];
+  const data = replicas.add(...paths.map((path) => ({ path, content: LARGE })));
+  const trees: string[] = [];
+  for (const content of ['one', 'two', 'three']) trees.push(await start(data, app(content)));
+  expect(replicas.fetched).toEqual([app('three')]);
+  for (const tree of trees) expect(paths.map((path) => fs.statSync(join(tree, path)).nlink)).toEqual([1, 1]);
+  expect(cache.cached().map(({ bytes }) => Math.round(bytes / LARGE.length))).toEqual([2, 2, 2]);
 });
 
 it('without jails, a program writes only to the files of its own revision', async () => {
@@ -114,7 +125,7 @@ describe('revisions with the same code', () => {
     await expect.poll(() => fs.existsSync(shop), { timeout: 10_000 }).toBe(false);
   });
 
-  it('have one tree each for a single archive too, and leave no idle copy', async () => {
+  it('have one tree each for a single archive too, which stays while it is idle', async () => {
     const { cache } = worker();
     const digest = app('shipped');
     const start = (revision: string) =>
@@ -124,15 +135,47 @@ describe('revisions with the same code', () => {
     cache.onSandbox(preview, 'gone');
     expect(text(await start('shop 1'), 'lib/main')).toBe('shipped');
     expect(replicas.fetched).toEqual([digest]);
-    await expect.poll(() => fs.existsSync(preview), { timeout: 10_000 }).toBe(false);
+    expect(text(await start('preview 1'), 'lib/main')).toBe('written');
   });
 
-  it('do not see what another wrote before the worker restarted', async () => {
-    const preview = await startAs(worker().cache, 'preview 1');
-    fs.writeFileSync(join(preview, 'lib/data'), 'written');
-    await syncAndMark(preview);
+  it('keep their own written files when the worker restarts', async () => {
+    const before = worker().cache;
+    const names = ['shop 1', 'preview 1'];
+    for (const name of names) fs.writeFileSync(join(await startAs(before, name), 'lib/data'), name);
+    await before.close();
+    const { cache } = worker();
+    expect(text(await startAs(cache, 'shop 2'), 'lib/data')).toBe('shipped');
+    for (const name of names) expect(text(await startAs(cache, name), 'lib/data')).toBe(name);
+  });
+
+  it('do not trust their trees after a power failure before the sync', async () => {
+    fs.truncateSync(join(await startAs(worker().cache, 'shop 1'), 'lib/data'));
     expect(text(await startAs(worker().cache, 'shop 1'), 'lib/data')).toBe('shipped');
-    await expect.poll(() => fs.existsSync(preview), { timeout: 10_000 }).toBe(false);
+  });
+
+  it('count once each, and are evicted one by one', async () => {
+    const { cache } = worker();
+    const digest = idOf(library, app('one'));
+    const idle = await startAs(cache, 'preview 1');
+    const used = await startAs(cache, 'shop 1');
+    cache.onSandbox(idle, 'gone');
+    expect(cache.cached().map(({ bytes, isInUse }) => [Math.round(bytes / LARGE.length), isInUse])).toEqual([
+      [1, false],
+      [1, true],
+    ]);
+    expect([await cache.forgetCopy(digest), await cache.forgetCopy(digest)]).toEqual([true, false]);
+    expect([fs.existsSync(idle), fs.existsSync(used), cache.held()]).toEqual([false, true, [digest]]);
+  });
+
+  it('take over a prefetched tree, also while it is fetched', async () => {
+    const { cache } = worker();
+    const parts = [library, app('one')];
+    const wanted = { bytes: 0, parts, isBackground: true, onProgress: () => undefined };
+    const prefetch = cache
+      .ensure(idOf(...parts), ['r1'], wanted)
+      .then((tree) => cache.onSandbox(tree, 'gone'));
+    await Promise.all([prefetch, startAs(cache, 'shop 1')]);
+    expect(cache.cached()).toMatchObject([{ isInUse: true }]);
   });
 });
 
@@ -182,7 +225,7 @@ describe.each<[string, () => Buffer | undefined]>([
     const warn = vi.fn<typeof quiet.warn>();
     const tree = await worker({ logger: { ...quiet, warn } }).start(library, app('one'));
     expect([fs.readdirSync(tree).sort(), text(tree, 'lib/main')]).toEqual([['bin', 'empty', 'lib'], 'one']);
-    expect(fs.readFileSync(join(tree, 'lib/large')).equals(LARGE)).toBe(true);
+    expect(fs.readFileSync(join(tree, 'lib/node_modules/large')).equals(LARGE)).toBe(true);
     expect(warn.mock.calls.map(([fields]) => fields)).toMatchObject([{ part: library, replica: 'r1' }]);
   });
 

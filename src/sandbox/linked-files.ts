@@ -1,0 +1,20 @@
+/**
+ * Decides which unchanged files revisions share through hard links. A program sees the number of a file's links, and tools such as gunzip
+ * refuse a file with several. So its own files and all compressed files are copied. Packages work with links, as pnpm and uv install them.
+ */
+import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../lib/formats.ts';
+
+const PACKAGE = /(?:^|\/)(?:node_modules|site-packages|dist-packages)\//;
+const COMPRESSED = /\.(?:t?gz|t?bz2?|t?xz|t?zst|lzma|lz[4o]?|br|Z)$/;
+const SYSTEM = /^(?:usr\/(?:local\/)?|opt\/[^/]+\/)?(?:s?bin|lib(?:32|64|exec)?|include|share)\//;
+const DOCUMENTATION = /^usr\/share\/(?:doc|man|info)\//;
+
+/** Only baton's own code reads the files of an adapter, which include those of a static site. */
+export function isLinkedInArtifact(path: string): boolean {
+  if (path.startsWith(`${ADAPTER_DIRECTORY}/`) || path.startsWith(`${INTERPRETER_DIRECTORY}/`)) return true;
+  return PACKAGE.test(path) && !COMPRESSED.test(path);
+}
+
+export function isLinkedInImage(path: string): boolean {
+  return DOCUMENTATION.test(path) || ((SYSTEM.test(path) || PACKAGE.test(path)) && !COMPRESSED.test(path));
+}
