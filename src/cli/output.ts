@@ -3,6 +3,8 @@ import { stringify } from 'yaml';
 import { withoutUnknown } from '../api/client/client.ts';
 import { printable } from './terminal.ts';
 
+export { ageText } from '../lib/wording.ts';
+
 export type OutputFormat = 'table' | 'wide' | 'json' | 'yaml';
 
 export const OUTPUT_FORMATS: readonly OutputFormat[] = ['table', 'wide', 'json', 'yaml'];
@@ -30,18 +32,6 @@ export function renderTable<Row>(
       .join('  ')
       .trimEnd();
   return [line(shown.map((column) => column.title)), ...cells.map(line)].join('\n') + '\n';
-}
-
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['m', 60_000],
-] as const;
-
-/** Uses the largest unit that fits. */
-export function ageText(ms: number): string {
-  const [unit, size] = UNITS.find(([, limit]) => ms >= limit) ?? ['s', 1_000];
-  return `${Math.max(0, Math.floor(ms / size))}${unit}`;
 }
 
 export function workerState(worker: { state: string; cordoned: boolean; draining: boolean }): string {

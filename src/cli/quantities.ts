@@ -1,4 +1,5 @@
 /** Formats numbers for output. */
+export { counted } from '../lib/wording.ts';
 
 export function millis(ms: number): string {
   return `${ms < 10 ? amount(ms) : Math.round(ms)} ms`;
@@ -12,8 +13,4 @@ export function byteCount(bytes: number): string {
 /** At most two decimals. */
 export function amount(value: number): string {
   return String(Number(value.toFixed(2)));
-}
-
-export function counted(count: number, singular: string, plural: string = `${singular}s`): string {
-  return `${count} ${count === 1 ? singular : plural}`;
 }

@@ -6,6 +6,7 @@ import { partsOf } from '../core/model/function.ts';
 import type {
   BackupEntry,
   EditHttps,
+  EditUpkeep,
   PutQuota,
   RestoreRevision,
   SecretCommand,
@@ -96,7 +97,7 @@ export class Backups implements BackupBackend {
   }
 
   async restore(
-    entry: Exclude<BackupEntry, SecretCommand | EditHttps | PutQuota>,
+    entry: Exclude<BackupEntry, SecretCommand | EditHttps | EditUpkeep | PutQuota>,
     by: ApiToken,
   ): Promise<void> {
     if (entry.kind === 'restore-revision') return this.#restoreRevision(entry, by);

@@ -42,6 +42,17 @@ export const limits = {
   tokens: 10_000,
   /** Beacons and the orders for asynchronous calls may list all of them. */
   quotas: 256,
+  alertReceivers: 16,
+  alertUrlChars: 2_048,
+  /** Problems that one receiver's alerts name, in all and of one kind. The others are counted. */
+  namedAlerts: 32,
+  namedAlertsOfKind: 8,
+  /** A receiver gets this many messages at once, and then one in each interval. */
+  alertBurst: 20,
+  alertIntervalMs: 300_000,
+  keptBackups: 1_000,
+  /** Below the prefix of the backups. */
+  listedObjects: 100_000,
   knownProcesses: 10_000,
   /** Of an API token that expires: 3,650 days. */
   tokenLifetimeMs: 315_360_000_000,

@@ -48,6 +48,7 @@ import {
   tagsFrom,
 } from './spec-codec.ts';
 import { claimFrom, openReleaseFrom } from './task-codec.ts';
+import { upkeepEditFrom } from './upkeep-codec.ts';
 import {
   encode,
   enumeration,
@@ -105,6 +106,8 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'editHosts', value: { ...command, edit: JSON.stringify(command.edit) } };
     case 'edit-https':
       return { $case: 'editHttps', value: { ...command, edit: JSON.stringify(command.edit) } };
+    case 'edit-upkeep':
+      return { $case: 'editUpkeep', value: { ...command, edit: JSON.stringify(command.edit) } };
     case 'create-token':
       return {
         $case: command.token.expiresMs === undefined ? 'createToken' : 'createExpiringToken',
@@ -225,6 +228,8 @@ function commandFrom(command: Command): MetadataCommand {
       return editHostsFrom(command.value, requestId);
     case 'editHttps':
       return { kind: 'edit-https', requestId, edit: httpsEditFrom(command.value.edit) };
+    case 'editUpkeep':
+      return { kind: 'edit-upkeep', requestId, edit: upkeepEditFrom(command.value.edit) };
     case 'createToken':
     case 'createExpiringToken':
       return { kind: 'create-token', requestId, token: tokenFrom(required(command.value.token, 'token')) };
@@ -364,6 +369,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
       quotas: [],
       processes: [],
       releases: [],
+      upkeep: [],
       ...part,
     });
   const { lastId, callStore, clusterVersion } = snapshot;
@@ -402,6 +408,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
   for (const record of restoring) yield encodePart({ restoring: [recordTo(record)] });
   if (snapshot.dataKeys.length > 0) yield encodePart({ dataKeys: snapshot.dataKeys.map(dataKeyTo) });
   for (const edit of snapshot.https ?? []) yield encodePart({ https: [JSON.stringify(edit)] });
+  for (const edit of snapshot.upkeep ?? []) yield encodePart({ upkeep: [JSON.stringify(edit)] });
   for (const secrets of snapshot.secrets) yield encodePart({ secrets: [functionSecretsTo(secrets)] });
 }
 
@@ -436,6 +443,7 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     ...(message.releases.length > 0 && { releases: message.releases.map(openReleaseFrom) }),
     ...hostsFrom(message.hosts),
     ...(message.https.length > 0 && { https: message.https.map(httpsEditFrom) }),
+    ...(message.upkeep.length > 0 && { upkeep: message.upkeep.map(upkeepEditFrom) }),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),
     ...versionFrom(message.clusterVersion),
   }));

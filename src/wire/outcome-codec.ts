@@ -16,6 +16,7 @@ const CASE_OF = {
   'token-exists': 'tokenExists',
   'too-many-tokens': 'tooManyTokens',
   'too-many-quotas': 'tooManyQuotas',
+  'too-many-receivers': 'tooManyReceivers',
   'no-key': 'noKey',
   'key-exists': 'keyExists',
   'too-many-keys': 'tooManyKeys',

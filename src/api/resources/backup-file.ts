@@ -62,7 +62,7 @@ function head(kind: number, length: number): Buffer {
 }
 
 /** @throws WireError */
-export function decodeEntry(bytes: Uint8Array): BackupEntry {
+export function decodeEntry(bytes: Uint8Array): Exclude<BackupEntry, { kind: 'edit-upkeep' }> {
   const entry = decodeMetadataCommand(bytes);
   // Only a leader adds a record to a command.
   if ('audit' in entry) throw new WireError('malformed', 'entry');
@@ -172,7 +172,7 @@ export async function readBackup(
 
 function addEntry(contents: BackupContents, content: Extent, path: string): void {
   const { tokens, functions, secrets } = contents;
-  let entry: BackupEntry;
+  let entry: ReturnType<typeof decodeEntry>;
   try {
     entry = decodeEntry(content.subarray());
   } catch (error) {

@@ -111,6 +111,7 @@ function clockProblems(all: readonly Reporter[], usualMs: number): api.Problem[]
     const skew = `${spanText(Math.abs(wallMs - usualMs))} ${wallMs > usualMs ? 'ahead of' : 'behind'}`;
     return {
       kind: 'clock',
+      subject: host,
       severity: 'critical',
       message: `the clock of ${idsOf(group)} on ${host} is ${skew} the other processes`,
       hint: 'schedules, delays, tokens and certificates depend on it; on the host that is wrong, run timedatectl set-ntp true',
@@ -131,26 +132,34 @@ function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Probl
     const [fault] = group;
     const { kind, subject, place, detail } = fault;
     const from = `data plane${group.length === 1 ? '' : 's'} ${idsOf(group)}`;
-    if (kind.includes('disk')) return [diskProblem(fault)];
+    if (kind.includes('disk')) return [{ subject: fault.id, ...diskProblem(fault) }];
     if (kind === 'jail-network') {
       const message = `on ${fault.host} (${idsOf(group)}), ${detail}`;
       const hint = place || 'on that host, run baton doctor and the commands that it prints';
-      return [{ kind: 'connection', severity: 'critical', message, hint }];
+      return [{ kind: 'connection', subject: fault.host, severity: 'critical', message, hint }];
     }
     if (kind === 'port' && facts.ofHttps !== undefined) {
       const message = `port ${place} of ${from} on ${fault.host} ${detail}`;
       const hint =
         'the data plane takes the port as soon as it can; to use another one, see docs/operate/https.md#ports';
-      return [{ kind, severity: 'warning', message, hint }];
+      return [{ kind, subject: fault.id, severity: 'warning', message, hint }];
     }
     if (kind === 'queue' && facts.isQueueWell) {
       const hint = 'check the key queue in its configuration, its user in nats.conf, and the firewall';
-      return [{ kind, severity: 'critical', message: `${from} cannot use the queue: ${detail}`, hint }];
+      return [
+        {
+          kind,
+          subject: 'data planes',
+          severity: 'critical',
+          message: `${from} cannot use the queue: ${detail}`,
+          hint,
+        },
+      ];
     }
     if (kind === 'issuer' && facts.mayShow(subject)) {
       const message = `${from} cannot fetch the keys of ${place}, the JWT issuer of ${subject}: ${detail}`;
       const hint = `tokens with keys that are not known yet are refused; check the issuer, and jwt in baton describe ${subject}`;
-      return [{ kind, severity: 'warning', message, hint }];
+      return [{ kind, subject, severity: 'warning', message, hint }];
     }
     const target = byId.get(subject);
     // A process that is down or has moved is no failure of the network.
@@ -161,6 +170,7 @@ function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Probl
 function linksProblem({ id, host }: Reporter): api.Problem {
   return {
     kind: 'connection',
+    subject: id,
     severity: 'critical',
     message: `the leader ${id} on ${host} has slow or broken links, so sound processes may appear to be down`,
     hint: 'check the network of that host; the leader hands over within a minute, or with baton transfer-leadership',
@@ -202,6 +212,7 @@ function connectionProblem(
   const role = kind === 'worker' ? 'worker' : 'data plane';
   return {
     kind: 'connection',
+    subject: id,
     severity: 'critical',
     message: `${role} ${id} on ${host} is unreachable at ${address} for ${from}: ${detail}`,
     hint: `open ${ports} in the firewalls between them, and check that the host still has this address`,

@@ -48,7 +48,7 @@ export function processProblem({
   ...row
 }: ProcessRow): api.Problem | undefined {
   const subject = `process ${process} of ${name}`;
-  const problem = { kind: 'process', severity: 'warning' };
+  const problem = { kind: 'process', subject: `${name}/${process}`, severity: 'warning' };
   if (row.state === 'failing') {
     const message = `${subject} has exited ${row.failures} times in a row (${row.reason})`;
     return { ...problem, message, hint: `baton logs ${name} shows its output` };

@@ -22,5 +22,5 @@ export function spreadProblem({ function: name, min, workers, cause, detail }: U
     },
   }[cause];
   const message = `${name} has min ${min}, but runs on one host (${workers.join(', ')}): ${why}`;
-  return { kind: 'spread', severity: 'warning', message, hint };
+  return { kind: 'spread', subject: name, severity: 'warning', message, hint };
 }

@@ -12,6 +12,7 @@ import type {
   BackupEntry,
   CreateKey,
   EditHttps,
+  EditUpkeep,
   PutDataKeys,
   PutFunction,
   PutQuota,
@@ -275,7 +276,10 @@ export interface BackupBackend {
   /** On any replica: one state, at this index or a later one. An artifact comes before the first entry that names it. */
   read(index: number, hasAudit: boolean): AsyncIterable<BackupPart>;
   /** Leader only. What is there already is left as it is. @throws BatonError `already-exists` if it differs */
-  restore(entry: Exclude<BackupEntry, SecretCommand | EditHttps | PutQuota>, by: ApiToken): Promise<void>;
+  restore(
+    entry: Exclude<BackupEntry, SecretCommand | EditHttps | EditUpkeep | PutQuota>,
+    by: ApiToken,
+  ): Promise<void>;
 }
 
 export interface TriggerView {

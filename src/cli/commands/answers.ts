@@ -1,4 +1,5 @@
 /** The output about changed functions. */
+import { keysText } from '../../lib/wording.ts';
 import {
   isSettingName,
   SETTINGS,
@@ -10,7 +11,7 @@ import { pick } from '../../lib/objects.ts';
 import type { Context } from '../context.ts';
 import { printable } from '../terminal.ts';
 
-const MAX_KEYS = 8;
+export { keysText };
 
 /** `hello, generation 4` or `hello, unchanged`, then a line about the revision. */
 export function versionText(reply: PutFunctionReply): string {
@@ -36,11 +37,6 @@ function changesText(reply: PutFunctionReply): string {
 export function changedText(name: string, generation: number, unchanged: boolean, what: string): string {
   if (unchanged) return `${name}, unchanged\n  generation ${generation}, ${what}\n`;
   return `${name}, generation ${generation}\n${what === '' ? '' : `  ${what}\n`}`;
-}
-
-export function keysText(keys: readonly string[]): string {
-  const more = keys.length - MAX_KEYS;
-  return more <= 0 ? keys.join(', ') : `${keys.slice(0, MAX_KEYS).join(', ')} and ${more} more`;
 }
 
 /** The format that `baton traffic` takes: `3=90 4=10`. */

@@ -19,7 +19,7 @@ import { releaseOf } from '../function-defaults.ts';
 import { printable } from '../terminal.ts';
 import { backlogText } from '../summary/backlog.ts';
 import { functionSummary } from '../summary/function.ts';
-import type { Recent } from '../summary/health.ts';
+import type { Recent } from '../../api/client/health.ts';
 import type { Layout } from '../summary/layout.ts';
 import {
   dataPlaneSummary,

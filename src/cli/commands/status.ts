@@ -11,6 +11,7 @@ import type {
 import { isTransient } from '../../lib/errors.ts';
 import { pick } from '../../lib/objects.ts';
 import type { Context } from '../context.ts';
+import { ExitStatus } from '../exit-status.ts';
 import { renderTable, workerState } from '../output.ts';
 import { DISK_COLUMNS } from '../summary/disks.ts';
 import {
@@ -19,10 +20,6 @@ import {
   healthOf,
   problemsOf,
   startProblems,
-  type Recent,
-} from '../summary/health.ts';
-import { statusSummary } from '../summary/status.ts';
-import {
   expiryState,
   expiryText,
   mixedVersionsText,
@@ -30,7 +27,9 @@ import {
   renewalHint,
   storedVersionText,
   type ExpiryState,
-} from '../summary/upkeep.ts';
+  type Recent,
+} from '../../api/client/health.ts';
+import { statusSummary } from '../summary/status.ts';
 import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
 
@@ -39,9 +38,10 @@ export function addStatusCommand(program: UserCommand): void {
     .command('status')
     .summary('show the health of the cluster and its functions')
     .description('show the health of the cluster: leader, replicas, data planes, workers and functions')
+    .option('--check', 'exit with 1 unless the cluster is healthy')
     .addHelpText(
       'after',
-      '\nAt a terminal the first line shows the health of the cluster, followed by its problems.\nThe exit code is 0 whenever a replica responds, even if the cluster is unhealthy.\n',
+      '\nAt a terminal the first line shows the health of the cluster, followed by its problems.\nWithout --check, the exit code is 0 whenever a replica responds, even if the cluster is unhealthy.\n',
     )
     .runs(runStatus);
 }
@@ -204,13 +204,13 @@ async function failures(client: ApiClient): Promise<Recent['events']> {
   }
 }
 
-async function runStatus(context: Context): Promise<void> {
+async function runStatus(context: Context, { check = false }: { readonly check?: boolean }): Promise<void> {
   const cluster = context.localCluster();
+  const showsHealth = context.isStructured || context.terminal.screen !== undefined;
   const [status, recent] = await context.withClient(async (client) => {
     const reply = await client.call('getStatus', {});
     const isBelowScale = reply.functions.some(({ ready, desired }) => ready < desired);
-    const showsHealth = context.isStructured || context.terminal.screen !== undefined;
-    const events = showsHealth && isBelowScale ? await failures(client) : [];
+    const events = (showsHealth || check) && isBelowScale ? await failures(client) : [];
     return [reply, { events, nowMs: Date.now() }] as const;
   });
   const local = cluster === undefined ? undefined : viewOf(context.directory, cluster);
@@ -220,6 +220,12 @@ async function runStatus(context: Context): Promise<void> {
     () => renderStatus(view, status, local !== undefined),
     (layout) => statusSummary(layout, status, local, recent),
   );
+  if (!check || view.health === 'healthy') return;
+  // The tables for a pipe do not name every problem.
+  if (!showsHealth)
+    for (const { severity, message, hint } of view.problems)
+      context.progress(printable(`${severity}: ${message} — ${hint}`));
+  throw new ExitStatus(1);
 }
 
 /** The earliest certificate expiry, versions, and notices. */

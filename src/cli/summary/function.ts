@@ -20,7 +20,7 @@ import { defaultsText } from '../function-defaults.ts';
 import { amount, counted, millis } from '../quantities.ts';
 import { printable } from '../terminal.ts';
 import { backlogText } from './backlog.ts';
-import { isShort, type Recent } from './health.ts';
+import { isShort, type Recent } from '../../api/client/health.ts';
 import { blocks, type Layout, type Tone } from './layout.ts';
 import { ago, eventTable, sandboxTable } from './objects.ts';
 import { instancesText, RUN_COLUMNS, worstProcess } from './processes.ts';

@@ -2,7 +2,7 @@
 import type { DataPlane, Event, Replica, Run, Sandbox, Worker } from '../../api/client/client.ts';
 import { ageText, workerState } from '../output.ts';
 import { counted, millis } from '../quantities.ts';
-import { FAILURE_KINDS, isUp, type Recent } from './health.ts';
+import { FAILURE_KINDS, isUp, type Recent } from '../../api/client/health.ts';
 import { blocks, type Layout } from './layout.ts';
 import { roleColumns } from './processes.ts';
 

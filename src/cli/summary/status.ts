@@ -4,17 +4,19 @@ import { ageText, workerState, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
 import { DISK_COLUMNS, queueSizeText } from './disks.ts';
 import {
+  expiryText,
   healthOf,
   isShort,
   isUp,
   problemsOf,
+  queueNotice,
+  storedVersionText,
   type LocalProcesses,
   type Problem,
   type Recent,
-} from './health.ts';
+} from '../../api/client/health.ts';
 import { blocks, type Layout } from './layout.ts';
 import { processColumns, worstProcess } from './processes.ts';
-import { expiryText, queueNotice, storedVersionText } from './upkeep.ts';
 
 const CAUSES: Readonly<Record<string, string>> = {
   advisory: 'elected after the previous leader disconnected',

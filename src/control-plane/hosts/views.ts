@@ -49,14 +49,20 @@ export function hostProblems(host: Host, { agents, parts: { clock } }: HostsTerm
   if (agents.isDuplicated(number, clock.now())) {
     const message = `two machines run as the host ${address}, and their workers end each other`;
     return [
-      { kind: 'host', severity: 'critical', message, hint: 'on the copy, run baton host leave --force' },
+      {
+        kind: 'host',
+        subject: address,
+        severity: 'critical',
+        message,
+        hint: 'on the copy, run baton host leave --force',
+      },
     ];
   }
   if (stateOf(host, clock.wall()) !== 'active' || agents.factsOf(number, true, clock.now()).isAwaited)
     return [];
   const message = `the agent of the host ${address} does not report, so its certificates are not renewed`;
   const hint = `on that host, run systemctl restart baton-host; if the host is lost, run baton host remove ${address}`;
-  return [{ kind: 'host', severity: 'warning', message, hint }];
+  return [{ kind: 'host', subject: address, severity: 'warning', message, hint }];
 }
 
 export function authorityView(term: HostsTerm): api.AuthorityState {

@@ -90,6 +90,14 @@ export function refusal(
       return new BatonError('no-capacity', `the cluster has ${limits.quotas} quotas, which is the limit`, {
         hint: 'delete unused quotas',
       });
+    case 'too-many-receivers':
+      return new BatonError(
+        'no-capacity',
+        `the cluster has ${limits.alertReceivers} receivers, which is the limit`,
+        {
+          hint: 'remove one with baton alerts remove',
+        },
+      );
     case 'too-many-secrets':
       return new BatonError('too-large', `the secrets of ${name} would exceed their limits`, {
         hint: `a function may have ${limits.secrets} secrets and ${limits.secretsBytes / 1_024} KiB; delete some`,

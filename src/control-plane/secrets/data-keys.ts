@@ -70,14 +70,14 @@ export class SecretKeys implements SecretKeysBackend {
     return { key, unchanged: false };
   }
 
-  /** Undefined: the key that wraps it is lost, and no secret or certificate needs it. */
+  /** Undefined: the key that wraps it is lost, and nothing is encrypted with it. */
   #rewrapped(dataKey: DataKey, by: string): DataKey | undefined {
     try {
       return cipherOf(this.#ports).rewrap(dataKey, by);
     } catch (error) {
-      const { secrets, https } = this.#replica.driver().state.tables;
+      const { secrets, https, upkeep } = this.#replica.driver().state.tables;
       const isNeeded =
-        https.dataKeyIds().includes(dataKey.id) ||
+        [...https.dataKeyIds(), ...upkeep.dataKeyIds()].includes(dataKey.id) ||
         secrets
           .list()
           .some((row) => [...row.live, ...nextSecrets(row)].some((secret) => secret.dataKey === dataKey.id));

@@ -72,6 +72,8 @@ function usedBy(command: ProposedCommand): Used {
       return ['tasks'];
     case 'edit-https':
       return command.edit.orders?.some(({ isRequested }) => isRequested) ? ['earlyRenewal'] : ['https'];
+    case 'edit-upkeep':
+      return ['upkeep'];
     case 'edit-hosts':
       return [
         'hosts',

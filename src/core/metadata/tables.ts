@@ -10,11 +10,15 @@ import { QuotaTable } from './quota-table.ts';
 import { ReleaseTable } from './release-table.ts';
 import { SecretTable } from './secret-table.ts';
 import { TokenTable } from './token-table.ts';
+import { UpkeepTable } from './upkeep-table.ts';
 
 /** One line for each table, in the order of a backup. */
 export class Tables {
   readonly tokens: TokenTable = new TokenTable();
-  readonly secrets: SecretTable = new SecretTable(() => this.https.dataKeyIds());
+  readonly secrets: SecretTable = new SecretTable(() => [
+    ...this.https.dataKeyIds(),
+    ...this.upkeep.dataKeyIds(),
+  ]);
   readonly https: HttpsTable = new HttpsTable();
   readonly quotas: QuotaTable = new QuotaTable(() => this.functions.records());
   readonly functions: FunctionTable = new FunctionTable(this.quotas);
@@ -24,6 +28,7 @@ export class Tables {
   readonly hosts: HostTable = new HostTable();
   readonly processes: ProcessTable = new ProcessTable();
   readonly releases: ReleaseTable = new ReleaseTable();
+  readonly upkeep: UpkeepTable = new UpkeepTable();
 }
 
 type AnyTable = Tables[keyof Tables];

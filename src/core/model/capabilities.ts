@@ -63,7 +63,7 @@ export const CAPABILITIES = {
   earlyEndpoints: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // a data plane with requests gets a new endpoint before the others
   hostDataPlanes: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // a host has several data planes
   signalChildren: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the key signalChildren
-  alerts: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the replicated state stores the receivers of alerts
+  upkeep: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the replicated state stores the receivers of alerts and the schedule of backups
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

@@ -9,6 +9,7 @@ import type { Quota, QuotaResource } from './quota.ts';
 import type { FunctionSettings } from './settings.ts';
 import type { DataKey, Secret, SecretsEdit } from './secret.ts';
 import type { ApiToken } from './token.ts';
+import type { UpkeepEdit } from './upkeep.ts';
 import type { FunctionSpecOfFormat1 } from './format-1.ts';
 
 /**
@@ -259,9 +260,23 @@ export interface EditHttps {
   readonly edit: HttpsEdit;
 }
 
+export interface EditUpkeep {
+  readonly kind: 'edit-upkeep';
+  readonly requestId: RequestId;
+  readonly edit: UpkeepEdit;
+}
+
 /** A backup holds the commands that make its state again. */
 export type BackupEntry =
-  AddAudit | CreateToken | RestoreRevision | CreateKey | RestoreSecrets | PutDataKeys | EditHttps | PutQuota;
+  | AddAudit
+  | CreateToken
+  | RestoreRevision
+  | CreateKey
+  | RestoreSecrets
+  | PutDataKeys
+  | EditHttps
+  | PutQuota
+  | EditUpkeep;
 
 export type FunctionCommand = PutFunction | RouteFunction | DeleteFunction;
 
@@ -281,6 +296,7 @@ export type ProposedCommand =
   | EndRelease
   | AddAudit
   | EditHttps
+  | EditUpkeep
   | EditHosts;
 
 /** The leader adds this to a command once after each upgrade (metadata/cluster-version.ts). It is not part of the request's fingerprint. */
@@ -318,6 +334,7 @@ export type MetadataOutcome =
   | RouteRefusal
   | QuotaRefusal
   | { readonly kind: 'too-many-quotas' }
+  | { readonly kind: 'too-many-receivers' }
   /** The function was deployed or its routes or tags were changed. */
   | {
       readonly kind: 'put';

@@ -79,7 +79,8 @@ export class Registry {
     if (!this.#decided.has(id)) this.#decided.set(id, outcome);
     if (change === undefined || command.kind === 'create-token' || command.kind === 'put-data-keys')
       return true;
-    if (command.kind === 'add-audit' || command.kind === 'put-processes') return true;
+    if (command.kind === 'edit-upkeep' || command.kind === 'add-audit' || command.kind === 'put-processes')
+      return true;
     if (command.kind === 'note-call-store' || command.kind === 'edit-hosts' || command.kind === 'edit-https')
       return true;
     if (command.kind === 'put-quota' || command.kind === 'delete-quota') return true;

@@ -595,6 +595,14 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
 
   tokens: [CLUSTER, 'API tokens per cluster', NO_CAPACITY],
   quotas: [CLUSTER, 'Quotas per cluster', NO_CAPACITY],
+  alertReceivers: [CLUSTER, 'Receivers of alerts', NO_CAPACITY],
+  alertUrlChars: [CLUSTER, 'URL of a receiver', INVALID],
+  namedAlerts: [CLUSTER, 'Open alerts of a receiver', 'further problems are counted by kind'],
+  namedAlertsOfKind: [CLUSTER, 'Open alerts of one kind', 'further problems are counted'],
+  alertBurst: [CLUSTER, 'Messages to a receiver in a burst', 'later changes share a message'],
+  alertIntervalMs: [CLUSTER, 'Time between messages after a burst', 'later changes share a message'],
+  keptBackups: [CLUSTER, 'Backups that a schedule keeps', INVALID],
+  listedObjects: [CLUSTER, 'Objects below the prefix of the backups', 'the backup fails'],
   requestIds: [
     CLUSTER,
     'Request ids remembered for safe retries',

@@ -13,6 +13,15 @@ const requestId = { base: 0, nonce: 'a' };
 const token = { name: 'ci', role: 'view', prefix: '', hash: artifactOf(1), createdMs: 1 } as const;
 const key = { requestId, function: functionName('shop'), name: 'billing' };
 
+const receiver = {
+  name: 'chat',
+  url: { dataKey: 'k', ciphertext: 'AAAA' },
+  origin: 'https://chat.example',
+  format: 'json',
+  afterMs: 60_000,
+  isPaused: false,
+} as const;
+
 const edit = {
   kind: 'put-secrets',
   requestId,
@@ -43,6 +52,10 @@ const SAMPLES: Record<
   quotas: [
     { kind: 'put-quota', requestId, prefix: 'shop-', limits: { sandboxes: 0 }, unlimited: [] },
     { kind: 'delete-quota', requestId, prefix: 'shop-' },
+  ],
+  upkeep: [
+    { kind: 'edit-upkeep', requestId, edit: { receivers: [receiver] } },
+    { kind: 'edit-upkeep', requestId, edit: { removed: receiver.name } },
   ],
   functions: [put('shop'), remove('shop')],
   keys: [

@@ -34,6 +34,7 @@ export function encodeSnapshotOfFormat1({ functions, ...rest }: SnapshotOfFormat
     quotas: [],
     processes: [],
     releases: [],
+    upkeep: [],
     revised: [],
   });
   // Messages that follow one another are one message.

@@ -441,6 +441,15 @@ export interface EditHttps {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface EditUpkeep {
+  readonly requestId:
+    | RequestId
+    | undefined;
+  /** JSON (core/model/upkeep.ts). */
+  readonly edit: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** An unknown command halts application; it is never skipped. */
 export interface MetadataCommand {
   readonly command:
@@ -469,6 +478,7 @@ export interface MetadataCommand {
     | { readonly $case: "putProcesses"; readonly value: PutProcesses }
     | { readonly $case: "claimTask"; readonly value: ClaimTask }
     | { readonly $case: "endRelease"; readonly value: EndRelease }
+    | { readonly $case: "editUpkeep"; readonly value: EditUpkeep }
     | undefined;
   /** Every replica has announced this version. The state stores it, whatever the outcome of the command. */
   readonly clusterVersion?:
@@ -560,6 +570,7 @@ export interface MetadataOutcome {
     | { readonly $case: "tooManyCertificates"; readonly value: Nothing }
     | { readonly $case: "overQuota"; readonly value: OverQuotaOutcome }
     | { readonly $case: "tooManyQuotas"; readonly value: Nothing }
+    | { readonly $case: "tooManyReceivers"; readonly value: Nothing }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -607,6 +618,8 @@ export interface MetadataSnapshot {
   /** In the order of their last change. */
   readonly processes: readonly KnownProcess[];
   readonly releases: readonly OpenRelease[];
+  /** JSON: the edits that fill an empty table (core/metadata/upkeep-table.ts). */
+  readonly upkeep: readonly string[];
   /** The highest one that a command has recorded. */
   readonly clusterVersion?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -5205,6 +5218,79 @@ export const EditHttps: MessageFns<EditHttps> = {
   },
 };
 
+function createBaseEditUpkeep(): EditUpkeep {
+  return { requestId: undefined, edit: "", _unknownFields: {} };
+}
+
+export const EditUpkeep: MessageFns<EditUpkeep> = {
+  encode(message: EditUpkeep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.edit !== "") {
+      writer.uint32(18).string(message.edit);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EditUpkeep {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEditUpkeep() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.edit = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseMetadataCommand(): MetadataCommand {
   return { command: undefined, clusterVersion: undefined, audit: undefined, _unknownFields: {} };
 }
@@ -5280,6 +5366,9 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
         break;
       case "endRelease":
         EndRelease.encode(message.command.value, writer.uint32(6250).fork()).join();
+        break;
+      case "editUpkeep":
+        EditUpkeep.encode(message.command.value, writer.uint32(8322).fork()).join();
         break;
     }
     if (message.clusterVersion !== undefined) {
@@ -5494,6 +5583,14 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "endRelease", value: EndRelease.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 1040: {
+            if (tag !== 8322) {
+              break;
+            }
+
+            message.command = { $case: "editUpkeep", value: EditUpkeep.decode(reader, reader.uint32()) };
             continue;
           }
           case 400: {
@@ -6280,6 +6377,9 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
       case "tooManyQuotas":
         Nothing.encode(message.outcome.value, writer.uint32(5450).fork()).join();
         break;
+      case "tooManyReceivers":
+        Nothing.encode(message.outcome.value, writer.uint32(8322).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -6497,6 +6597,14 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
             message.outcome = { $case: "tooManyQuotas", value: Nothing.decode(reader, reader.uint32()) };
             continue;
           }
+          case 1040: {
+            if (tag !== 8322) {
+              break;
+            }
+
+            message.outcome = { $case: "tooManyReceivers", value: Nothing.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6635,6 +6743,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     quotas: [],
     processes: [],
     releases: [],
+    upkeep: [],
     clusterVersion: undefined,
     _unknownFields: {},
   };
@@ -6701,6 +6810,9 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     for (const v of message.releases) {
       OpenRelease.encode(v!, writer.uint32(6242).fork()).join();
+    }
+    for (const v of message.upkeep) {
+      writer.uint32(8322).string(v!);
     }
     if (message.clusterVersion !== undefined) {
       writer.uint32(3200).uint32(message.clusterVersion);
@@ -6887,6 +6999,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.releases.push(OpenRelease.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 1040: {
+            if (tag !== 8322) {
+              break;
+            }
+
+            message.upkeep.push(reader.string());
             continue;
           }
           case 400: {

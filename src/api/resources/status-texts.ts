@@ -1,8 +1,7 @@
 /** The versions of a cluster's processes, and its earliest certificate expiry. */
-import type { CertificateExpiry, ClusterStatus } from '../../api/client/client.ts';
+import { ageText, keysText } from '../../lib/wording.ts';
 import { dateOf } from '../../tls/certificate.ts';
-import { keysText } from '../commands/answers.ts';
-import { ageText } from '../output.ts';
+import type { CertificateExpiry, ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
 
 /** Undefined: all live processes run one version. */
 export function mixedVersionsText({ replicas, dataPlanes, workers }: ClusterStatus): string | undefined {

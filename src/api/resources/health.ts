@@ -1,16 +1,18 @@
 /** Finds the problems of a cluster in its status reply. */
-import type { ClusterStatus, Event, FunctionScale, Replica } from '../../api/client/client.ts';
-import { keysText } from '../commands/answers.ts';
-import { ageText } from '../output.ts';
-import { counted } from '../quantities.ts';
-import type { Tone } from './layout.ts';
-import { expiryState, expiryText, mixedVersionsText, renewalHint } from './upkeep.ts';
+import { ageText, counted, keysText } from '../../lib/wording.ts';
+import type { ClusterStatus, Event, FunctionScale, Replica } from '../../wire/gen/baton/api/v1/api.ts';
+import { expiryState, expiryText, mixedVersionsText, renewalHint } from './status-texts.ts';
 
 export interface Problem {
+  /** With `subject`, it identifies the problem while its text changes. */
+  readonly kind: string;
+  readonly subject?: string | undefined;
   /** `bad`: deployments or calls fail, or data is at risk. */
-  readonly tone: Exclude<Tone, 'good'>;
+  readonly tone: 'warning' | 'bad';
   readonly text: string;
   readonly hint: string;
+  /** If it concerns several objects: the problem of each. */
+  readonly each?: () => readonly Problem[];
 }
 
 /** The processes of a local cluster. A pid of 0: not running. */
@@ -56,6 +58,8 @@ export function problemsOf(
     ...checkProblems(status, recent.nowMs),
     ...functionProblems(status, recent),
     ...status.failingTriggers.map(({ function: name, trigger, problem }): Problem => ({
+      kind: 'trigger',
+      subject: name,
       tone: 'warning',
       text: `a trigger of ${name} is failing: ${trigger}`,
       hint: problem,
@@ -77,6 +81,7 @@ function leaderProblems(status: ClusterStatus): readonly Problem[] {
     const text = leader === '' ? 'no leader' : `leader ${leader} is not responding`;
     return [
       {
+        kind: 'leader',
         tone: 'bad',
         text: `${text}: running sandboxes keep serving, but deployments and cold starts fail`,
         hint: `an election needs ${quorum} of ${voters} replicas, connected through NATS`,
@@ -86,7 +91,9 @@ function leaderProblems(status: ClusterStatus): readonly Problem[] {
   const { phase, reportedWorkers, knownWorkers } = reconstruction;
   if (phase === 'reconciled') return [];
   const text = `the leader is rebuilding its state: ${reportedWorkers} of ${knownWorkers} workers have reported`;
-  return [{ tone: 'warning', text, hint: 'normal for a few seconds after an election' }];
+  return [
+    { kind: 'reconstruction', tone: 'warning', text, hint: 'normal for a few seconds after an election' },
+  ];
 }
 
 /** The replicas that respond have empty data directories. */
@@ -99,11 +106,13 @@ function notStarted(replicas: readonly Replica[]): Problem {
   const missing = replicas.filter((one) => !isUp(one));
   if (missing.length > 0)
     return {
+      kind: 'leader',
       tone: 'bad',
       text: `no leader: the running replicas have no data, and wait for ${idsText(missing)}`,
       hint: `start all ${replicas.length} replicas; on Kubernetes each needs its own node, or use the one-node overlay (docs/operate/containers.md)`,
     };
   return {
+    kind: 'leader',
     tone: 'bad',
     text: 'no leader: no replica has any data',
     hint: 'a new cluster needs baton bootstrap, or a few seconds with --bootstrap-if-new; after a loss of all volumes, see docs/operate/backup.md#disaster-recovery',
@@ -166,6 +175,7 @@ function consistencyProblems({ replicas }: ClusterStatus): readonly Problem[] {
   );
   if (diverged.length > 0)
     problems.push({
+      kind: 'divergence',
       tone: 'bad',
       text: `replicas ${idsText(diverged)} have different state hashes at the same log index`,
       hint: 'compare them with baton get replicas, and take a backup',
@@ -175,7 +185,7 @@ function consistencyProblems({ replicas }: ClusterStatus): readonly Problem[] {
 
 function versionProblems(status: ClusterStatus): readonly Problem[] {
   const text = mixedVersionsText(status);
-  return text === undefined ? [] : [{ tone: 'warning', text, hint: 'finish the upgrade' }];
+  return text === undefined ? [] : [{ kind: 'versions', tone: 'warning', text, hint: 'finish the upgrade' }];
 }
 
 function certificateProblems(
@@ -185,7 +195,9 @@ function certificateProblems(
 ): readonly Problem[] {
   if (first === undefined || expiryState(first, nowMs) === 'valid') return [];
   const tone = expiryState(first, nowMs) === 'expired' ? 'bad' : 'warning';
-  return [{ tone, text: expiryText(first, nowMs), hint: renewalHint(first, local !== undefined) }];
+  return [
+    { kind: 'expiry', tone, text: expiryText(first, nowMs), hint: renewalHint(first, local !== undefined) },
+  ];
 }
 
 function dataPlaneProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
@@ -193,7 +205,13 @@ function dataPlaneProblems(status: ClusterStatus, local: LocalProcesses | undefi
   if (!isFromLeader(status)) return down;
   const planes = notStopped(status.dataPlanes, local?.dataPlanes);
   const missing = [...planes.filter(({ live }) => !live), ...unknownTo(planes, local?.dataPlanes)];
-  const none: Problem = { tone: 'bad', text: 'no data plane is live', hint: 'calls need at least one' };
+  const none: Problem = {
+    kind: 'capacity',
+    subject: 'data planes',
+    tone: 'bad',
+    text: 'no data plane is live',
+    hint: 'calls need at least one',
+  };
   return [
     ...(planes.some(({ live }) => live) ? [] : [none]),
     ...down,
@@ -214,6 +232,8 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
   const alive = inState('alive');
   const check = 'check the process and its connection to NATS';
   const none: Problem = {
+    kind: 'capacity',
+    subject: 'workers',
     tone: 'bad',
     text: 'no worker can start sandboxes',
     hint: 'cold starts need a worker that is alive and not cordoned',
@@ -229,12 +249,14 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
       alive.filter(({ draining }) => draining),
       'draining',
       'after maintenance: baton uncordon ID',
+      'cordon',
     ),
     ...warning(
       'worker',
       alive.filter(({ cordoned, draining }) => cordoned && !draining),
       'cordoned',
       'after maintenance: baton uncordon ID',
+      'cordon',
     ),
   ];
 }
@@ -244,20 +266,21 @@ export const healthOf = ([worst]: readonly Problem[]): 'healthy' | 'degraded' | 
 
 /** The problems that no row of a process shows: of the queue, disks, clocks and connections. */
 export function checkProblems({ queue, problems, wallMs }: ClusterStatus, nowMs: number): readonly Problem[] {
-  const found = problems.map(({ severity, message, hint }): Problem => {
-    return { tone: severity === 'critical' ? 'bad' : 'warning', text: message, hint };
+  const found = problems.map(({ kind, subject, severity, message, hint }): Problem => {
+    return { kind, subject, tone: severity === 'critical' ? 'bad' : 'warning', text: message, hint };
   });
   if (queue?.isProblem === true) {
     const tone = queue.state === 'lost' || queue.state === 'degraded' ? 'warning' : 'bad';
-    found.unshift({ tone, text: queue.message, hint: queue.hint });
+    found.unshift({ kind: 'queue', tone, text: queue.message, hint: queue.hint });
   }
   if (queue !== undefined && queue.fullBacklogs > 0) {
     const text = `the backlog of ${counted(queue.fullBacklogs, 'function')} is full, and refuses asynchronous calls`;
-    found.push({ tone: 'warning', text, hint: 'run baton calls usage' });
+    found.push({ kind: 'backlog', tone: 'warning', text, hint: 'run baton calls usage' });
   }
   const skewMs = (wallMs ?? nowMs) - nowMs;
   if (Math.abs(skewMs) > MAX_SKEW_MS)
     found.push({
+      kind: 'clock',
       tone: 'warning',
       text: `the clock of the cluster is ${ageText(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} this machine's`,
       hint: 'on the side that is wrong, run timedatectl set-ntp true',
@@ -303,11 +326,30 @@ interface Named {
 type Processes = LocalProcesses['workers'] | undefined;
 
 /** One problem for all objects in the same state. `ID` in the hint stands for the first of them. */
-function warning(kind: string, objects: readonly Named[], state: string, hint: string): readonly Problem[] {
+function warning(
+  noun: string,
+  objects: readonly Named[],
+  state: string,
+  hint: string,
+  kind: string = noun.replace(' ', '-'),
+): readonly Problem[] {
   const [first] = objects;
   if (first === undefined) return [];
-  const subject = objects.length === 1 ? `${kind} ${first.id} is` : `${kind}s ${idsText(objects)} are`;
-  return [{ tone: 'warning', text: `${subject} ${state}`, hint: hint.replace('ID', () => first.id) }];
+  const problemOf = ({ id }: Named): Problem => ({
+    kind,
+    subject: id,
+    tone: 'warning',
+    text: `${noun} ${id} is ${state}`,
+    hint: hint.replace('ID', () => id),
+  });
+  if (objects.length === 1) return [problemOf(first)];
+  return [
+    {
+      ...problemOf(first),
+      text: `${noun}s ${idsText(objects)} are ${state}`,
+      each: () => objects.map(problemOf),
+    },
+  ];
 }
 
 function stopped(kind: string, processes: Processes = []): readonly Problem[] {

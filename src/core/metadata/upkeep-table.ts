@@ -1,0 +1,124 @@
+/** The receivers of alerts and the schedule of backups, with the progress of both. URLs and credentials are ciphertext. */
+import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
+import { limits } from '../../lib/limits.ts';
+import type { BackupEntry, EditUpkeep } from '../model/metadata.ts';
+import {
+  EMPTY_LEDGER,
+  NO_PROGRESS,
+  type BackupProgress,
+  type BackupSchedule,
+  type Ledger,
+  type Receiver,
+  type UpkeepEdit,
+} from '../model/upkeep.ts';
+import { canonical } from './canonical.ts';
+import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
+
+interface Snapshot {
+  /** The edits that fill an empty table. */
+  readonly upkeep?: readonly UpkeepEdit[];
+}
+
+export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
+  readonly kinds = ['edit-upkeep'] as const;
+  readonly #receivers = new Map<string, Receiver>();
+  readonly #ledgers = new Map<string, Ledger>();
+  #schedule: BackupSchedule | undefined;
+  #progress: BackupProgress | undefined;
+  #lastBackupMs: number | undefined;
+  /** Undefined: not computed since the last edit. */
+  #lanes: Lanes | undefined;
+
+  get receivers(): ReadonlyMap<string, Receiver> {
+    return this.#receivers;
+  }
+
+  ledgerOf(receiver: string): Ledger {
+    return this.#ledgers.get(receiver) ?? EMPTY_LEDGER;
+  }
+
+  get schedule(): BackupSchedule | undefined {
+    return this.#schedule;
+  }
+
+  get progress(): BackupProgress {
+    return this.#progress ?? NO_PROGRESS;
+  }
+
+  get lastBackupMs(): number | undefined {
+    return this.#lastBackupMs;
+  }
+
+  /** The ids of the data keys that encrypt URLs and credentials. */
+  dataKeyIds(): string[] {
+    const urls = [...this.#receivers.values()].map(({ url }) => url);
+    const all = [...urls, this.#schedule?.credentials, this.progress.running?.credentials];
+    return all.flatMap((encrypted) => encrypted?.dataKey ?? []);
+  }
+
+  apply({ edit }: EditUpkeep): Executed {
+    const added = edit.receivers?.filter(({ name }) => !this.#receivers.has(name)).length ?? 0;
+    if (this.#receivers.size + added > limits.alertReceivers)
+      return { outcome: { kind: 'too-many-receivers' } };
+    const named = edit.removed ?? edit.ledger?.receiver;
+    if (named !== undefined && !this.#receivers.has(named)) return { outcome: { kind: 'not-found' } };
+    this.#edit(edit);
+    return { outcome: { kind: 'done' } };
+  }
+
+  #edit({ receivers = [], removed, ledger, schedule, progress, lastBackupMs }: UpkeepEdit): void {
+    for (const receiver of receivers) this.#receivers.set(receiver.name, receiver);
+    if (removed !== undefined) {
+      this.#receivers.delete(removed);
+      this.#ledgers.delete(removed);
+    }
+    if (ledger !== undefined) {
+      const { receiver, ...rest } = ledger;
+      this.#ledgers.set(receiver, rest);
+    }
+    if (schedule !== undefined) this.#schedule = schedule ?? undefined;
+    this.#progress = progress ?? this.#progress;
+    this.#lastBackupMs = lastBackupMs ?? this.#lastBackupMs;
+    this.#lanes = undefined;
+  }
+
+  /** Each attempt of a request has other ciphertext and other times. */
+  fingerprint({ edit: { receivers = [], removed, schedule } }: EditUpkeep): number {
+    const added = receivers.map(({ name, origin, format, afterMs }) => [name, origin, format, afterMs]);
+    const planned = schedule && [schedule.bucket, schedule.prefix, schedule.cron, schedule.keep];
+    return hashLane(canonical({ added, removed, planned }));
+  }
+
+  snapshot(): Snapshot {
+    const upkeep: UpkeepEdit[] = [
+      ...[...this.#receivers.values()].map((receiver) => ({ receivers: [receiver] })),
+      ...[...this.#ledgers].map(([receiver, ledger]) => ({ ledger: { receiver, ...ledger } })),
+    ];
+    if (this.#schedule !== undefined) upkeep.push({ schedule: this.#schedule });
+    if (this.#progress !== undefined) upkeep.push({ progress: this.#progress });
+    if (this.#lastBackupMs !== undefined) upkeep.push({ lastBackupMs: this.#lastBackupMs });
+    return upkeep.length === 0 ? {} : { upkeep };
+  }
+
+  restore({ upkeep = [] }: Snapshot): void {
+    for (const edit of upkeep) this.#edit(edit);
+  }
+
+  hash(): Lanes {
+    this.#lanes ??= (this.snapshot().upkeep ?? []).reduce<Lanes>(
+      (sum, edit) => addLanes(sum, hashText(canonical(edit))),
+      [0, 0, 0, 0],
+    );
+    return this.#lanes;
+  }
+
+  /** Only the settings, and paused. A schedule is stored after its first backup, which must already contain it. */
+  backup(): Iterable<BackupEntry> {
+    const schedule = this.progress.running ?? this.#schedule;
+    const edits: UpkeepEdit[] = [...this.#receivers.values()].map((receiver) => ({
+      receivers: [{ ...receiver, isPaused: true }],
+    }));
+    if (schedule !== undefined) edits.push({ schedule: { ...schedule, isPaused: true } });
+    return edits.map((edit) => ({ kind: 'edit-upkeep', requestId: NO_REQUEST, edit }));
+  }
+}
