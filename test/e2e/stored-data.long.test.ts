@@ -10,6 +10,7 @@ import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { FORMAT_3 } from '../fixtures/format-3/written.ts';
 import { DATA_PLANE, FORMAT_4, UPLOADED } from '../fixtures/format-4/written.ts';
 import { FORMAT_5 } from '../fixtures/format-5/written.ts';
+import { FORMAT_6 } from '../fixtures/format-6/written.ts';
 import { isPreview, type CallName, type Format } from '../fixtures/formats/written.ts';
 import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
 
@@ -169,6 +170,15 @@ async function assertApplicationRuns(cluster: TestCluster): Promise<void> {
   expect((await logAfterStart(3)).match(/migrated.*/g)).toEqual(['migrated to step 3']);
 }
 
+/** Both revisions have the files of all their parts. */
+async function assertSiteIsWhole(cluster: TestCluster): Promise<void> {
+  const read = async (path: string): Promise<string> =>
+    (await http(`${cluster.view.dataPlanes[0]?.url}/function/${path}`)).body;
+  expect([await read('site--first/'), await read('site/')]).toEqual(['first', 'second']);
+  for (const name of ['site--first', 'site'])
+    for (const letter of 'ab') expect(await read(`${name}/${letter}.txt`)).toBe(letter.repeat(800_000));
+}
+
 it(
   'opens the data directory of 0.3 with the same state hash, and runs its calls',
   { timeout: LONG_MS },
@@ -220,7 +230,19 @@ it(
   },
 );
 
-it.each([FORMAT_3, FORMAT_4, FORMAT_5])(
+it(
+  'opens the data directory of 0.6, and also serves its artifacts of several parts',
+  { timeout: LONG_MS },
+  async () => {
+    const cluster = await open(FORMAT_6);
+    expect(await cluster.json('audit')).toMatchObject(FORMAT_6.reported.audit);
+    await assertCallsRun(cluster, FORMAT_6);
+    await assertSiteIsWhole(cluster);
+    await assertApplicationRuns(cluster);
+  },
+);
+
+it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6])(
   'restores the backup of $release into a new cluster that has the key for secrets',
   { timeout: LONG_MS },
   async (format) => {
@@ -231,6 +253,7 @@ it.each([FORMAT_3, FORMAT_4, FORMAT_5])(
     expect(await cluster.json('restore', format.backup)).toMatchObject({ functions: functions.length });
     await assertFunctions(cluster, format, functions);
     if (format === FORMAT_4) await assertUploadedCertificate(cluster);
-    if (format === FORMAT_5) await assertApplicationRuns(cluster);
+    if (format === FORMAT_6) await assertSiteIsWhole(cluster);
+    if (format === FORMAT_5 || format === FORMAT_6) await assertApplicationRuns(cluster);
   },
 );

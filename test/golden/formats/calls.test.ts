@@ -12,8 +12,9 @@ import { CallMeta } from '../../../src/wire/gen/baton/v1/calls.ts';
 import { FORMAT_3 } from '../../fixtures/format-3/written.ts';
 import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
 import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
+import { FORMAT_6 } from '../../fixtures/format-6/written.ts';
 
-describe.each([FORMAT_3, FORMAT_4, FORMAT_5])('the queue of $release', ({ queue, reported }) => {
+describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6])('the queue of $release', ({ queue, reported }) => {
   const records = queue.messages
     .map(({ seq, subject, headers, body }) => ({
       seq,

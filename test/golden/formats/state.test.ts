@@ -8,6 +8,7 @@ import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wir
 import { FORMAT_3, HOSTS } from '../../fixtures/format-3/written.ts';
 import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
 import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
+import { FORMAT_6 } from '../../fixtures/format-6/written.ts';
 import { isPreview } from '../../fixtures/formats/written.ts';
 import { openBackup, openLog, restoredHash } from '../stored.ts';
 
@@ -73,6 +74,24 @@ describe.each([
       'route-function',
     ],
   },
+  {
+    name: 'a local cluster of 0.6',
+    dataDir: FORMAT_6.dataDir,
+    applied: FORMAT_6.reported.cluster,
+    kinds: [
+      'add-audit',
+      'claim-task',
+      'create-key',
+      'create-token',
+      'end-release',
+      'note-call-store',
+      'put-function',
+      'put-secrets',
+      'revoke-key',
+      'revoke-token',
+      'route-function',
+    ],
+  },
 ])('the data directory of $name', ({ dataDir, applied, kinds }) => {
   it('has the same state hash after its snapshot and its log', async () => {
     const opened = await openLog(dataDir);
@@ -99,19 +118,22 @@ it('finds three replicas in the snapshot of 0.3, and the removal of two in its l
   expect(later.at(-1)?.removed.toSorted()).toEqual(['r2', 'r3']);
 });
 
-describe.each([FORMAT_3, FORMAT_4, FORMAT_5])('the backup of $release', ({ dataDir, backup, reported }) => {
-  it('gives the same state hash', async () => {
-    expect(restoredHash(await openBackup(backup))).toBe(reported.restoredHash);
-  });
+describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6])(
+  'the backup of $release',
+  ({ dataDir, backup, reported }) => {
+    it('gives the same state hash', async () => {
+      expect(restoredHash(await openBackup(backup))).toBe(reported.restoredHash);
+    });
 
-  it('has the same entries and artifacts as a backup of the data directory', async () => {
-    const { state } = await openLog(dataDir);
-    const { entries, artifacts } = await openBackup(backup);
-    const kept = [...state.backup()].filter((entry) => !('name' in entry && isPreview(entry.name)));
-    expect(new Set(kept)).toEqual(new Set(entries));
-    const stored = [...state.artifacts()].map(
-      (digest) => [digest, readFileSync(join(dataDir, 'artifacts', digest))] as const,
-    );
-    expect(new Map(stored)).toEqual(artifacts);
-  });
-});
+    it('has the same entries and artifacts as a backup of the data directory', async () => {
+      const { state } = await openLog(dataDir);
+      const { entries, artifacts } = await openBackup(backup);
+      const kept = [...state.backup()].filter((entry) => !('name' in entry && isPreview(entry.name)));
+      expect(new Set(kept)).toEqual(new Set(entries));
+      const stored = [...state.artifacts()].map(
+        (digest) => [digest, readFileSync(join(dataDir, 'artifacts', digest))] as const,
+      );
+      expect(new Map(stored)).toEqual(artifacts);
+    });
+  },
+);
