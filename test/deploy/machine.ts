@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { makeCgroups, mountCgroups } from './cgroups.ts';
+import { HostCgroup, mountCgroupsScript } from '../../cluster/testbed/hosts/cgroup.ts';
 import { bash, eventually, FOLDER, sh, words, type Shell } from './steps.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -41,8 +41,9 @@ export class Machine {
     this.#options = options;
     const { network = '/proc/self/ns/net', argv } = options;
     const inside = `${enterRoot(options)}\nexec ${asRoot(options, argv)}`;
-    const outside = `${makeCgroups(`${basename(dirname(FOLDER))}-${basename(FOLDER)}-${++made}`)}
-      exec nsenter --net=${network} unshare --mount --uts --ipc --cgroup sh -ec "$0"`;
+    const cgroup = new HostCgroup(`${basename(dirname(FOLDER))}-${basename(FOLDER)}-${++made}`);
+    const outside = `${cgroup.createScript}
+      exec ${words(...cgroup.prefix)} nsenter --net=${network} unshare --mount --uts --ipc --cgroup sh -ec "$0"`;
     this.#child = spawn('unshare', ['--pid', '--kill-child', 'sh', '-ec', outside, inside], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -83,7 +84,7 @@ function enterRoot({ root, network, mounts = [], tmpfs = [], isReadOnly }: Machi
     mount -t proc proc proc; mount -t proc proc .proc; mount -o bind,ro proc/sys proc/sys
     ${network === undefined ? '' : 'mount --bind .proc/sys/net proc/sys/net'}
     mount -t sysfs sysfs sys; mount -o remount,bind,ro sys
-    ${mountCgroups()}
+    ${mountCgroupsScript()}
     mount -t tmpfs -o mode=755 tmpfs dev; mkdir dev/pts dev/shm; ln -s pts/ptmx /proc/self/fd dev
     cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty dev
     mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts

@@ -10,9 +10,9 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { removeCgroupsScript } from '../../cluster/testbed/hosts/cgroup.ts';
 import { Flags } from '../setup/flags.ts';
 import { PART_FLAGS, Parts, resultsFile } from '../setup/parts.ts';
-import { removeCgroups } from './cgroups.ts';
 import { changedSysctls, readSysctls } from './sysctls.ts';
 
 const FOR_MACHINES = ['debootstrap', 'flock', 'ip', 'nsenter', 'pgrep', 'setpriv', 'unshare'];
@@ -57,7 +57,7 @@ const folder = mkdtempSync('/var/tmp/baton-deploy-');
 try {
   if (!(await parts.run(chosen, passes, interrupted.signal))) process.exitCode = 1;
 } finally {
-  await removeCgroups(basename(folder));
+  if (process.platform === 'linux') succeeds(removeCgroupsScript(basename(folder)));
   rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
 }
 

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest';
 import { tlsDirectory } from '../../cluster/host/paths.ts';
 import { fingerprintOf } from '../../src/tls/certificate.ts';
 import { certificatesIn, filesIn } from '../../src/tls/files.ts';
-import { Load } from '../hosts/load.ts';
+import { Traffic } from '../hosts/traffic.ts';
 import { TestHosts, type TestHost } from '../setup/hosts.ts';
 
 const LOAD_MS = 300_000;
@@ -24,7 +24,7 @@ it('five minutes and a new authority lose no request', { timeout: 3 * LOAD_MS },
   await first.json('deploy', 'examples/hello.ts', '--min', '4');
   const pids = hosts.all.map((host) => host.pids());
 
-  const load = new Load('hello', authoritiesOf(first));
+  const load = new Traffic({ name: 'hello', ca: authoritiesOf(first), perSecond: 50 });
   for (const { address } of hosts.all) load.add(address);
   const endMs = performance.now() + LOAD_MS;
   let replaced: Promise<{ fingerprint: string }> | undefined;
@@ -38,8 +38,8 @@ it('five minutes and a new authority lose no request', { timeout: 3 * LOAD_MS },
   const report = await load.finish();
   console.log(report);
 
-  expect(report).toMatchObject({ failures: [], lost: [], notQueued: 0 });
-  expect(report.served).toBeGreaterThan(1_000);
+  expect(report).toMatchObject({ failures: [], lost: [] });
+  expect(report.requests).toBeGreaterThan(1_000);
   const { fingerprint } = (await replaced) ?? {};
   for (const host of hosts.all)
     expect(certificatesIn(authoritiesOf(host)).map(fingerprintOf)).toEqual([fingerprint]);

@@ -1,13 +1,14 @@
-/** Hosts as network namespaces on one switch, which is connected to nothing else. The operator sits at the switch. */
-import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_process';
+/** Three hosts on the testbed's switch that run the files of `baton generate hosts`. The operator sits at the switch, and captures its frames. */
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { makeFiles } from '../../cluster/deployment/cli.ts';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { provision } from '../../cluster/provision/provision.ts';
+import { execute } from '../../cluster/testbed/hosts/shell.ts';
+import { Switch, SWITCH_ADDRESS } from '../../cluster/testbed/hosts/switch.ts';
 
 export const ADDRESSES: readonly string[] = ['192.0.2.1', '192.0.2.2', '192.0.2.3'];
 const UNITS = ['control-plane', 'data-plane', 'worker'];
@@ -30,8 +31,9 @@ export class Hosts {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'baton-hosts-'));
   readonly #files = join(this.directory, 'files');
   readonly #tls: boolean;
-  /** By address, and `switch`: the process that holds its namespace. */
-  readonly #namespaces = new Map<string, ChildProcess>();
+  readonly #switch = new Switch();
+  /** By address: the argument of nsenter. */
+  readonly #networks = new Map<string, string>();
   readonly #running = new Map<string, ChildProcess[]>();
   readonly #frames: Buffer[] = [];
   /** Of all processes. */
@@ -51,12 +53,8 @@ export class Hosts {
       this.#files,
       ...(this.#tls ? [] : ['--no-tls']),
     ]);
-    await this.#namespace('switch');
-    await this.#shell(
-      'switch',
-      'ip link add br0 address 02:00:00:00:00:01 up type bridge && ip addr add 192.0.2.100/24 dev br0',
-    );
-    const capture = spawn('nsenter', [this.#enter('switch'), 'perl', '-e', CAPTURE]);
+    await this.#switch.open({ address: SWITCH_ADDRESS });
+    const capture = spawn('env', [...this.#switch.prefix, 'perl', '-e', CAPTURE]);
     this.#running.set('switch', [capture]);
     await once(
       capture.stdout.on('data', (bytes: Buffer) => this.#frames.push(bytes)),
@@ -67,25 +65,20 @@ export class Hosts {
   }
 
   async #install(host: string, replica: string): Promise<void> {
-    const { pid } = await this.#namespace(host);
-    await this.#shell('switch', `ip link add to${host} master br0 type veth peer name eth0 netns ${pid}`);
-    await this.#shell(host, `ip link set eth0 up && ip addr add ${host}/24 dev eth0`);
+    this.#networks.set(host, `--net=${await this.#switch.plugIn(host)}`);
     // The hosts share one file system.
     const own = join(this.#files, host);
     for (const name of ['nats.conf', ...UNITS.map((unit) => `${unit}.yaml`)])
       writeFileSync(join(own, name), this.file(host, name).replaceAll(/\/(etc|var\/lib)\/baton/g, own));
-    await this.#run(host, [
-      ...BATON,
-      'bootstrap',
-      '--replica',
-      replica,
-      '--config',
-      join(own, 'control-plane.yaml'),
-    ]);
+    const config = join(own, 'control-plane.yaml');
+    await execute(
+      ['nsenter', this.#enter(host), ...BATON, 'bootstrap', '--replica', replica, '--config', config],
+      'baton bootstrap',
+    );
   }
 
   async bringUp(host: string): Promise<void> {
-    await this.#shell('switch', `ip link set to${host} up`);
+    await this.#switch.setPackets(host, 'forwarded');
     const own = join(this.#files, host);
     const commands = [
       [(await provision('nats-server', () => undefined)).path, '-c', join(own, 'nats.conf')],
@@ -99,7 +92,7 @@ export class Hosts {
 
   /** The cable goes first, so nobody hears that its connections have ended. */
   async takeAway(host: string): Promise<void> {
-    await this.#shell('switch', `ip link set to${host} down`);
+    await this.#switch.setPackets(host, 'dropped');
     await kill(this.#running.get(host) ?? []);
   }
 
@@ -107,14 +100,8 @@ export class Hosts {
   baton(...args: readonly string[]): Promise<string> {
     const servers = ADDRESSES.flatMap((host) => ['--server', `${host}:7100`]);
     const certs = this.#tls ? ['--certs', join(this.#files, 'clients', 'operator')] : [];
-    return this.#run('switch', [
-      ...BATON,
-      ...args,
-      ...servers,
-      ...certs,
-      '--token',
-      this.file('api-token').trim(),
-    ]);
+    const flags = [...servers, ...certs, '--token', this.file('api-token').trim()];
+    return execute([...this.#switch.prefix, ...BATON, ...args, ...flags], `baton ${args[0]}`);
   }
 
   file(...path: readonly string[]): string {
@@ -127,27 +114,12 @@ export class Hosts {
 
   async close(): Promise<void> {
     await kill([...this.#running.values()].flat());
-    await kill([...this.#namespaces.values()]);
+    await this.#switch.close();
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 10 });
   }
 
-  async #namespace(name: string): Promise<ChildProcess> {
-    const holder = spawn('unshare', ['--net', 'sh', '-c', 'ip link set lo up && echo ready; read end']);
-    this.#namespaces.set(name, holder);
-    await once(holder.stdout, 'data');
-    return holder;
-  }
-
-  #enter(name: string): string {
-    return `--net=/proc/${this.#namespaces.get(name)?.pid}/ns/net`;
-  }
-
-  #shell(name: string, commands: string): Promise<string> {
-    return this.#run(name, ['sh', '-c', commands]);
-  }
-
-  async #run(name: string, command: readonly string[]): Promise<string> {
-    return (await promisify(execFile)('nsenter', [this.#enter(name), ...command])).stdout;
+  #enter(host: string): string {
+    return this.#networks.get(host) ?? '';
   }
 }
 

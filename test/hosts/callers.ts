@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { Agent, request, type RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
-import { setTimeout as delay } from 'node:timers/promises';
+import { Load, type Sample } from '../../cluster/testbed/load.ts';
 
 const PAUSE_MS = 10;
 const CALLERS = 2;
@@ -36,7 +36,6 @@ export async function callersDuring(
   work: () => Promise<unknown>,
 ): Promise<CallersReport> {
   const report: CallersReport = { served: 0, slowestMs: 0, failures: [] };
-  const over = new AbortController();
   const agent = new Agent({ keepAlive: true, ca });
   let session: ClientHttp2Session | undefined;
   const kinds: Record<string, (url: string) => Promise<Reply>> = {
@@ -52,23 +51,24 @@ export async function callersDuring(
       return { status, body };
     },
   };
-  const loop = async (name: string, call: () => Promise<Reply>): Promise<void> => {
-    for (; !over.signal.aborted; await delay(PAUSE_MS)) {
-      const beganMs = performance.now();
-      const { status, body } = await call().catch((error: unknown) => ({ status: 0, body: String(error) }));
-      report.slowestMs = Math.max(report.slowestMs, Math.round(performance.now() - beganMs));
-      if (status === 200) report.served++;
-      else report.failures.push(`${new Date().toISOString()} ${name}: ${status} ${body}`);
-    }
+  const record = ({ ms, failure }: Sample): void => {
+    report.slowestMs = Math.max(report.slowestMs, Math.round(ms));
+    if (failure === '') report.served++;
+    else report.failures.push(`${new Date().toISOString()} ${failure}`);
   };
-  const loops = Object.entries(kinds).flatMap(([kind, call]) =>
-    urls.flatMap((url) => Array.from({ length: CALLERS }, () => loop(`${kind} ${url}`, () => call(url)))),
+  const loads = Object.entries(kinds).flatMap(([kind, call]) =>
+    urls.map((url) =>
+      new Load((_, onEnd) => {
+        void call(url)
+          .catch((error: unknown) => ({ status: 0, body: String(error) }))
+          .then(({ status, body }) => onEnd(status === 200 ? '' : `${kind} ${url}: ${status} ${body}`));
+      }, record).closedLoop(CALLERS, PAUSE_MS),
+    ),
   );
   try {
     await work();
   } finally {
-    over.abort();
-    await Promise.all(loops);
+    await Promise.all(loads.map((load) => load.stop()));
     agent.destroy();
     session?.destroy();
   }

@@ -8,8 +8,6 @@ import { join } from 'node:path';
 import { shellWord } from '../../host/paths.ts';
 
 const ROOT = '/sys/fs/cgroup';
-/** Version 1: the freezer, and the hierarchies of jails. */
-const CONTROLLERS = ['freezer', 'cpu', 'memory', 'pids'];
 /** Version 1: a host weighs as much as its four main processes would without a cgroup. */
 const CPU_SHARES = 4 * 1_024;
 
@@ -27,6 +25,48 @@ function ownFolder(controller: string): string {
 }
 
 const isVersion2 = (): boolean => existsSync(join(ROOT, 'cgroup.controllers'));
+
+interface Hierarchy {
+  readonly mount: string;
+  /** For mount(8). */
+  readonly type: string;
+  /** The cgroup of this process. In version 2 it is the root, the only one that may have both processes and children with limits. */
+  readonly parent: string;
+}
+
+function hierarchies(): Hierarchy[] {
+  if (isVersion2()) return [{ mount: ROOT, type: 'cgroup2', parent: ROOT }];
+  return [...readFileSync('/proc/self/cgroup', 'utf8').matchAll(/^\d+:(.*?):(.*)$/gm)]
+    .map(([, names = '', own = '']) => {
+      const mount = join(ROOT, names.replace('name=', '') || 'unified');
+      return { mount, type: names === '' ? 'cgroup2' : `cgroup -o ${names}`, parent: join(mount, own) };
+    })
+    .filter(({ parent }) => existsSync(parent));
+}
+
+/** Mounts the hierarchies below the working directory, for a host with its own root file system (cgroup_namespaces(7)). */
+export function mountCgroupsScript(): string {
+  const mounts = hierarchies()
+    .map(({ mount, type }) => `mkdir -p .${mount}; mount -t ${type} cgroup .${mount}`)
+    .join('\n');
+  if (isVersion2()) return mounts;
+  return `mount -t tmpfs -o mode=755 tmpfs .${ROOT}\n${mounts}\nmount -o remount,ro .${ROOT}`;
+}
+
+/** Removes the cgroups whose names have this prefix, and kills their processes. In version 1, a frozen process dies only once it is thawed. */
+export function removeCgroupsScript(prefix: string): string {
+  const folders = hierarchies()
+    .map(({ parent }) => `${shellWord(join(parent, prefix))}*`)
+    .join(' ');
+  return `for group in ${folders}; do
+    tries=0
+    while [ -d "$group" ] && [ $((tries += 1)) -lt 400 ]; do
+      kill -9 $(find "$group" -name cgroup.procs -exec cat {} +) || true
+      for state in $(find ${folders} -name freezer.state); do echo THAWED >"$state" || true; done
+      find "$group" -depth -type d -exec rmdir {} + || sleep 0.05
+    done
+  done`;
+}
 
 /** Gives a process of this cgroup a CPU quota. @returns a function that lifts it */
 export function limitCpu(pid: number, cores: number): () => Promise<void> {
@@ -53,16 +93,26 @@ export class HostCgroup {
   readonly #freezerFile: string;
 
   constructor(name: string) {
-    const parents = this.#kind === 'v2' ? [ROOT] : CONTROLLERS.map(ownFolder);
     this.#name = name;
-    this.#folders = parents.map((parent) => shellWord(join(parent, name))).join(' ');
-    this.#freezerFile = join(parents[0] ?? ROOT, name, FREEZERS[this.#kind].file);
+    this.#folders = hierarchies()
+      .map(({ parent }) => shellWord(join(parent, name)))
+      .join(' ');
+    this.#freezerFile = join(
+      this.#kind === 'v2' ? ROOT : ownFolder('freezer'),
+      name,
+      FREEZERS[this.#kind].file,
+    );
   }
 
   get createScript(): string {
     const create = `mkdir ${this.#folders}`;
     if (this.#kind === 'v2') return create;
-    return `${create}; echo ${CPU_SHARES} >${shellWord(join(ownFolder('cpu'), this.#name, 'cpu.shares'))}`;
+    // A new cpuset has no processors and no memory nodes.
+    return `${create}
+      echo ${CPU_SHARES} >${shellWord(join(ownFolder('cpu'), this.#name, 'cpu.shares'))}
+      for group in ${this.#folders}; do
+        for file in cpuset.cpus cpuset.mems; do [ ! -e "$group/$file" ] || cat "$group/../$file" >"$group/$file"; done
+      done`;
   }
 
   /** Runs a command in it. In version 2, a worker moves the processes to a leaf, and the cgroup itself then takes none. */
@@ -71,16 +121,8 @@ export class HostCgroup {
     return ['sh', '-ec', `for group in ${this.#folders}; do ${enter}; done; exec "$@"`, 'sh'];
   }
 
-  /** Kills its processes and removes it. In version 1, a frozen process dies only once it is thawed. */
   get removeScript(): string {
-    return `for group in ${this.#folders}; do
-      tries=0
-      while [ -d "$group" ] && [ $((tries += 1)) -lt 400 ]; do
-        kill -9 $(find "$group" -name cgroup.procs -exec cat {} +) || true
-        echo ${FREEZERS[this.#kind].thawed} >${shellWord(this.#freezerFile)} || true
-        find "$group" -depth -type d -exec rmdir {} + || sleep 0.05
-      done
-    done`;
+    return removeCgroupsScript(this.#name);
   }
 
   /** It cannot be removed while it has a process. */

@@ -11,7 +11,7 @@ import { tlsDirectory } from '../../host/paths.ts';
 import { batonProgram } from '../../package-root.ts';
 import { HostMachine } from './machine.ts';
 import { execute, shell } from './shell.ts';
-import { Switch } from './switch.ts';
+import { Switch, SWITCH_ADDRESS } from './switch.ts';
 
 export { SWITCH_ADDRESS } from './switch.ts';
 
@@ -60,7 +60,8 @@ export class HostTestbed {
   async start({ settings = {}, isAtSwitch = false, progress }: HostTestbedOptions = {}): Promise<void> {
     // The users of jails pass through it.
     chmodSync(this.directory, 0o711);
-    await this.#switch.open(isAtSwitch, this.hosts.map((host) => host.removeScript).join('\n'));
+    const tearDown = this.hosts.map((host) => host.removeScript).join('\n');
+    await this.#switch.open({ isHere: isAtSwitch, address: SWITCH_ADDRESS, tearDown });
     for (const host of this.hosts) await host.create(settings);
     const [first, ...others] = this.hosts;
     progress?.(`host ${first.name} founds the cluster …`);

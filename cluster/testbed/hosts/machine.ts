@@ -22,7 +22,6 @@ export class HostMachine {
   readonly worker: string;
   /** Runs `baton` on this host. Its paths exist only there; see {@link fromOutside}. */
   readonly installation: TestHost;
-  readonly #number: number;
   readonly #logs: string;
   readonly #cgroup: HostCgroup;
   readonly #disk: HostDisk;
@@ -36,7 +35,6 @@ export class HostMachine {
     this.replica = `r${number}`;
     this.dataPlane = `dp${number}`;
     this.worker = `w${number}`;
-    this.#number = number;
     this.#switch = at;
     this.#logs = join(directory, this.name, 'logs');
     this.#cgroup = new HostCgroup(`baton-testbed-${randomBytes(4).toString('hex')}-${this.name}`);
@@ -102,9 +100,7 @@ export class HostMachine {
       mkdir -m 1777 /run/tmp
       ${this.#disk.mountScript(this.installation.dir)}`,
     );
-    const peer = `name eth0 address 02:00:00:00:01:0${this.#number} netns ${this.#holder.pid}`;
-    await this.#switch.shell(`ip link add to-${this.name} master br0 up type veth peer ${peer}`);
-    await this.shell(`ip link set lo up; ip link set eth0 up; ip address add ${this.address}/24 dev eth0`);
+    await this.#switch.plugIn(this.address, this.#holder);
   }
 
   /** Ends it in any state. */
@@ -130,19 +126,20 @@ export class HostMachine {
   /** As a paused virtual machine: it runs nothing, and the switch drops its packets. No connection is closed. */
   async silence(): Promise<void> {
     this.freeze();
-    await this.#switch.shell(`ip link set to-${this.name} nomaster`);
+    await this.#switch.setPackets(this.address, 'dropped');
   }
 
   /** Ends {@link silence}. */
   async wake(): Promise<void> {
-    await this.#switch.shell(`ip link set to-${this.name} master br0`);
+    await this.#switch.setPackets(this.address, 'forwarded');
     this.thaw();
   }
 
   /** It goes silent, and loses its memory and all data that was not synced. */
   async powerOff(): Promise<void> {
     await this.silence();
-    const steps = [`ip link delete to-${this.name}`, this.#disk.powerLossScript, this.#cgroup.removeScript];
+    await this.#switch.unplug(this.address);
+    const steps = [this.#disk.powerLossScript, this.#cgroup.removeScript];
     await this.#switch.shell(steps.join('\n'));
   }
 

@@ -10,18 +10,33 @@ import { hold, shell } from './shell.ts';
 export const NETWORK = '192.0.2';
 export const SWITCH_ADDRESS: string = `${NETWORK}.100`;
 
+export interface SwitchOptions {
+  /** Uses the network namespace of this process. */
+  readonly isHere?: boolean;
+  /** For callers at the switch. */
+  readonly address?: string;
+  /** A script that runs when it closes. */
+  readonly tearDown?: string;
+}
+
+const hexBytes = (address: string): string[] =>
+  address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'));
+const linkTo = (address: string): string => `to-${hexBytes(address).join('')}`;
+
 export class Switch {
   #holder: ChildProcess | undefined;
   readonly #running = new Set<Promise<string>>();
+  /** The holders of the namespaces that {@link plugIn} created. */
+  readonly #networks: ChildProcess[] = [];
+  readonly #addresses = new Set<string>();
 
-  /** @param isHere uses the network namespace of this process */
-  async open(isHere: boolean, tearDown: string): Promise<void> {
+  async open({ isHere = false, address, tearDown }: SwitchOptions = {}): Promise<void> {
     assert(!isHere || Object.keys(networkInterfaces()).length === 0, 'the network namespace is new');
     this.#holder = await hold(
       ['unshare', '--mount', ...(isHere ? [] : ['--net'])],
       `ip link set lo up
       ip link add br0 address 02:00:00:00:00:01 up type bridge
-      ip address add ${SWITCH_ADDRESS}/24 dev br0`,
+      ${address === undefined ? '' : `ip address add ${address}/24 dev br0`}`,
       tearDown,
     );
   }
@@ -38,7 +53,43 @@ export class Switch {
     return running;
   }
 
+  /**
+   * Connects a network namespace, which takes the address from an earlier one. The MAC address follows from it, so ARP caches stay valid.
+   * @param holder a process in the namespace. Undefined: the switch creates one
+   * @returns the namespace's file
+   */
+  async plugIn(address: string, holder?: ChildProcess): Promise<string> {
+    await this.unplug(address);
+    const { pid } = holder ?? (await this.#createNetwork());
+    const peer = `name eth0 address 02:00:${hexBytes(address).join(':')} netns ${pid}`;
+    await this.shell(`ip link add ${linkTo(address)} master br0 up type veth peer ${peer}`);
+    this.#addresses.add(address);
+    const network = `/proc/${pid}/ns/net`;
+    await shell(
+      ['nsenter', `--net=${network}`],
+      `ip link set lo up; ip link set eth0 up; ip address add ${address}/24 dev eth0`,
+    );
+    return network;
+  }
+
+  async #createNetwork(): Promise<ChildProcess> {
+    const holder = await hold(['unshare', '--net'], ':');
+    this.#networks.push(holder);
+    return holder;
+  }
+
+  /** Removes the link. No connection is closed. */
+  async unplug(address: string): Promise<void> {
+    if (this.#addresses.delete(address)) await this.shell(`ip link delete ${linkTo(address)}`);
+  }
+
+  /** The link stays up while its packets are dropped. */
+  async setPackets(address: string, state: 'forwarded' | 'dropped'): Promise<void> {
+    await this.shell(`ip link set ${linkTo(address)} ${state === 'dropped' ? 'nomaster' : 'master br0'}`);
+  }
+
   async close(): Promise<void> {
+    for (const network of this.#networks.splice(0)) network.stdin?.end();
     const holder = this.#holder;
     this.#holder = undefined;
     await Promise.allSettled(this.#running);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { PORTS } from '../../../cluster/deployment/site.ts';
 import { manualOf } from '../hosts.ts';
 import { deployAndCall, list, showsCertificate, untilWhole } from '../operator.ts';
-import { ServiceLoad } from '../service-load.ts';
+import { RemoteLoad } from '../load.ts';
 import { eventually, step, type Shell } from '../steps.ts';
 import { removeProject, withoutBuild, type Engine } from './engine.ts';
 import { callPrintedUrls } from './installs.ts';
@@ -22,8 +22,8 @@ export async function upgradeAndOperate({ network, operator, previous }: Engine)
     await untilWhole(previous, 2);
     await previous('cp -a .baton /checkout');
   });
-  await upgrade(operator, await ServiceLoad.start(network, previous, PUBLISHED, 'localhost'));
-  const load = await ServiceLoad.start(network, operator, PUBLISHED, 'localhost');
+  await upgrade(operator, await RemoteLoad.onService(network, previous, PUBLISHED, 'localhost'));
+  const load = await RemoteLoad.onService(network, operator, PUBLISHED, 'localhost');
   await maintain(operator, load);
   await kill(operator, load, 'worker', await busiestWorker(operator));
   await kill(operator, load, 'leader', await leader(operator));
@@ -31,7 +31,7 @@ export async function upgradeAndOperate({ network, operator, previous }: Engine)
   await removeProject(operator);
 }
 
-async function upgrade(operator: Shell, load: ServiceLoad): Promise<void> {
+async function upgrade(operator: Shell, load: RemoteLoad): Promise<void> {
   await load.without('it is upgraded with its own files', async () => {
     await operator(withoutBuild(block('Upgrade or restart the services')));
     const version = (await operator('baton --version')).replace(/\+.*/, '');
@@ -44,7 +44,7 @@ async function upgrade(operator: Shell, load: ServiceLoad): Promise<void> {
   load.stop();
 }
 
-async function maintain(operator: Shell, load: ServiceLoad): Promise<void> {
+async function maintain(operator: Shell, load: RemoteLoad): Promise<void> {
   const under = (title: string, work: () => Promise<unknown>): Promise<void> =>
     load.without(title, async () => {
       await work();
@@ -95,7 +95,7 @@ async function untilRenewed(operator: Shell): Promise<void> {
 }
 
 /** Docker does not restart a container that it has killed. Requests may fail, but no accepted call may be lost. */
-async function kill(operator: Shell, load: ServiceLoad, role: string, name: string): Promise<void> {
+async function kill(operator: Shell, load: RemoteLoad, role: string, name: string): Promise<void> {
   const { killedMs, servedMs } = await step(`the container of the ${role} ${name} is killed`, async () => {
     const atMs = Number(await operator(`date +%s%3N; docker kill baton-${name}-1 >/dev/null`));
     await eventually(() => deployAndCall(operator, false));

@@ -1,8 +1,8 @@
 /** A node loses power under load, and all replicas lose their volumes. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Failure } from '../inside/service-load.ts';
-import type { ServiceLoad } from '../service-load.ts';
+import type { Failure } from '../../hosts/traffic.ts';
+import type { RemoteLoad } from '../load.ts';
 import { eventually, step, type Shell } from '../steps.ts';
 import { connect, ofPods, rolledOut, untilHealthy } from './checks.ts';
 import type { Cluster } from './cluster.ts';
@@ -15,7 +15,7 @@ const QUIET_MS = 10_000;
 const ENDPOINTS_MS = 10_000;
 
 /** Requests fail until Kubernetes notices, but no accepted call may be lost. */
-export async function killNode({ nodes }: Cluster, operator: Shell, load: ServiceLoad): Promise<void> {
+export async function killNode({ nodes }: Cluster, operator: Shell, load: RemoteLoad): Promise<void> {
   const name = await step('a node gets the leader and sandboxes', () => busiestNode(operator));
   const node = nodes.find(({ place }) => place.name === name) ?? assert.fail(`no node ${name}`);
   const pods = Object.entries(await ofPods(operator, '.spec.nodeName')).filter(([, at]) => at === name);

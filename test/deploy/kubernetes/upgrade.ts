@@ -1,6 +1,6 @@
 /** Installs 0.5 by its own manual, and upgrades it with the files that it generated. */
 import assert from 'node:assert/strict';
-import { ServiceLoad } from '../service-load.ts';
+import { RemoteLoad } from '../load.ts';
 import { step, type Shell } from '../steps.ts';
 import { connect, untilHealthy } from './checks.ts';
 import type { Cluster } from './cluster.ts';
@@ -15,12 +15,12 @@ export function installPrevious(previous: Shell): Promise<void> {
   });
 }
 
-export async function startLoad({ control }: Cluster, operator: Shell): Promise<ServiceLoad> {
+export async function startLoad({ control }: Cluster, operator: Shell): Promise<RemoteLoad> {
   const address = await operator("kubectl -n baton get service functions -o jsonpath='{.spec.clusterIP}'");
-  return ServiceLoad.start(control.network, operator, `${address}:443`, 'functions.baton.svc');
+  return RemoteLoad.onService(control.network, operator, `${address}:443`, 'functions.baton.svc');
 }
 
-export function upgrade(operator: Shell, load: ServiceLoad): Promise<void> {
+export function upgrade(operator: Shell, load: RemoteLoad): Promise<void> {
   return load.without('0.5 is upgraded', async () => {
     await operator(`cp -a /previous/.baton .\n${block('kubernetes.md', 'Upgrade')}`);
     const { replicas, dataPlanes, workers } = await untilHealthy(operator);

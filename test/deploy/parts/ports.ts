@@ -1,7 +1,7 @@
 /** One host with systemd, under load: its data planes restart, are upgraded and change their number, and no request fails. */
 import assert from 'node:assert/strict';
 import { Host, newServer } from '../hosts.ts';
-import { startLoad } from '../load.ts';
+import { RemoteLoad } from '../load.ts';
 import { leave } from '../operator.ts';
 import { withPackage } from '../package.ts';
 import { rootOn } from '../roots.ts';
@@ -26,17 +26,17 @@ process.exit(0);
 async function scenario(): Promise<void> {
   await run(`baton host init --address ${host.address} --data-planes 2`);
   await run('baton deploy /opt/baton/current/examples/hello.ts --min 1');
-  const load = await startLoad('192.0.2.101', 'hello', await host.sh('cat /etc/baton/tls/data-plane/ca.crt'));
+  const load = await RemoteLoad.onHosts('192.0.2.101', await host.sh('cat /etc/baton/tls/data-plane/ca.crt'));
   await load.add(host.address);
   await run('baton host set-data-planes 1');
   await run('for i in $(seq 10); do systemctl restart baton-data-plane; baton invoke hello; done');
   await run('baton host upgrade ./baton.tgz');
   await run('baton host set-data-planes 3');
   await run("systemctl restart 'baton-data-plane*'; baton invoke hello");
-  const report = await load.finish();
-  process.stdout.write(`  ${JSON.stringify(report)}\n`);
-  assert.deepEqual([report.failures, report.lost, report.notQueued], [[], [], 0]);
-  assert.ok(report.served > 500);
+  const report = await load.report();
+  load.stop();
+  assert.deepEqual([report.failures, report.lost], [[], []]);
+  assert.ok(report.requests > 500);
 
   const listeners = (): Promise<string> => host.sh("ss -Hltn '( sport = 443 or sport = 8080 )' | wc -l");
   await run("systemctl stop 'baton-data-plane*'");

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Host as HostRow, Sandbox } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { Host, manualOf, newServer, operatorsMachine } from '../hosts.ts';
-import { startLoad } from '../load.ts';
+import { RemoteLoad } from '../load.ts';
 import { deployAndCall, deployImage, leave, list, untilWhole } from '../operator.ts';
 import { NEXT_COMMIT, PACKAGES, withPackage } from '../package.ts';
 import { extended, rootOn } from '../roots.ts';
@@ -73,7 +73,7 @@ async function scenario(): Promise<void> {
     /a\.example +replica +active/,
   );
   await operator('baton deploy hello.ts --min 2');
-  const load = await startLoad('192.0.2.101', 'hello', await operator('baton context authority'));
+  const load = await RemoteLoad.onHosts('192.0.2.101', await operator('baton context authority'));
   const deployments = keepDeploying();
   await load.add(a.address, 'a.example');
 
@@ -109,10 +109,12 @@ async function scenario(): Promise<void> {
   await step('all processes run the new version', isUpgraded);
 
   const deployed = await deployments();
-  const report = await step('all queued calls end', () => load.finish());
-  process.stdout.write(`  ${JSON.stringify({ deployed: deployed.length, ...report })}\n`);
-  assert.deepEqual([report.failures, report.lost], [[], []]);
-  assert.ok(report.served > 1_000 && report.queued > 100 && deployed.length > 10);
+  const report = await step('all queued calls end', () => load.report());
+  load.stop();
+  // A submit may be refused while the queue elects its leader.
+  const failedRequests = report.failures.filter(({ kind }) => kind === 'request');
+  assert.deepEqual([failedRequests, report.lost], [[], []]);
+  assert.ok(report.requests > 1_000 && report.submits - report.failures.length > 100 && deployed.length > 10);
   await step('every acknowledged deployment serves', async () => {
     for (const name of deployed) assert.match(await operator(`baton invoke ${name}`), /hello/);
   });
