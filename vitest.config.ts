@@ -35,6 +35,7 @@ const SHARED = e2e(
   'formats',
   'grpc',
   'habits',
+  'hanging',
   'metrics',
   'previews',
   'remembered',
@@ -42,12 +43,11 @@ const SHARED = e2e(
   'runs',
   'shop',
 );
-/** These assert a duration, count on a stable leader under load, or inspect the whole host. */
+/** These count on a stable leader under load, or inspect the whole host. */
 const EXCLUSIVE = [
   // Chromium aborts its connects with ERR_NETWORK_CHANGED whenever a jail of another test gets an address.
   ...e2e('dashboard'),
-  ...e2e('draining', 'first-call', 'hanging', 'host-commands', 'hosts', 'isolation', 'partitions', 'updates'),
-  'test/integration/drivers/programs.test.ts',
+  ...e2e('host-commands', 'hosts', 'isolation', 'partitions'),
   'test/integration/jail/doctor.test.ts',
   'test/integration/nats-moves.test.ts',
 ];

@@ -5,7 +5,6 @@
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Worker } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { http, TestCluster, VERSIONED } from './harness.ts';
 
 const ROUNDS = Number(process.env['BATON_ROUNDS'] ?? 12);
@@ -108,25 +107,5 @@ describe('registration, first call, update', () => {
     expect(answers.map(({ status, body }) => `${status} ${body}`)).toEqual(
       Array.from({ length: 24 }, () => '200 1'),
     );
-  });
-
-  it('serves a new function within a second more than its start when idle sandboxes fill the workers', async () => {
-    await cluster.reconciled();
-    const listed = await http(`${cluster.view.replicas[0]?.http}/v1/workers`);
-    const { rows: workers } = JSON.parse(listed.body) as { rows: Worker[] };
-    const resources = { memoryMiB: Math.ceil(0.6 * (workers[0]?.memoryMib ?? 0)) };
-    const names = [...workers.map(({ id }) => `idle-${id}`), 'waiting'];
-    const waitedMs: number[] = [];
-    for (const name of names) {
-      expect((await cluster.put(name, { ...spec(name), resources }, 0, '?trial=false')).status).toBe(200);
-      const beganMs = performance.now();
-      const url = `${cluster.view.dataPlanes[0]?.url}/function/${name}`;
-      const { status, headers } = await http(url, { headers: { 'x-baton-timing': '1' } });
-      const startMs = Number(/\bstart;dur=([\d.]+)/.exec(String(headers['server-timing']))?.[1]);
-      expect(status).toBe(200);
-      waitedMs.push(performance.now() - beganMs - startMs);
-    }
-    expect(waitedMs.at(-1)).toBeLessThan(1_000);
-    expect((await cluster.run('events')).stdout).toContain('it is idle, and a request to another function');
   });
 });

@@ -2,20 +2,15 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import type { FunctionMetrics } from '../../src/api/client/client.ts';
-import { http, TestCluster, until } from './harness.ts';
+import { http, until } from './harness.ts';
+import { sharedCluster } from './shared.ts';
 
-const cluster = new TestCluster();
+const cluster = sharedCluster();
 const scratch = mkdtempSync(join(tmpdir(), 'baton-hanging-'));
 
-beforeAll(async () => {
-  await cluster.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
-});
-afterAll(async () => {
-  await cluster.close();
-  rmSync(scratch, { recursive: true, force: true });
-});
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 const MODULE = `export default ({ url }) => { while (url.endsWith('/loop')); return 'ok'; };`;
 const PROGRAM = `require('node:http').createServer(({ url }, response) => {
@@ -33,9 +28,9 @@ async function deploy(name: string, source: string, command: string[]): Promise<
 }
 
 it.concurrent.each([
-  ['module', MODULE, []],
-  ['program', PROGRAM, ['--', 'node', 'index.js']],
-])('a %s answers again after one call that hung, and an event says why', async (name, source, command) => {
+  ['hung-module', MODULE, []],
+  ['hung-program', PROGRAM, ['--', 'node', 'index.js']],
+])('%s answers again after one call that hung, and an event says why', async (name, source, command) => {
   const url = await deploy(name, source, command);
   expect((await http(`${url}/loop`)).status).toBe(504);
   for (let call = 0; call < 3; call++) expect((await http(url)).body).toBe('ok');
