@@ -97,6 +97,26 @@ export class Kpa {
     return { desired, wanted, panicLoad, panicUntilMs, excessBurst, bound };
   }
 
+  /** After a decision without load: whether the next cycle has the same limits, and the averages no longer prolong a panic. */
+  isSteady(nowMs: number, ready: number): boolean {
+    return this.#panicFromMs !== nowMs && Math.max(1, this.#cycleReady) === Math.max(1, ready);
+  }
+
+  /** Begins the cycles that decisions at this interval would have begun. */
+  skip(fromMs: number, toMs: number, everyMs: number): void {
+    const nextMs = fromMs + Math.ceil((this.#cycleFromMs + CYCLE_MS - fromMs) / everyMs) * everyMs;
+    if (nextMs <= toMs) this.#cycleFromMs = toMs - ((toMs - nextMs) % CYCLE_MS);
+  }
+
+  copy(): Kpa {
+    const copy = new Kpa();
+    copy.#panicFromMs = this.#panicFromMs;
+    copy.#panicScale = this.#panicScale;
+    copy.#cycleFromMs = this.#cycleFromMs;
+    copy.#cycleReady = this.#cycleReady;
+    return copy;
+  }
+
   /** Sandboxes that existed when panic began, and that this leader learned of later. */
   found(scale: number): void {
     if (this.panics) this.#panicScale = Math.max(this.#panicScale, scale);

@@ -5,7 +5,8 @@
  *   AS2  no scale-down before the scaler has watched for a full stable window: a new leader's empty memory is not evidence
  *        of idleness (knative/serving#2930), and neither is the time before a revision had its traffic;
  *   AS3  scale to zero waits for an idle stable window and then the grace, at the smallest scale that is not zero;
- *   AS4  a scaler at its minimum, without load and without a delay that runs, costs neither time nor memory.
+ *   AS4  a scaler at its minimum, without load and without a delay that runs, costs neither time nor memory;
+ *   AS5  without load, the scale changes only at known deadlines. Sleeping until the next one has the result of deciding at every step.
  */
 import type { ScalingSpec } from '../model/function.ts';
 import type { Bound, Explanation } from './explanation.ts';
@@ -29,15 +30,24 @@ interface Bounded {
 /** Knative's smallest panic window; if the stable window is shorter, the panic window is as long. */
 const MIN_PANIC_WINDOW_MS = 1_000;
 
+/** Without load, only time changes the scale, and it is counted in these steps. */
+export const IDLE_STEP_MS = 1_000;
+
+const NEVER = Number.POSITIVE_INFINITY;
+
 export class RevisionScaler {
   readonly #spec: ScaledSpec;
-  readonly #window: ConcurrencyWindow;
+  #window: ConcurrencyWindow;
   #sinceMs: number;
   #idleSinceMs: number;
   /** Since when the wanted scale has been zero; undefined: it is not. */
   #unwantedSinceMs: number | undefined;
-  readonly #kpa = new Kpa();
-  readonly #delay = new ScaleDownDelay();
+  #kpa = new Kpa();
+  #delay = new ScaleDownDelay();
+  /** The result of `#kpa` in the last decision. */
+  #wanted = 0;
+  /** AS5: the decisions of this time are left out. */
+  #asleep: { readonly fromMs: number; readonly untilMs: number } | undefined;
 
   constructor(spec: ScaledSpec, nowMs: number) {
     this.#spec = spec;
@@ -63,6 +73,63 @@ export class RevisionScaler {
 
   /** @param min a minimum in place of the specification's */
   decide(nowMs: number, scale: CurrentScale, min: number = this.#spec.scaling.min): ScaleDecision {
+    const decision = this.#decide(nowMs, scale, min);
+    // Knative measures nothing at scale zero either: new load is not averaged with the idle time before it.
+    if (decision.settled && decision.desired === 0) this.#window.restart();
+    return decision;
+  }
+
+  /** The result that `decide` would have. Later decisions do not depend on this call. */
+  preview(nowMs: number, scale: CurrentScale, min: number): ScaleDecision {
+    const copy = new RevisionScaler(this.#spec, this.#sinceMs);
+    copy.#window = this.#window;
+    copy.#idleSinceMs = this.#idleSinceMs;
+    copy.#unwantedSinceMs = this.#unwantedSinceMs;
+    copy.#kpa = this.#kpa.copy();
+    copy.#delay = this.#delay.copy();
+    copy.#wanted = this.#wanted;
+    copy.#asleep = this.#asleep;
+    return copy.#decide(nowMs, scale, min);
+  }
+
+  /**
+   * AS5. Call this right after a decision without load, if exactly the desired sandboxes are ready.
+   * @returns when the next decision is due, unless the load, the sandboxes or the minimum change
+   */
+  sleep(nowMs: number, { desired, why }: ScaleDecision, min: number): number {
+    const { stableWindowMs, scaleDownDelayMs } = this.#spec.scaling;
+    const settlesMs = this.#idleSinceMs + stableWindowMs;
+    const untilMs = Math.min(
+      this.#kpa.isSteady(nowMs, desired) ? this.#wantedUntilMs(why) : 0,
+      this.#delay.steadyUntilMs(this.#wanted, scaleDownDelayMs),
+      why.bound?.untilMs ?? NEVER,
+      desired === min && nowMs <= settlesMs ? settlesMs : NEVER,
+    );
+    if (untilMs <= nowMs + IDLE_STEP_MS || untilMs === NEVER) return nowMs + IDLE_STEP_MS;
+    this.#asleep = { fromMs: nowMs, untilMs };
+    return nowMs + Math.ceil((untilMs - nowMs) / IDLE_STEP_MS) * IDLE_STEP_MS;
+  }
+
+  /** The averages only fall. They want one sandbox until the window is empty; a higher scale may end with any bucket. */
+  #wantedUntilMs({ panicUntilMs, wanted }: Explanation): number {
+    if (panicUntilMs !== undefined) return panicUntilMs;
+    if (wanted === 0) return NEVER;
+    return wanted === 1 ? this.#window.emptyMs : 0;
+  }
+
+  /** AS5: records what the omitted decisions would have. */
+  #wake(nowMs: number): void {
+    if (this.#asleep === undefined) return;
+    const { fromMs, untilMs } = this.#asleep;
+    this.#asleep = undefined;
+    const lastMs = Math.min(nowMs - IDLE_STEP_MS, untilMs);
+    if (lastMs <= fromMs) return;
+    this.#kpa.skip(fromMs, lastMs, IDLE_STEP_MS);
+    this.#delay.apply(lastMs, this.#wanted, this.#spec.scaling.scaleDownDelayMs);
+  }
+
+  #decide(nowMs: number, scale: CurrentScale, min: number): ScaleDecision {
+    this.#wake(nowMs);
     const { scaling } = this.#spec;
     const current = scale.ready + scale.starting;
     this.#window.advance(nowMs);
@@ -72,6 +139,7 @@ export class RevisionScaler {
       present: this.#window.load,
     };
     const kpa = this.#kpa.decide(nowMs, this.#spec, averages, scale);
+    this.#wanted = kpa.desired;
     const wanted: Bounded = { scale: kpa.desired, bound: kpa.bound };
     const { scale: desired, bound } = this.#within(
       this.#held(nowMs, this.#delayed(nowMs, wanted), current),
@@ -87,10 +155,7 @@ export class RevisionScaler {
       excessBurst: kpa.excessBurst,
       bound,
     };
-    const settled = this.#isSettled(nowMs, desired, current, min);
-    // Knative measures nothing at scale zero either: new load is not averaged with the idle time before it.
-    if (settled && current === 0) this.#window.restart();
-    return { desired, settled, why };
+    return { desired, settled: this.#isSettled(nowMs, desired, current, min), why };
   }
 
   #delayed(nowMs: number, wanted: Bounded): Bounded {

@@ -36,6 +36,18 @@ export class ScaleDownDelay {
     return (this.#steps[0]?.atMs ?? 0) + delayMs;
   }
 
+  /** Until when the result stays the same, if this scale stays wanted. 0: it is still being merged into a higher step. */
+  steadyUntilMs(desired: number, delayMs: number): number {
+    if ((this.#steps.at(-1)?.desired ?? desired) !== desired) return 0;
+    return this.#steps.length > 1 ? this.untilMs(delayMs) : Number.POSITIVE_INFINITY;
+  }
+
+  copy(): ScaleDownDelay {
+    const copy = new ScaleDownDelay();
+    copy.#steps = this.#steps.map((step) => ({ ...step }));
+    return copy;
+  }
+
   /** No step is above this scale. */
   isOver(scale: number): boolean {
     return (this.#steps[0]?.desired ?? 0) <= scale;

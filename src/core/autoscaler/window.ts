@@ -45,6 +45,7 @@ export class ConcurrencyWindow {
   #openArea = 0;
   #atMs = 0;
   #load = 0;
+  #loadedUntilMs = 0;
 
   constructor(spans: WindowSpans) {
     this.#bucketMs = bucketMsOf(spans.stableMs);
@@ -77,6 +78,12 @@ export class ConcurrencyWindow {
     if (open > this.#open) this.#roll(open);
     this.#openArea += this.#load * (nowMs - this.#atMs);
     this.#atMs = nowMs;
+    if (this.#load > 0) this.#loadedUntilMs = nowMs;
+  }
+
+  /** When the last bucket with load leaves the stable window. */
+  get emptyMs(): number {
+    return (Math.ceil(this.#loadedUntilMs / this.#bucketMs) - 1 + this.#stableBuckets) * this.#bucketMs;
   }
 
   /** Closes the open bucket and those up to `open`, in which the load did not change. */

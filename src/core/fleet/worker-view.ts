@@ -159,6 +159,7 @@ export class WorkerView {
     const gap = heartbeat.sinceVersion > this.#version;
     if (!gap) {
       this.#version = Math.max(this.#version, heartbeat.version);
+      this.#forgetGone();
       this.#artifactsChanged(heartbeat);
     }
     // A worker that never ran anything has an empty inventory.
@@ -213,7 +214,12 @@ export class WorkerView {
     this.#partial = undefined;
     this.hasInventory = true;
     this.#version = Math.max(this.#version, partial.version);
-    for (const [id, version] of this.#gone) if (version <= partial.version) this.#gone.delete(id);
+    this.#forgetGone();
+  }
+
+  /** The view's own version rejects late statuses of these. */
+  #forgetGone(): void {
+    for (const [id, version] of this.#gone) if (version <= this.#version) this.#gone.delete(id);
   }
 
   #apply(status: SandboxStatus, changes: SandboxChange[]): void {

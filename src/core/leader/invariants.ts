@@ -19,6 +19,7 @@ import {
 } from './nodes.ts';
 import { movesFor } from './sandboxes/move-reasons.ts';
 import { isOutdated } from './sandboxes/outdated.ts';
+import { oversleeps } from './scaling/sleep.ts';
 import type { LeaderState } from './state.ts';
 
 /** Call this between two inputs. @throws AssertionError that names the index or the rule */
@@ -195,6 +196,7 @@ function checkRevision(s: LeaderState, node: RevisionNode, sandboxes: readonly P
     name,
   );
   check(spec.scaling.max === 0 || node.rolloutFloor <= spec.scaling.max, 'RO1: the floor is reachable', name);
+  check(!oversleeps(s, node), 'IR1, IR2: no revision sleeps past a due decision', name);
   const owner = s.writer.owner(id);
   if (owner === undefined) return;
   const dataPlane = s.cluster.dataPlanes.get(owner.dataPlane);

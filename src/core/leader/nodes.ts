@@ -272,7 +272,7 @@ export class RevisionNode {
   readonly history: RequestHistory | undefined = undefined;
   /** The last decision was made after reconciliation had closed. */
   readonly isDecided: boolean = false;
-  /** The last decision; undefined before the first, and while it is dormant (scaling/dormancy.ts). */
+  /** The last decision; undefined before the first. */
   readonly decision: ScaleDecision | undefined = undefined;
   readonly decidedMs: number = 0;
   /** The last time that another scale was wanted. */
@@ -344,10 +344,6 @@ export class RevisionNode {
   /** Created when first needed, with the start of the term as the start of its observations. */
   get scaler(): RevisionScaler {
     return (this.#scaler ??= new RevisionScaler(this.spec, this.#sinceMs));
-  }
-
-  get hasScaler(): boolean {
-    return this.#scaler !== undefined;
   }
 
   /** Requests in flight and queued, by the data planes' last reports. */

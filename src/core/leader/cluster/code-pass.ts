@@ -1,4 +1,4 @@
-/** The state of code-copies.ts. */
+/** The state of code-copies.ts and unused-code.ts. */
 import type { Digest } from '../../../lib/ids.ts';
 import type { CommandSession } from '../../fleet/command-session.ts';
 import type { FunctionRecord } from '../../model/function.ts';
@@ -9,6 +9,12 @@ export interface CopyRequest {
   readonly session: CommandSession | undefined;
   readonly count: number;
   readonly untilMs: number;
+}
+
+/** A sweep in progress: the functions that it has yet to visit, and the code that none of the others uses. */
+export interface CodeSweep {
+  readonly functions: Iterator<FunctionRecord, unknown>;
+  readonly unused: Set<Digest>;
 }
 
 /** One pass over all functions. */

@@ -3,7 +3,7 @@ import type { DataPlaneId, Digest, WorkerId } from '../../../lib/ids.ts';
 import type { Readable } from '../editing.ts';
 import type { WorkerNode } from '../nodes.ts';
 import { Claims } from './claims.ts';
-import type { CodePass } from './code-pass.ts';
+import type { CodePass, CodeSweep } from './code-pass.ts';
 import type { DataPlaneNode } from './data-plane-node.ts';
 import { Holders } from './holders.ts';
 
@@ -24,6 +24,7 @@ export class ClusterTables {
   readonly unusedCode: { readonly sweptMs?: number; readonly digests: ReadonlySet<Digest> } = {
     digests: new Set(),
   };
+  readonly codeSweep: CodeSweep | undefined = undefined;
   readonly codePass: CodePass | undefined = undefined;
   readonly dataPlanes: ReadonlyMap<DataPlaneId, DataPlaneNode> = new Map();
   /** Data planes that may hold endpoints and have not reported since this time (stored-seq.ts). */

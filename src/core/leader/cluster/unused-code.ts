@@ -5,15 +5,27 @@ import { CAPABILITIES } from '../../model/capabilities.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 
+const FUNCTIONS_PER_TICK = 1_000;
+
 /** Code goes once two sweeps in a row found it unused. So that of a deployment in progress stays. */
 export function sweepUnusedCode(s: LeaderState): void {
-  const { unusedCode } = s.cluster;
-  if (s.nowMs - (unusedCode.sweptMs ?? s.startedMs) < (s.options.codeSweepMs ?? limits.codeSweepMs)) return;
-  const before = unusedCode.digests;
-  const unused = new Set(s.cluster.holders.digests());
-  for (const { revisions } of s.revisions.functions())
-    for (const { spec } of revisions) unused.delete(spec.sandbox.artifact);
+  const sinceMs = s.nowMs - (s.cluster.unusedCode.sweptMs ?? s.startedMs);
+  if (sinceMs < (s.options.codeSweepMs ?? limits.codeSweepMs)) return;
+  const { functions, unused } = (edit(s.cluster).codeSweep ??= {
+    functions: s.revisions.functions()[Symbol.iterator](),
+    unused: new Set(s.cluster.holders.digests()),
+  });
+  for (let visits = 0; visits < FUNCTIONS_PER_TICK; visits++) {
+    const next = functions.next();
+    if (next.done === true || unused.size === 0) return endSweep(s, unused);
+    for (const { spec } of next.value.revisions) unused.delete(spec.sandbox.artifact);
+  }
+}
+
+function endSweep(s: LeaderState, unused: ReadonlySet<Digest>): void {
+  const before = s.cluster.unusedCode.digests;
   edit(s.cluster).unusedCode = { sweptMs: s.nowMs, digests: unused };
+  edit(s.cluster).codeSweep = undefined;
   const isDue = (digest: Digest): boolean => before.has(digest) && unused.has(digest);
   const holders = new Set([...unused].filter(isDue).flatMap((digest) => s.cluster.holders.of(digest)));
   for (const worker of holders)

@@ -15,7 +15,7 @@ import { isInUse, isSettled, percentOf, type FunctionRecord } from '../../model/
 import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import type { RevisionNode } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
-import { decideNextTick, dropDecisions, watchScale } from '../scaling/agenda.ts';
+import { decideNextTick, dropDecisions, wake, watchScale } from '../scaling/agenda.ts';
 import { endBackoff, stopAvoiding } from '../scaling/failures.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import { evaluate } from '../scaling/scaling.ts';
@@ -35,6 +35,7 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
   for (const node of s.revisions.touchedOf(record)) {
     const hadTraffic = node.percent > 0;
     edit(node).record = record;
+    wake(s, node.id);
     if (!hadTraffic || node.percent > 0) continue;
     if (isUnheardOf(s, node) && !isInUse(node.record, node)) retire(s, node);
     else keepMinimum(s, node);
@@ -127,6 +128,7 @@ function isUnheardOf(s: LeaderState, { placed }: RevisionNode): boolean {
 /** It lost its traffic, and data planes may still use it: it keeps up to its minimum until they follow. */
 function keepMinimum(s: LeaderState, node: RevisionNode): void {
   edit(node).rollout = replaced(node.rollout, Math.min(node.spec.scaling.min, scaleOf(s, node).ready));
+  wake(s, node.id);
 }
 
 /** RO1. */

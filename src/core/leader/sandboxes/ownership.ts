@@ -14,7 +14,7 @@ import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import { canServe } from '../cluster/outdated-data-planes.ts';
 import { suspicionOf } from '../cluster/suspicions.ts';
 import { isEnding, type Placed, type RevisionNode } from '../nodes.ts';
-import { watchScale } from '../scaling/agenda.ts';
+import { wake, watchScale } from '../scaling/agenda.ts';
 import type { LeaderState } from '../state.ts';
 import { withdraw } from './withdrawal.ts';
 
@@ -94,6 +94,7 @@ function appoint(s: LeaderState, dataPlane: DataPlaneNode, node: RevisionNode): 
     incarnation: dataPlane.incarnation,
     peer: dataPlane.peer,
   });
+  wake(s, node.id);
   s.functionEvent('owner', node.name, `revision ${node.revision.number}: owned by ${dataPlane.id}`);
 }
 

@@ -4,6 +4,7 @@
  */
 import { limits } from '../../../lib/limits.ts';
 import type { Placed } from '../nodes.ts';
+import { wake } from '../scaling/agenda.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { transition } from './lifecycle.ts';
@@ -26,6 +27,7 @@ export function withdraw(
   if (placed.state === 'withdrawing' || placed.state === 'draining') return;
   edit(placed).graceMs = Math.max(MIN_GRACE_MS, graceMs);
   s.sandboxEvent('withdrawn', placed, why);
+  wake(s, placed.revision);
   if (placed.state === 'pending' || placed.state === 'starting') {
     // It was never published: nothing can be in flight there.
     transition(s, placed, 'draining');

@@ -1,5 +1,6 @@
 /** Other folders schedule decisions about a revision's scale here. decisions.ts makes them. */
 import type { RevisionId } from '../../../lib/ids.ts';
+import { IDLE_STEP_MS } from '../../autoscaler/revision-scaler.ts';
 import type { Placed } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
@@ -7,6 +8,14 @@ import { edit } from './edit.ts';
 /** It is decided in every round, until its scale has settled. */
 export function watchScale(s: LeaderState, id: RevisionId): void {
   edit(s.scaling).active.add(id);
+}
+
+/** IR2 */
+export function wake(s: LeaderState, id: RevisionId): void {
+  const wakeMs = s.scaling.active.wakeMs(id);
+  if (wakeMs === undefined || wakeMs <= s.nowMs + IDLE_STEP_MS) return;
+  // At its next step, so that one event for thousands of revisions does not put them all into one round.
+  edit(s.scaling).active.sleepUntil(id, s.nowMs + ((wakeMs - s.nowMs) % IDLE_STEP_MS));
 }
 
 export function decideNextTick(s: LeaderState, id: RevisionId): void {

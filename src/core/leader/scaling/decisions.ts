@@ -4,7 +4,6 @@ import { limits } from '../../../lib/limits.ts';
 import { percentOf, type FunctionRecord } from '../../model/function.ts';
 import type { LeaderState } from '../state.ts';
 import { watchScale } from './agenda.ts';
-import { keepDormant, mayBeDormant } from './dormancy.ts';
 import { edit } from './edit.ts';
 import { observeMore } from './load.ts';
 import { evaluate, isPressing, replaceForeign } from './scaling.ts';
@@ -47,7 +46,6 @@ function decide(s: LeaderState, pending: Set<RevisionId>, most: number = limits.
     pending.delete(id);
     const node = s.revisions.get(id);
     if (node === undefined) edit(s.scaling).active.delete(id);
-    else if (mayBeDormant(s, node)) keepDormant(s, node);
     else {
       evaluate(s, node);
       replaceForeign(s, node);

@@ -22,6 +22,7 @@ import { isSpread, spreadOf, stays } from './spreading.ts';
 
 export const SOUND_MS = 60_000;
 const ROUND_MS = 1_000;
+const REVISIONS_PER_ROUND = 1_000;
 /** MV3. After this time without a move, the pauses begin anew. */
 const MAX_PAUSE_MS = 1_800_000;
 
@@ -37,10 +38,23 @@ export function rebalance(s: LeaderState): void {
   edit(s.scaling).nextRebalanceMs = s.nowMs + ROUND_MS;
   const sound = s.cluster.roster.filter((worker) => isSound(s, worker));
   if (sound.length === 0) return;
-  const due = confinedRevisions(s).filter((confined) => mayMove(s, confined));
+  const due = confinedRevisions(s, nextRedundant(s)).filter((confined) => mayMove(s, confined));
   // Each attempt visits all workers, so those of a round are limited too.
   due.sort((a, b) => a.node.rebalanceMs - b.node.rebalanceMs);
   for (const confined of due.slice(0, movesLeft(s))) moveOne(s, confined, sound);
+}
+
+/** The revisions of this round. They go to the end of the line. */
+function nextRedundant(s: LeaderState): RevisionNode[] {
+  const { redundant } = edit(s.scaling);
+  const next: RevisionNode[] = [];
+  for (const node of redundant) {
+    redundant.delete(node);
+    if (next.push(node) === REVISIONS_PER_ROUND) break;
+  }
+  const present = next.filter((node) => s.revisions.peek(node.id) === node);
+  for (const node of present) redundant.add(node);
+  return present;
 }
 
 /** MV1. A worker whose heartbeat is overdue still counts as alive. */
@@ -50,13 +64,13 @@ function isSound(s: LeaderState, worker: WorkerNode): boolean {
 }
 
 /** Empty in a cluster of one host. A dead host counts until it is removed. */
-export function confinedRevisions(s: LeaderState): Confined[] {
+export function confinedRevisions(s: LeaderState, among: Iterable<RevisionNode>): Confined[] {
   const workers = s.cluster.roster.filter((worker) => isListed(worker));
   const hasZones = workers.some(({ zone }) => zone !== workers[0]?.zone);
   const hasHosts = workers.some(({ host }) => host !== workers[0]?.host);
   const all: Confined[] = [];
   if (!hasZones && !hasHosts) return all;
-  for (const node of s.revisions.touched()) {
+  for (const node of among) {
     if (node.min < 2 || !isSpread(s, node.spec)) continue;
     const isOnOneHost = hasHosts && isInOne('host', node);
     const isInOneZone = hasZones && isInOne('zone', node);

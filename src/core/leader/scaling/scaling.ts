@@ -52,6 +52,7 @@ import {
 import { edit } from './edit.ts';
 import { awaitsHolder, overtakenStart, placeNext } from './placing.ts';
 import { scaleOf } from './scale.ts';
+import { scheduleNext } from './sleep.ts';
 import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } from './spares.ts';
 import { inOrderOfKeeping } from './spreading.ts';
 
@@ -90,16 +91,9 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
   else if (scale.starting > 0) overtake(s, node);
   if (!s.scaling.unschedulable.has(node.id)) edit(node).noRoom = '';
   endWaits(node);
-  const isSettled =
-    decision.settled &&
-    node.rolloutFloor === 0 &&
-    leaving.length === 0 &&
-    !isOrphaned(s, node) &&
-    foreign(s, node).length === 0;
-  const isResting = node.load === 0 && desired === have && node.rolloutFloor === 0 && leaving.length === 0;
-  if (isSettled) edit(s.scaling).active.delete(node.id);
-  else if (isResting) edit(s.scaling).active.rest(node.id, s.nowMs);
-  else watchScale(s, node.id);
+  if (node.min >= 2) edit(s.scaling).redundant.add(node);
+  if (leaving.length > 0) watchScale(s, node.id);
+  else scheduleNext(s, node, decision, scale);
   if (node.isHeldBack) publishReady(s, node);
 }
 

@@ -2,12 +2,12 @@
 import type { RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import type { Readable } from '../editing.ts';
-import type { Placed } from '../nodes.ts';
+import type { Placed, RevisionNode } from '../nodes.ts';
 import { DueRevisions } from './due-revisions.ts';
 
 export class ScalingTables {
-  /** Revisions whose scale may change without a new event: decided every decideEveryMs. */
-  readonly active: Readable<DueRevisions, 'size' | 'due'> = new DueRevisions();
+  /** Revisions whose scale may change without a new event: decided every decideEveryMs, unless they sleep (sleep.ts). */
+  readonly active: Readable<DueRevisions, 'size' | 'has' | 'wakeMs'> = new DueRevisions();
   /** Revisions that need not wait for the next tick: room was made for them, or a sandbox became ready while others are to be moved. */
   readonly arrived: ReadonlySet<RevisionId> = new Set();
   /** To be decided before the next round begins. */
@@ -23,6 +23,8 @@ export class ScalingTables {
   readonly nextDecideMs: number = 0;
   /** Replacements for sandboxes that are to be moved. Those that have started are removed when the next one is to begin. */
   readonly moves: ReadonlySet<Placed> = new Set();
+  /** Revisions that had a minimum of two or more at a decision, in the order in which rebalancing.ts checks them. */
+  readonly redundant: ReadonlySet<RevisionNode> = new Set();
   readonly nextRebalanceMs: number = 0;
   /** Sandboxes that were started as spares (XS3). */
   readonly spares: ReadonlySet<Placed> = new Set();

@@ -1,6 +1,6 @@
 /** Why a revision has its scale, in one line for people: the decision, and what it waits for. */
 import { explain, explainBound, type Explanation } from '../../autoscaler/explanation.ts';
-import { decisionOf } from '../scaling/dormancy.ts';
+import { decisionOf } from '../scaling/sleep.ts';
 import { describeFailures, isSuspect, withNextTry } from '../scaling/failures.ts';
 import type { Lack, RevisionNode } from '../nodes.ts';
 import { isDoubted } from '../cluster/suspicions.ts';

@@ -16,7 +16,7 @@ export function unspreadRows(
 ): UnspreadRow[] {
   if (!s.closed) return [];
   // A single sandbox without an obstacle gets its sibling with the next decision.
-  const confined = confinedRevisions(s).filter(
+  const confined = confinedRevisions(s, s.revisions.touched()).filter(
     ({ node, sandboxes, isOnOneHost }) =>
       isOnOneHost && (sandboxes.length > 1 || node.obstacle !== undefined) && isShown(node.name),
   );

@@ -1,4 +1,4 @@
-/** A new leader builds the scaler of an idle revision only when it is needed (scaling/dormancy.ts). */
+/** An idle revision is decided only at its deadlines, and after events (scaling/sleep.ts). */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RevisionScaler } from '../../../src/core/autoscaler/revision-scaler.ts';
 import { Stage } from './stage.ts';
@@ -15,13 +15,14 @@ function inherited(min: number) {
   onTestFinished(() => decide.mockRestore());
   stage.failover();
   stage.reconciled().run(1_000);
+  decide.mockClear();
   return { stage, revision, decide };
 }
 
-it('never decides about an idle revision at its minimum', () => {
+it('decides once more about an idle revision at its minimum', () => {
   const { stage, decide } = inherited(2);
   stage.run(3 * WINDOW_MS);
-  expect(decide).not.toHaveBeenCalled();
+  expect(decide).toHaveBeenCalledOnce();
   expect(stage.spread()).toEqual({ w1: 2 });
 });
 
@@ -35,7 +36,7 @@ it('decides about one above its minimum when the stable window ends, and scales 
   expect(stage.leader.sandboxes()).toEqual([]);
 });
 
-it('explains the scale on request, and stays dormant', () => {
+it('explains the scale on request, and stays asleep', () => {
   const { stage, revision, decide } = inherited(0);
   expect(stage.leader.scale(revision)).toMatchObject({
     ready: 2,
@@ -67,4 +68,28 @@ it('moves its sandboxes from a drained worker', () => {
   stage.drain('w1');
   stage.run(5_000);
   expect(stage.leader.sandboxes().map(({ worker }) => worker)).toEqual(['w2', 'w2']);
+});
+
+it('decides a few times between a request and the stop, and shows the falling average meanwhile', () => {
+  const stage = new Stage();
+  stage.worker('w1');
+  const { revision } = stage.reconciled().put('hello', 0, { scaling: { min: 0, initial: 0 } });
+  stage.loads = [{ revision, inFlight: 0, queued: 1 }];
+  stage.run(1_000);
+  stage.loads = [];
+  const decide = vi.spyOn(RevisionScaler.prototype, 'decide');
+  onTestFinished(() => decide.mockRestore());
+  stage.run(49_000);
+  expect(stage.leader.scale(revision)?.decision?.stableLoad).toBeCloseTo(1 / 50, 1);
+  stage.run(40_000);
+  expect(stage.leader.sandboxes()).toHaveLength(1);
+  stage.run(4_000);
+  expect(stage.leader.sandboxes()).toEqual([]);
+  expect(decide.mock.calls.length).toBeLessThanOrEqual(6);
+});
+
+it('the invariants find a revision that sleeps past its deadline', () => {
+  const sleep = vi.spyOn(RevisionScaler.prototype, 'sleep').mockReturnValue(10 * WINDOW_MS);
+  onTestFinished(() => sleep.mockRestore());
+  expect(() => inherited(0).stage.run(2 * WINDOW_MS)).toThrow('sleeps past a due decision');
 });

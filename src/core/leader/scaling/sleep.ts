@@ -1,0 +1,63 @@
+/**
+ * When a revision is decided next. Most revisions of a large cluster are idle, and only wait for the end of a window or a grace period.
+ *
+ *   IR1  such a revision sleeps until its scaler's next deadline (AS5). One that has settled at its minimum has no deadline;
+ *   IR2  load wakes it, and so does any change of its sandboxes, its owner or its function.
+ */
+import type { CurrentScale } from '../../autoscaler/kpa.ts';
+import { IDLE_STEP_MS, type ScaleDecision } from '../../autoscaler/revision-scaler.ts';
+import type { RevisionNode } from '../nodes.ts';
+import { foreign, isOrphaned } from '../sandboxes/ownership.ts';
+import type { LeaderState } from '../state.ts';
+import { leavingOf } from './draining.ts';
+import { edit } from './edit.ts';
+import { scaleOf } from './scale.ts';
+
+/** IR1. Call this after a decision about a revision that has no sandbox to move. */
+export function scheduleNext(
+  s: LeaderState,
+  node: RevisionNode,
+  decision: ScaleDecision,
+  scale: CurrentScale,
+): void {
+  const { active } = edit(s.scaling);
+  const { id, load, desired, rolloutFloor } = node;
+  if (load > 0 || rolloutFloor > 0) return active.add(id);
+  const isOwned = hasRightOwner(s, node);
+  if (decision.settled && isOwned) return active.delete(id);
+  if (desired !== scale.ready + scale.starting) return active.add(id);
+  // Otherwise it waits for something that does not wake it, such as the end of a lease or a suspicion.
+  const waitsForScaler = isOwned && s.closed && scale.starting === 0 && desired === decision.desired;
+  active.sleepUntil(
+    id,
+    waitsForScaler ? node.scaler.sleep(s.nowMs, decision, node.min) : s.nowMs + IDLE_STEP_MS,
+  );
+}
+
+const hasRightOwner = (s: LeaderState, node: RevisionNode): boolean =>
+  !isOrphaned(s, node) && foreign(s, node).length === 0;
+
+/** For explanations. The averages of a sleeping revision fall, so its decision is computed on request. */
+export function decisionOf(s: LeaderState, node: RevisionNode): ScaleDecision | undefined {
+  const { id, decision, decidedMs, min } = node;
+  if (s.nowMs - decidedMs <= IDLE_STEP_MS || s.scaling.active.wakeMs(id) === undefined) return decision;
+  const present = node.scaler.preview(s.nowMs, scaleOf(s, node), min);
+  return present.desired === decision?.desired ? present : decision;
+}
+
+/** For the invariants: a decision now would change something, and none is scheduled within one step. */
+export function oversleeps(s: LeaderState, node: RevisionNode): boolean {
+  const { id, load, desired, min, rolloutFloor } = node;
+  const { active, deciding, arrived } = s.scaling;
+  if (!s.closed || deciding.has(id) || arrived.has(id)) return false;
+  const scale = scaleOf(s, node);
+  // The end of a rollout wakes the revisions that it has replaced.
+  if (!active.has(id)) return load > 0 || (scale.ready > min && !s.rollouts.open.has(node.record.uid));
+  if ((active.wakeMs(id) ?? 0) <= s.nowMs + IDLE_STEP_MS) return false;
+  return (
+    load + rolloutFloor + scale.starting + leavingOf(s, node).length > 0 ||
+    !hasRightOwner(s, node) ||
+    scale.ready !== desired ||
+    node.scaler.preview(s.nowMs, scale, min).desired !== desired
+  );
+}
