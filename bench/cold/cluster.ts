@@ -1,6 +1,4 @@
-/** The cluster whose cold starts are measured, and its load. */
-import { poissonArrivals, runOpenLoop, type OpenLoopFigures } from '../../cluster/testbed/load.ts';
-import { prng } from '../../src/lib/prng.ts';
+/** The cluster whose cold starts are measured. */
 import { BenchCluster, simulatedFleet, STUB, type ClusterPlan } from '../lib/cluster.ts';
 import type { Bench } from '../lib/program.ts';
 
@@ -30,15 +28,4 @@ export async function registerCold(
 ): Promise<void> {
   await cluster.register(names.map((name) => ({ name, ...STUB, ...KEYS, ...keys })));
   await cluster.untilAtZero();
-}
-
-/** Calls each function once, with Poisson arrivals that depend only on the seed. */
-export function callEach(
-  { caller }: Pick<BenchCluster, 'caller'>,
-  names: readonly string[],
-  perSecond: number,
-  seed: string,
-): Promise<OpenLoopFigures> {
-  const send = caller.sender((n) => `/function/${names[n]}`);
-  return runOpenLoop(poissonArrivals(prng(seed), perSecond, names.length), send);
 }

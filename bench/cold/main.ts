@@ -1,15 +1,21 @@
 /**
- * `npm run bench:cold [-- --rates 100,300,600,1000 --seconds 10 --functions 10000 --rounds 3 --idle 20000 --json FILE --svg FILE]`: cold starts under
- * open-loop load. At each rate one request goes to each of many functions at zero, for `--seconds` or until `--functions` of them were
- * called. Each round also finds the highest rate that is held, and does the same with the bare path (bare/roles.ts), the least that a cold
- * start can cost on this machine. Figures are medians over the rounds. In the end `--idle` functions are registered that nobody calls, and the CPU
- * per start is compared with that before.
+ * `npm run bench -- cold [--functions 15000 --warm-up 25000 --rates 300,1000,1500,2000,2500 --seconds 10 --json FILE --svg FILE]`: calls many
+ * functions in a cycle, so that each request is a start and a stop. It measures the latency at each rate, beside the bare path
+ * (bare/roles.ts), the highest served rate, and a burst on young and on rested processes.
  *
- * `--overload` and `--storm` measure, instead, what happens beyond that rate (overload.ts), and beside many requests to one function (storm.ts).
- * `--elections 10` counts elections in ten rounds at twice that rate (elections.ts). `--held 450` saves the search for the rate that is held.
+ * These flags select other measurements. Those at one rate take the first of `--rates`.
  *
- * Three more measurements use one rate, by default 300: `--data-planes 1,2,8` the cost of further data planes, `--before DIR` this build in turns
- * with another built checkout, and `--tail` the stages of the slowest starts (whole-path.ts).
+ *   --before DIR         this build and another built checkout, under load at the same time: young, steady for 30 s, and rested
+ *   --warm               warm requests, steady and rested; with --before on both builds
+ *   --idle 25000         100 starts a second beside this many idle sandboxes; with --before on both builds
+ *   --data-planes 1,2,8  the cost of further data planes, at 300 starts a second
+ *   --overload           the served rate and the elections beyond the highest rate, in `--rounds 3`
+ *   --bursts 20          this many minutes of rests and of bursts at 1,000 a second, with the memory of each process
+ *   --tail               the stages of the slowest starts, and the CPU of each process, at 1,000 a second
+ *   --storm              starts beside thousands of queued requests for one function
+ *
+ * Exit code 1: a request was lost or was not exactly one start, or the leader changed. The cycle must last some seconds, so a fast machine
+ * needs more `--functions`.
  *
  * Not measured: starts of real programs (the workers are simulated and start in 0 ms), artifacts, other hosts, TLS.
  */
@@ -17,111 +23,116 @@ import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
-import { count, flagsOf, positive, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
+import {
+  count,
+  flagsOf,
+  positive,
+  resultFiles,
+  runBench,
+  whole,
+  writeJson,
+  type Bench,
+} from '../lib/program.ts';
 import { programIn } from '../lib/releases.ts';
-import { openColdCluster } from './cluster.ts';
-import { measureRate, WARM_UP } from './measure.ts';
-import { BarePath } from './bare/path.ts';
-import { compare, measureRound, type Round } from './comparison.ts';
-import { idleLine, measureIdle, MOST_IDLE_RATIO } from './idle.ts';
-import { extremesTable, measureExtremes } from './extremes.ts';
-import { medianRow, SEARCH_SECONDS } from './held.ts';
+import { measureBursts } from './bursts.ts';
+import {
+  compareBesideIdle,
+  compareDataPlanes,
+  compareStarts,
+  compareWarmRequests,
+  type Plans,
+} from './comparisons.ts';
+import { measureCurve } from './curve.ts';
+import { BURST_SECONDS } from './cycle.ts';
+import { offering } from './loads.ts';
+import { measureOverload } from './overload.ts';
 import { coldSvg, coldTable } from './report.ts';
-import { holds } from './result.ts';
-import { measureWholePath, wholePathSvg } from './whole-path.ts';
+import type { Part } from './result.ts';
+import { measureStorm } from './storm.ts';
+import { measureTail } from './tail.ts';
 
-await runBench('bench:cold', async (bench) => {
-  const flags = flagsOf({
-    rates: { type: 'string' },
-    'data-planes': { type: 'string' },
-    before: { type: 'string' },
-    tail: { type: 'boolean', default: false },
-    seconds: { type: 'string', default: '10' },
-    functions: { type: 'string', default: '10000' },
-    rounds: { type: 'string', default: '3' },
-    idle: { type: 'string', default: '20000' },
-    overload: { type: 'boolean', default: false },
-    elections: { type: 'string', default: '0' },
-    storm: { type: 'boolean', default: false },
-    held: { type: 'string' },
-    json: { type: 'string' },
-    svg: { type: 'string' },
-  });
-  const isWholePath = flags.tail || (flags['data-planes'] ?? flags.before) !== undefined;
-  const rates = (flags.rates ?? (isWholePath ? '300' : '100,300,600,1000'))
-    .split(',')
-    .map((rate) => positive('rates', rate));
-  const seconds = positive('seconds', flags.seconds);
-  const most = count('functions', flags.functions);
-  const times = count('rounds', flags.rounds);
-  const elections = whole('elections', flags.elections);
-  const idleFunctions = whole('idle', flags.idle);
-  if (most + idleFunctions > limits.functions)
+const CURVE = [300, 1_000, 1_500, 2_000, 2_500];
+
+const FLAGS = {
+  functions: { type: 'string', default: '15000' },
+  'warm-up': { type: 'string', default: '25000' },
+  rates: { type: 'string' },
+  seconds: { type: 'string' },
+  before: { type: 'string' },
+  warm: { type: 'boolean', default: false },
+  idle: { type: 'string', default: '0' },
+  'data-planes': { type: 'string' },
+  overload: { type: 'boolean', default: false },
+  rounds: { type: 'string' },
+  bursts: { type: 'string' },
+  tail: { type: 'boolean', default: false },
+  storm: { type: 'boolean', default: false },
+  json: { type: 'string' },
+  svg: { type: 'string' },
+} as const;
+
+/** @throws BatonError `invalid-argument`, before anything is measured */
+function measurementsOf(
+  flags: ReturnType<typeof flagsOf<typeof FLAGS>>,
+  bench: Bench,
+): (() => Promise<Part>)[] {
+  const { before, warm, overload, tail, storm } = flags;
+  const setup = {
+    bench,
+    functions: count('functions', flags.functions),
+    warmUp: whole('warm-up', flags['warm-up']),
+  };
+  const rates = flags.rates?.split(',').map((text) => positive('rates', text));
+  const rate = rates?.[0];
+  const seconds = flags.seconds === undefined ? undefined : positive('seconds', flags.seconds);
+  const idle = whole('idle', flags.idle);
+  const dataPlanes = flags['data-planes']?.split(',').map((text) => count('data-planes', text));
+  const rounds = count('rounds', flags.rounds ?? '3');
+  const minutes = flags.bursts === undefined ? 0 : positive('bursts', flags.bursts);
+  const builds: Plans = { now: {}, ...(before !== undefined && { before: { program: programIn(before) } }) };
+  if (setup.functions + idle > limits.functions)
     throw new BatonError(
       'invalid-argument',
-      `--functions, --idle: a cluster cannot hold ${most + idleFunctions} functions`,
-      {
-        hint: `at most ${limits.functions}`,
-      },
+      '--functions, --idle: a cluster cannot hold that many functions',
+      { hint: `at most ${limits.functions} together` },
     );
-  const known = flags.held === undefined ? undefined : positive('held', flags.held);
+  if (flags.rounds !== undefined && !overload)
+    throw new BatonError('invalid-argument', '--rounds: only --overload has rounds', {
+      hint: 'use --seconds for a longer measurement',
+    });
+
+  const all: (() => Promise<Part>)[] = [];
+  if (warm) all.push(() => compareWarmRequests(setup, builds, seconds ?? 10));
+  if (idle > 0) all.push(() => compareBesideIdle(setup, builds, idle, rate ?? 100, seconds ?? 10));
+  if (before !== undefined && all.length === 0) all.push(() => compareStarts(setup, builds, seconds ?? 30));
+  if (dataPlanes) all.push(() => compareDataPlanes(setup, dataPlanes, offering(rate ?? 300, seconds ?? 10)));
+  if (overload) all.push(() => measureOverload(setup, rates ?? CURVE, seconds ?? 10, rounds));
+  if (minutes > 0)
+    all.push(() => measureBursts(setup, offering(rate ?? 1_000, seconds ?? BURST_SECONDS), minutes));
+  if (tail) all.push(() => measureTail(setup, offering(rate ?? 1_000, seconds ?? 10)));
+  if (storm) all.push(() => measureStorm(setup));
+  return all.length > 0 ? all : [() => measureCurve(setup, rates ?? CURVE, seconds ?? 10)];
+}
+
+await runBench('bench:cold', async (bench) => {
+  const flags = flagsOf(FLAGS);
   const { json, svg } = resultFiles(flags);
-  if (isWholePath) {
-    const [rate = 0, ...more] = rates;
-    if (more.length > 0 || flags.overload || flags.storm || elections > 0)
-      throw new BatonError('invalid-argument', '--data-planes, --before and --tail measure one rate', {
-        hint: 'give one number in --rates, and omit --overload, --storm and --elections',
-      });
-    const before = flags.before === undefined ? undefined : programIn(flags.before);
-    const counts = new Set(flags['data-planes']?.split(',').map((text) => count('data-planes', text)));
-    const dataPlanes = [...counts].sort((a, b) => a - b);
-    const stretch = { rate, functions: Math.min(most, Math.ceil(rate * seconds)) };
-    const options = { dataPlanes, before, tail: flags.tail, stretch, rounds: times, most };
-    const result = await measureWholePath(options, bench);
-    const machine = describeMachine(bench.directory);
-    writeJson(json, { ...result, seconds, rounds: times, loadAverage: loadAverage(), machine });
-    if (svg !== undefined) writeFileSync(svg, wholePathSvg(result, machine));
-    return result.ok;
-  }
-  // Around an overload, fifteen times the held rate are called.
-  const room = flags.overload || elections > 0 ? Math.ceil(15 * (known ?? most / SEARCH_SECONDS)) : most;
-  const cluster = await openColdCluster(bench, 'cluster', Math.max(WARM_UP.functions, room));
-  bench.say(`warming up with ${WARM_UP.functions} cold starts`);
-  await measureRate(cluster, WARM_UP, bench);
-  if (flags.overload || elections > 0 || flags.storm) {
-    const extremes = await measureExtremes(cluster, { ...flags, elections, held: known, most }, bench);
-    const machine = describeMachine(bench.directory);
-    process.stdout.write(extremesTable(extremes, machine));
-    writeJson(json, { ...extremes, loadAverage: loadAverage(), machine });
-    return extremes.ok;
-  }
-  const bare = await BarePath.open(bench);
-  await bare.measure(WARM_UP.rate, WARM_UP.functions / WARM_UP.rate);
-  const rounds: Round[] = [];
-  while (rounds.length < times) {
-    bench.say(`round ${rounds.length + 1} of ${times}`);
-    rounds.push(await measureRound({ cluster, bare, rates, seconds, most, bench }));
+  const parts: Part[] = [];
+  const figures = {};
+  for (const measure of measurementsOf(flags, bench)) {
+    const part = await measure();
+    process.stdout.write(`${coldTable(part.rows)}\n${part.text}\n`);
+    if (!part.ok && part.rows.some(({ warm }) => warm > 0))
+      bench.say('some functions still had a sandbox at their next turn (use more --functions)');
+    parts.push(part);
+    Object.assign(figures, part.figures);
   }
   const machine = describeMachine(bench.directory);
-  const rows = rates.map((_, i) => medianRow(rounds.flatMap((round) => round.rows[i] ?? [])));
-  const comparison = compare(rounds);
-  process.stdout.write(coldTable(rows, comparison, machine));
-  const idle =
-    idleFunctions === 0
-      ? undefined
-      : await measureIdle(cluster, { functions: idleFunctions, times, seconds, most }, bench);
-  if (idle !== undefined) process.stdout.write(idleLine(idle));
-  const ok = holds(rows) && comparison.ok && (idle === undefined || idle.ratio <= MOST_IDLE_RATIO);
-  writeJson(json, {
-    ...comparison,
-    ok,
-    seconds,
-    rounds: times,
-    loadAverage: loadAverage(),
-    machine,
-    rows,
-    idle,
-  });
-  if (svg !== undefined) writeFileSync(svg, coldSvg(rows, comparison, machine));
+  const footer = `${machine.cores} cores ${machine.cpu}, Node ${machine.node}; everything on one machine`;
+  process.stdout.write(`  ${footer}\n`);
+  const ok = parts.every((part) => part.ok);
+  const rows = parts.flatMap((part) => part.rows);
+  writeJson(json, { ok, ...figures, loadAverage: loadAverage(), machine, rows });
+  if (svg !== undefined) writeFileSync(svg, coldSvg(rows, footer));
   return ok;
 });

@@ -5,9 +5,10 @@ import { systemClock } from '../../src/adapters/system/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import type { BenchCluster } from '../lib/cluster.ts';
-import { distribution, round, type Distribution } from '../lib/figures.ts';
-import type { Bench } from '../lib/program.ts';
+import { distribution, round } from '../lib/figures.ts';
 import { registerCold } from './cluster.ts';
+import { Cycle, type Setup } from './cycle.ts';
+import type { Part } from './result.ts';
 
 /** As many as one data plane queues for a function. */
 const QUEUED = 10_000;
@@ -18,23 +19,11 @@ const FILL_TIMEOUT_MS = 60_000;
 const STORM = { concurrency: 1, max: 10, queueTimeoutMs: 600_000 };
 const BUSY_MS = 100;
 
-export interface StormFigures {
-  /** Requests that wait for the other function; each that is answered is followed by another. */
-  readonly queued: number;
-  /** First requests to functions at zero, one at a time. */
-  readonly withoutMs: Distribution;
-  readonly besideMs: Distribution;
-  /** The difference of the medians. */
-  readonly delayMs: number;
-  readonly lost: number;
-}
-
-export const WANTED_STORM = { delayMs: 20 };
-
-export const stormHolds = ({ delayMs, lost }: StormFigures): boolean =>
-  lost === 0 && delayMs <= WANTED_STORM.delayMs;
-
-export async function measureStorm(cluster: BenchCluster, bench: Bench): Promise<StormFigures> {
+export async function measureStorm(setup: Setup): Promise<Part> {
+  const { bench } = setup;
+  const cycle = await Cycle.open(setup, 'storm');
+  const { cluster } = cycle;
+  await Cycle.warmUp([cycle], setup);
   const namesOf = (stage: string): string[] => Array.from({ length: STARTS }, (_, n) => `${stage}-${n}`);
   const [calm, beside] = [namesOf('calm'), namesOf('beside')];
   await registerCold(cluster, ['storm'], STORM);
@@ -53,12 +42,14 @@ export async function measureStorm(cluster: BenchCluster, bench: Bench): Promise
   storm.halt();
   if (bench.isEnding()) throw new BatonError('canceled', 'interrupted');
   const [without, during] = [distribution(withoutMs), distribution(besideMs)];
+  const delayMs = round(during.p50 - without.p50);
+  const lost = failed + 2 * STARTS - without.n - during.n;
+  await cluster.close();
   return {
-    queued: QUEUED,
-    withoutMs: without,
-    besideMs: during,
-    delayMs: round(during.p50 - without.p50),
-    lost: failed + 2 * STARTS - without.n - during.n,
+    ok: lost === 0,
+    rows: [],
+    figures: { storm: { queued: QUEUED, withoutMs: without, besideMs: during, delayMs, lost } },
+    text: `  p50 of a start: ${without.p50} ms alone, ${during.p50} ms beside ${QUEUED} queued requests; ${lost} lost\n`,
   };
 }
 

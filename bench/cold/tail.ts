@@ -1,15 +1,14 @@
 /** Where the slowest percent of cold starts waits: by the stages of `Server-Timing`, and by the scheduler's counters for each process. */
 import { readFileSync } from 'node:fs';
 import { Caller, failureOf } from '../../cluster/testbed/caller.ts';
-import { poissonArrivals, runOpenLoop } from '../../cluster/testbed/load.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
-import { prng } from '../../src/lib/prng.ts';
-import { REQUEST_TIMEOUT_MS, type BenchCluster } from '../lib/cluster.ts';
+import { REQUEST_TIMEOUT_MS } from '../lib/cluster.ts';
 import { round } from '../lib/figures.ts';
 import { cpuUs } from '../lib/machine.ts';
 import { table } from '../lib/table.ts';
-import { registerCold } from './cluster.ts';
-import type { Stretch } from './measure.ts';
+import { Cycle, type Setup } from './cycle.ts';
+import type { Callers } from './loads.ts';
+import { holds, type Part } from './result.ts';
 
 interface ThreadTimes {
   readonly mainUs: number;
@@ -19,8 +18,7 @@ interface ThreadTimes {
   readonly waitUs: number;
 }
 
-export interface Tail {
-  readonly lost: number;
+interface Tail {
   /** Means. The stage `caller` is the rest: the load generator, and the time until the data plane reads the request. */
   readonly stages: readonly { readonly stage: string; readonly allMs: number; readonly slowestMs: number }[];
   /** For each start. */
@@ -46,26 +44,28 @@ function meanOf(starts: readonly Stages[], stage: string): number {
   return round(starts.reduce((sum, stages) => sum + (stages.get(stage) ?? 0), 0) / starts.length);
 }
 
-export async function measureTail(cluster: BenchCluster, { rate, functions }: Stretch): Promise<Tail> {
-  const names = Array.from({ length: functions }, (_, n) => `tail-${n}`);
-  await registerCold(cluster, names);
+export async function measureTail(setup: Setup, callers: Callers): Promise<Part> {
+  const cycle = await Cycle.open(setup, 'tail');
+  const { cluster } = cycle;
+  await Cycle.warmUp([cycle], setup);
+  await cluster.untilAtZero();
   const urls = cluster.dataPlanes.slice(0, 1).map(({ url }) => url);
   const caller = new Caller(urls, REQUEST_TIMEOUT_MS, 'x-baton-timing: 1\r\n');
+  setup.bench.atEnd(async () => caller.close());
   await caller.connect();
   const { id: leader } = await cluster.untilLeader();
   const began = Object.entries(cluster.pids()).map(([id, pid]) => ({ id, pid, before: threadTimes(pid) }));
   const starts: Stages[] = [];
-  await runOpenLoop(poissonArrivals(prng('tail'), rate, functions), (n, onEnd, dueMs) =>
-    caller.get(n, `/function/${names[n]}`, (answer) => {
+  const row = await cycle.measure(callers, (n, onEnd, dueMs) =>
+    caller.get(n, cycle.nextPath(), (answer) => {
       if (answer.status === 200) starts.push(stagesOf(answer.serverTiming ?? '', systemClock.now() - dueMs));
       onEnd(failureOf(answer));
     }),
   );
-  caller.close();
   const processes = began.map(({ id, pid, before }) => {
     const after = threadTimes(pid);
     const used = (time: keyof ThreadTimes): number =>
-      Math.max(0, Math.round((after[time] - before[time]) / functions));
+      Math.max(0, Math.round((after[time] - before[time]) / starts.length));
     return {
       id: id === leader ? `${id} (leader)` : id,
       mainUs: used('mainUs'),
@@ -73,7 +73,7 @@ export async function measureTail(cluster: BenchCluster, { rate, functions }: St
       waitUs: used('waitUs'),
     };
   });
-  await cluster.remove(names);
+  await cluster.close();
   starts.sort((a, b) => (a.get('total') ?? 0) - (b.get('total') ?? 0));
   const slowest = starts.slice(-Math.ceil(starts.length / 100));
   const stages = [...new Set(starts.flatMap((one) => [...one.keys()]))].map((stage) => ({
@@ -81,10 +81,16 @@ export async function measureTail(cluster: BenchCluster, { rate, functions }: St
     allMs: meanOf(starts, stage),
     slowestMs: meanOf(slowest, stage),
   }));
-  return { lost: functions - starts.length, stages, processes };
+  const tail = { stages, processes };
+  return {
+    ok: holds([row]),
+    rows: [{ name: 'with timing', ...row }],
+    figures: { tail },
+    text: tailTable(tail),
+  };
 }
 
-export function tailTable({ stages, processes }: Tail): string {
+function tailTable({ stages, processes }: Tail): string {
   return [
     table([
       ['stage, mean ms', 'all starts', 'slowest 1 %'],

@@ -16,6 +16,7 @@ import type { Packaged } from '../../src/packaging/packaged.ts';
 import { ARTIFACT, ARTIFACT_DIGEST } from '../replica/registrations.ts';
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { Bench } from './program.ts';
+import { roleArguments } from './releases.ts';
 
 /** Concurrent registrations. */
 export const IN_FLIGHT = 64;
@@ -34,6 +35,8 @@ export interface ClusterPlan extends Partial<TopologyOptions>, Pick<TestbedOptio
   readonly requestTimeoutMs?: number;
   /** The `baton.js` of another build, which runs the processes instead of this one's. */
   readonly program?: string;
+  /** The URL of a module that each role imports first. */
+  readonly preload?: string;
   /** How many data planes get requests. Default: all. */
   readonly calledDataPlanes?: number;
 }
@@ -49,15 +52,17 @@ export const JAILS: ClusterPlan = { dataPlanes: 1, workers: 1, isolation: 'jail'
 export class BenchCluster extends Testbed {
   readonly caller: Caller;
   readonly #program: string | undefined;
+  readonly #preload: string | undefined;
   #functions = 0;
   #closing: Promise<void> | undefined;
 
   private constructor(
     files: ClusterFiles,
-    { keys, program, calledDataPlanes, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan,
+    { keys, program, preload, calledDataPlanes, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan,
   ) {
     super(files, { keys, apiTimeoutMs: TIMEOUT_MS });
     this.#program = program;
+    this.#preload = preload;
     const urls = this.dataPlanes.slice(0, calledDataPlanes).map(({ url }) => url);
     this.caller = new Caller(urls, requestTimeoutMs);
   }
@@ -76,8 +81,11 @@ export class BenchCluster extends Testbed {
 
   protected override prepare(...given: Parameters<Testbed['prepare']>): ReturnType<Testbed['prepare']> {
     const command = super.prepare(...given);
-    const args = command.args.map((word) => (word.endsWith('/baton.js') ? (this.#program ?? word) : word));
-    return { ...command, args };
+    const roleAt = command.args.findIndex((word) => word.endsWith('/baton.js')) + 1;
+    if (roleAt === 0) return command;
+    const preload = this.#preload === undefined ? [] : [`--import=${this.#preload}`];
+    const start = this.#program === undefined ? command.args.slice(0, roleAt) : roleArguments(this.#program);
+    return { ...command, args: [...preload, ...start, ...command.args.slice(roleAt)] };
   }
 
   async upload({ content, keys }: Packaged): Promise<void> {

@@ -1,5 +1,5 @@
-/** The builds that a benchmark runs in turns: this one, and release 0.6 or the checkout of `--before`. */
-import { existsSync } from 'node:fs';
+/** The builds that a benchmark compares: this one, and release 0.6 or the checkout of `--before`. */
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { previousProgram } from '../../cluster/testbed/previous-release.ts';
@@ -24,6 +24,13 @@ export function releasesOf(flags: { readonly before?: string; readonly alone: bo
     now,
     { name: 'before', program: before === undefined ? previousProgram('0.6') : programIn(before) },
   ];
+}
+
+/** Node's arguments before the role, so that each build runs with its own flags. From 0.7 on, a role adds them itself. */
+export function roleArguments(program: string): string[] {
+  const manifest = readFileSync(resolve(program, '../../../../package.json'), 'utf8');
+  const { version } = JSON.parse(manifest) as { readonly version: string };
+  return ['--no-warnings', ...(/^0\.[1-6]\./.test(version) ? ['--max-semi-space-size=32'] : []), program];
 }
 
 export function programIn(checkout: string): string {

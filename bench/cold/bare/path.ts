@@ -12,11 +12,10 @@ import { Caller } from '../../../cluster/testbed/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/cluster.ts';
 import { CpuMeter } from '../../lib/machine.ts';
 import type { Bench } from '../../lib/program.ts';
-import { callEach } from '../cluster.ts';
+import type { Callers } from '../loads.ts';
 import { coldRow, type ColdRow } from '../result.ts';
 
 const ROLES = fileURLToPath(new URL('./roles.js', import.meta.url));
-const DATA_PLANES = ['1', '2'];
 
 export class BarePath {
   readonly #pids: Readonly<Record<string, number>>;
@@ -59,20 +58,23 @@ export class BarePath {
     };
     await run('leader', '1');
     await run('worker', '1');
-    const urls: string[] = [];
-    for (const id of DATA_PLANES) urls.push(`http://127.0.0.1:${await run('data-plane', id)}`);
-    const caller = new Caller(urls, REQUEST_TIMEOUT_MS);
+    const caller = new Caller([`http://127.0.0.1:${await run('data-plane', '1')}`], REQUEST_TIMEOUT_MS);
     atEnd(async () => caller.close());
     return new BarePath(pids, caller);
   }
 
-  async measure(rate: number, seconds: number): Promise<ColdRow> {
+  async measure({ rate, run }: Callers): Promise<ColdRow> {
     const caller = this.#caller;
     await caller.connect();
-    const names = Array.from({ length: Math.round(rate * seconds) }, () => `${++this.#started}`);
     const cpu = new CpuMeter(this.#pids);
-    const load = await callEach({ caller }, names, rate, `cold ${rate}`);
+    const load = await run(caller.sender(() => `/function/${++this.#started}`));
     const cpuUsPerStart = cpu.perOperation(load.latenciesMs.length);
-    return coldRow(rate, load, { cpuUsPerStart, leader: 'leader 1', doubled: 0 });
+    return coldRow(rate, load, {
+      cpuUsPerStart,
+      leader: 'leader 1',
+      placed: load.latenciesMs.length,
+      elections: 0,
+      probed: [],
+    });
   }
 }
