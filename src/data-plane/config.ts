@@ -9,7 +9,6 @@ import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { TableFile } from '../ports/table-file.ts';
 import type { Tracer } from '../ports/tracer.ts';
 import type { Upstream } from '../ports/upstream.ts';
-import type { ConnectionCheck } from '../core/model/condition.ts';
 import type { ProcessFacts } from '../core/model/process-info.ts';
 
 export interface ListenAddress {
@@ -131,8 +130,6 @@ export interface DataPlanePorts {
   readonly adminFront?: HttpFront | undefined;
   readonly host?: HostListeners | undefined;
   readonly upstream: Upstream;
-  /** Resolves with the reason why a connection failed. Undefined: none is tested. */
-  readonly checkConnection?: (check: ConnectionCheck) => Promise<string | undefined>;
   readonly tableFile: TableFile;
   /** Undefined: no JWT is accepted. */
   readonly jwt?: JwtPort;

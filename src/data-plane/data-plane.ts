@@ -30,10 +30,9 @@ import { AbandonedRequests } from './invocation/abandoned-requests.ts';
 import { SandboxChecks } from './invocation/sandbox-check.ts';
 import { NestedCalls } from './leader/nested-calls.ts';
 import { withFaults } from './monitoring/condition.ts';
-import { ConnectionChecks } from './monitoring/connection-checks.ts';
 import { countColdStart, countRequest, type Counters } from './monitoring/counting.ts';
 import { OwnIncarnation } from './leader/incarnation.ts';
-import type { Invocation, InvocationContext } from './invocation/invocation.ts';
+import type { InvocationContext, OpenRequest } from './invocation/context.ts';
 import { LeaderLink } from './leader/leader-link.ts';
 import { Lookups } from './leader/lookups.ts';
 import { MalformedMessages } from './monitoring/malformed.ts';
@@ -57,7 +56,7 @@ export class DataPlane {
   readonly #config: DataPlaneConfig;
   readonly #ports: DataPlanePorts;
   readonly #self: OwnIncarnation;
-  readonly #dispatcher: Dispatcher<Invocation>;
+  readonly #dispatcher: Dispatcher<OpenRequest>;
   readonly #effects: EffectRunner;
   readonly #link: LeaderLink;
   readonly #metrics = new DataPlaneMetrics();
@@ -76,7 +75,6 @@ export class DataPlane {
   readonly #listeners: Listeners;
   readonly #calls: Calls;
   readonly #requests: RequestLog;
-  readonly #checks: ConnectionChecks;
   readonly #peers: PeerWatch;
   readonly #sandboxChecks: SandboxChecks;
   readonly #abandoned: AbandonedRequests;
@@ -133,18 +131,13 @@ export class DataPlane {
       logger,
       upstream: ports.upstream,
       peers: this.#dispatcher.peers,
+      self: config.id,
+      onFault: () => this.#reporter?.infoSoon(),
       onVerdict: (target) => {
         this.#dispatcher.onVerdict(target, clock.now());
         this.#run();
         this.#reporter?.soon();
       },
-    });
-    this.#checks = new ConnectionChecks({
-      self: config.id,
-      clock,
-      connect: ports.checkConnection,
-      onPassed: (check) => this.#peers.onCheckPassed(check),
-      onChange: () => this.#reporter?.infoSoon(),
     });
     this.#tables = new Tables({
       id: config.id,
@@ -168,8 +161,7 @@ export class DataPlane {
       onApplied: () => this.#reporter?.soon(),
       onEffects: () => this.#run(),
       onEnded: (sandbox, why) => this.#endings.tell(sandbox, why),
-      onChecks: ({ rows }) => this.#checks.run(rows),
-      onSilent: ({ rows }) => this.#peers.onSilent(rows),
+      onBeacon: (beacon) => this.#peers.onBeacon(beacon),
       onCertificates: (digest) => this.#public?.certificates.onDigest(digest),
       onUsage: (usage) => this.#access.rateLimits.onUsage(usage),
     });
@@ -316,7 +308,7 @@ export class DataPlane {
       advertiseUrl: this.#config.advertiseUrl,
       peer: this.#reachable(peer, this.peerPort),
       domain: this.#config.domain,
-      facts: withFaults(this.#ports.facts, [this.#calls, this.#access, this.#checks], this.#public),
+      facts: withFaults(this.#ports.facts, [this.#calls, this.#access, this.#peers], this.#public),
     });
     this.#tables.start();
     this.#calls.start();
@@ -470,12 +462,12 @@ export class DataPlane {
     this.#effects.run();
   }
 
-  #perform(effect: DispatchEffect<Invocation>): void {
+  #perform(effect: DispatchEffect<OpenRequest>): void {
     switch (effect.kind) {
       case 'dispatch':
-        return effect.ticket.payload.dispatch(effect.ticket, effect.endpoint);
+        return effect.ticket.payload.grant(effect.ticket);
       case 'forward':
-        return effect.ticket.payload.forward(effect.ticket, effect.owner);
+        return effect.ticket.payload.grant(effect.ticket, effect.owner);
       case 'reject':
         return effect.ticket.payload.reject(effect.ticket, effect.reason);
       case 'demand':

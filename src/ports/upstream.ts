@@ -1,6 +1,7 @@
 /** The client that speaks to sandboxes and to peers; connections are never shared between sandboxes. */
 import type { ConnectionCheck } from '../core/model/condition.ts';
 import type { SandboxAddress } from '../core/model/sandbox.ts';
+import type { Uptime } from '../lib/uptime.ts';
 import type { ByteSource } from './byte-stream.ts';
 import type { HeaderList } from './http-front.ts';
 
@@ -83,11 +84,22 @@ export interface Exchange {
   breakOff?(error: Error): void;
 }
 
+export interface ProbeResult {
+  /** A refusal is an `answer`: the host is there. `none`: this process has no descriptor, or cannot look the name up. */
+  readonly evidence: 'answer' | 'silence' | 'none';
+  /** Why requests would fail, such as a closed port or a rejected certificate. */
+  readonly error?: string | undefined;
+  /** Undefined: a refusal, or a release before 0.7. */
+  readonly uptime?: Uptime | undefined;
+}
+
 export interface Upstream {
   /** Handlers are never called from within `send`. */
   send(request: UpstreamRequest, handlers: UpstreamHandlers): Exchange;
-  /** Calls back later if the peer reacts within a few seconds. Undefined: peers are never suspected. */
-  probe?(target: ConnectionCheck, onAnswer: () => void): void;
+  /** Calls back later, at most once. Undefined: peers are never suspected. */
+  probe?(target: ConnectionCheck, onResult: (result: ProbeResult) => void): void;
+  /** Later requests and probes get a new connection to a worker's entry. Open requests keep theirs. */
+  reconnect?(target: ConnectionCheck): void;
   /** The endpoint is gone: its idle connections are closed. */
   forget(address: SandboxAddress): void;
   close(): Promise<void>;

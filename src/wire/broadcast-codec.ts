@@ -41,6 +41,7 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       ...(beacon.certificateDigest !== undefined && { certificateDigest: beacon.certificateDigest }),
       ...(beacon.checks && { checks: { rows: checksFrom(beacon.checks) } }),
       ...(beacon.silent && { silent: { rows: checksFrom(beacon.silent) } }),
+      ...(beacon.suspicionMs !== undefined && { suspicionMs: beacon.suspicionMs }),
       ...(beacon.quotas && { quotas: { rows: reachedFrom(beacon.quotas) } }),
       complete: beacon.complete,
       http: beacon.http,

@@ -170,7 +170,7 @@ describe.each([
     ['data plane', { concurrency: 5 }],
   ] as const)
     scenario(
-      `a running POST fails once and names the ${kind}, and a GET and a DELETE are repeated`,
+      `a running POST and a DELETE fail once and name the ${kind}, and a GET is repeated`,
       keys,
       { leader, owner: 0 },
       async (hosts, cluster) => {
@@ -182,7 +182,7 @@ describe.each([
         expect(status).toBe(502);
         expect(text).toMatch(new RegExp(`worker-lost.*the host of ${kind} \\D+${hosts.victim + 1} was lost`));
         expect(endedMs).toBeLessThan(5_000);
-        expect(failed(await Promise.all(others))).toEqual([]);
+        expect(await Promise.all(others)).toMatchObject([{ status: 200 }, { status: 502 }]);
         expect(cluster.runsOf('the-post')).toHaveLength(1);
       },
     );
@@ -272,7 +272,28 @@ scenario(
   },
 );
 
+scenario('a pause discards no running GET, and hedges only some', {}, {}, async (hosts, cluster) => {
+  const ids = Array.from({ length: 50 }, (_, n) => `get-${n}`);
+  const plan = [{ takesMs: 10_000 }, { takesMs: 10_000 }];
+  const gets = Promise.all(ids.map((id) => hosts.send({ headers: { 'x-call-id': id }, plan })));
+  await cluster.sleep(6_000);
+  await hosts.pause(2_500);
+  expect(failed(await gets)).toEqual([]);
+  expect(slowest(await gets)).toBeLessThan(10_500);
+  const hedged = ids.filter((id) => cluster.runsOf(id).length > 1);
+  expect(hedged.length).toBeGreaterThanOrEqual(10);
+  expect(hedged.length).toBeLessThanOrEqual(20);
+});
+
 describe('behind a broken link', () => {
+  scenario('a running POST fails after 20 s', { timeoutMs: 120_000 }, {}, async (hosts, cluster) => {
+    const post = hosts.send({ ...POST, ...SLOW });
+    await cluster.sleep(100);
+    hosts.cutLink();
+    const { text, endedMs } = await post;
+    expect([text.includes('worker-lost'), Math.round(endedMs / 1_000)]).toEqual([true, 20]);
+  });
+
   for (const [title, keys, limitMs] of [
     ['a spare', {}, 1_500],
     ['a spare of its own under a concurrency limit', { concurrency: 50 }, 1_500],
@@ -288,7 +309,7 @@ describe('behind a broken link', () => {
     });
 
   scenario(
-    'a running POST waits for the repair, because the leader does not agree',
+    'a running POST outlasts 10 s, because the leader does not agree',
     {},
     {},
     async (hosts, cluster) => {

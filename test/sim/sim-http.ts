@@ -6,6 +6,7 @@ import type { HeaderList, HttpFront, InboundRequest } from '../../src/ports/http
 import type { Clock } from '../../src/ports/system.ts';
 import type {
   Exchange,
+  ProbeResult,
   Upstream,
   UpstreamFailure,
   UpstreamHandlers,
@@ -184,9 +185,9 @@ export class SimUpstream implements Upstream {
   }
 
   /** A process responds once it runs. Without one, the kernel's refusal is the response. */
-  probe({ address }: ConnectionCheck, onAnswer: () => void): void {
+  probe({ address }: ConnectionCheck, onResult: (result: ProbeResult) => void): void {
     const target = this.#find(address);
-    const answer = (): void => void this.#process.clock.after(HOP_MS, onAnswer);
+    const answer = (): void => void this.#process.clock.after(HOP_MS, () => onResult({ evidence: 'answer' }));
     if (target.kind === 'peer' || target.kind === 'worker') target.process.enter(answer);
     else if (target.kind !== 'unreachable') answer();
   }

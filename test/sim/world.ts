@@ -481,8 +481,6 @@ export class World {
           (address) => this.onRefused(entry.id, address),
         ),
         facts: factsOf(process),
-        checkConnection: ({ id }) =>
-          Promise.resolve(this.#connects(entry.id, id) ? undefined : 'no response'),
         tableFile: {
           load: () =>
             Promise.resolve(

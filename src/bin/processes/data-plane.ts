@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { Certificates } from '../../proxy/server/tls.ts';
-import { connectionChecker } from '../../proxy/client/connection-check.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';
 import { joseJwt } from '../../adapters/jwt/jose-jwt.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
@@ -123,7 +122,6 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
         idleTimeoutMs: file.callerKeepAliveMs,
       }),
       upstream: new SocketUpstream({ idleMs: file.sandboxIdleMs, identity }),
-      checkConnection: connectionChecker(identity),
       tableFile: new FileTable(join(file.stateDir, 'tables')),
       joinRecord: joinRecordOf(file, logger),
       jwt: joseJwt,

@@ -225,7 +225,7 @@ async function driverWithoutTls(
   if (runtime !== 'process' || host === undefined || ports.from === ports.to)
     return { driver: await driverOf(file, logger, reload, jails) };
   const driver = await driverOf({ ...file, ports: { ...ports, to: ports.to - 1 } }, logger, reload, jails);
-  listenForProbes({ host: file.listenHost ?? '0.0.0.0', port: ports.to });
+  listenForProbes({ host: file.listenHost ?? '0.0.0.0', port: ports.to }, file.worker);
   return { driver, listener: `tcp:${joinHostPort(host, ports.to)}` };
 }
 

@@ -193,6 +193,7 @@ export class Publisher implements LeaderService {
       specIndex: this.functions.specIndex,
       specDigest: raft.state.tables.functions.digest,
       leaseMs: config.leaseMs,
+      suspicionMs: config.suspicionMs,
       keyDigest: raft.state.tables.keys.digest,
       certificateDigest: raft.state.tables.https.digest,
       voucherKey: ports.vouchers?.publicKey,

@@ -17,12 +17,10 @@ import { EndpointState } from './endpoint.ts';
 import { Health } from './health.ts';
 import type { DispatcherOptions, SubmitOptions } from './options.ts';
 import { isSelf, LOCAL, ownershipUnder } from './ownership.ts';
-import { UNREACHABLE_MS } from './peer.ts';
 import { ownerTarget, Peers } from './peers.ts';
 import { RetryBudgets } from './retry-budgets.ts';
 import type { RevisionDispatch } from './revision-dispatch.ts';
 import { Revisions } from './revisions.ts';
-import { SuspectOwners } from './suspect-owners.ts';
 import { BACKGROUND, Ticket } from './ticket.ts';
 import { WithdrawnEndpoints } from './withdrawn.ts';
 
@@ -40,7 +38,6 @@ export class Dispatcher<T> {
   readonly #budgets = new RetryBudgets();
   readonly #withdrawn: WithdrawnEndpoints;
   readonly #ejected: EjectedEndpoints;
-  readonly #suspects: SuspectOwners<T>;
   /** Revisions whose owner entry names this incarnation of this data plane. */
   readonly #owned = new Set<RevisionId>();
   readonly #deadlines: Deadlines<T>;
@@ -50,7 +47,6 @@ export class Dispatcher<T> {
     this.#options = options;
     this.#revisions = new Revisions(options.random);
     this.#deadlines = new Deadlines(options.bucketMs);
-    this.#suspects = new SuspectOwners(options.suspectOwnerMs);
     this.#withdrawn = new WithdrawnEndpoints(options.streamGraceMs);
     this.#ejected = new EjectedEndpoints(options.refusedRetryMs, options.refusedRetryMaxMs);
     this.health = new Health(this.#ejected, {
@@ -80,7 +76,7 @@ export class Dispatcher<T> {
     state.routing = undefined;
     state.refreshAll();
     while (state.queue.head !== undefined) this.#reject(state.queue.head, 'rerouted');
-    this.#tidy(state, nowMs);
+    this.#revisions.tidy(state, nowMs);
   }
 
   /** The revision has no traffic any more: its queued requests are routed again. Requests from peers stay queued: the peer routes them. */
@@ -88,7 +84,7 @@ export class Dispatcher<T> {
     const state = this.#revisions.get(id);
     if (state === undefined) return;
     this.#rejectQueued(state, { viaPeer: false }, 'rerouted');
-    this.#tidy(state, nowMs);
+    this.#revisions.tidy(state, nowMs);
   }
 
   /** @param times of its start, if that was now */
@@ -137,7 +133,7 @@ export class Dispatcher<T> {
     this.#own(state, nowMs);
     // Requests from peers are forwarded only once, and this data plane is not the owner.
     if (state.ownership.kind === 'remote') this.#rejectQueued(state, { viaPeer: true }, 'not-owner');
-    this.#tidy(state, nowMs);
+    this.#revisions.tidy(state, nowMs);
   }
 
   /** DI7 */
@@ -161,7 +157,7 @@ export class Dispatcher<T> {
     const ticket = new Ticket(payload, revision, options.viaPeer, seq, nowMs, options.deadlineMs);
     ticket.affinity = options.affinity;
     ticket.extendedDeadlineMs = Math.min(
-      options.deadlineMs + UNREACHABLE_MS,
+      options.deadlineMs + this.peers.unreachableMs,
       options.callerDeadlineMs ?? Infinity,
     );
     const state = this.#revisions.obtainKnown(revision, nowMs);
@@ -173,7 +169,10 @@ export class Dispatcher<T> {
       this.#reject(ticket, 'not-owner', false);
       return ticket;
     }
-    this.#budgets.deposit(revision);
+    if (options.isHedge !== true) {
+      this.#budgets.deposit(revision);
+      state.hedges.deposit(nowMs);
+    }
     if (state.queue.length >= this.#options.queuePerRevision) {
       this.#reject(ticket, 'queue-full', false);
       return ticket;
@@ -236,11 +235,9 @@ export class Dispatcher<T> {
     return isBack;
   }
 
-  /** The owner refused the connection or answered that it is not the owner. The request is queued here for a while, or until another owner is named. */
+  /** The attempt at the owner failed: the request returns to the queue. */
   forwardRefused(ticket: Ticket<T>, nowMs: number): void {
     assert(ticket.state === 'forwarded', 'only a forwarded ticket comes back from its hop');
-    const state = this.#revisions.get(ticket.revision);
-    if (state !== undefined) this.#suspects.add(state, nowMs);
     this.#returnToQueue(ticket, nowMs);
   }
 
@@ -250,7 +247,7 @@ export class Dispatcher<T> {
     const state = this.#revisions.kept(ticket.revision);
     state.leave(ticket, this.#deadlines);
     ticket.state = 'ended';
-    this.#tidy(state, nowMs);
+    this.#revisions.tidy(state, nowMs);
     return true;
   }
 
@@ -260,6 +257,11 @@ export class Dispatcher<T> {
    */
   mayRetry(revision: RevisionId): boolean {
     return !this.#revisions.isKnown(revision) || this.#budgets.withdraw(revision);
+  }
+
+  /** The same for a second attempt beside one at a suspect peer. */
+  mayHedge(revision: RevisionId, nowMs: number): boolean {
+    return this.#revisions.get(revision)?.hedges.withdraw(nowMs) === true;
   }
 
   /** A demand for the revision was sent. */
@@ -272,14 +274,13 @@ export class Dispatcher<T> {
 
   nextWakeMs(): number | undefined {
     const deadlineMs = this.#deadlines.nextMs() ?? Number.POSITIVE_INFINITY;
-    const next = Math.min(deadlineMs, this.#ejected.nextMs(), this.#suspects.nextMs());
+    const next = Math.min(deadlineMs, this.#ejected.nextMs());
     return next === Number.POSITIVE_INFINITY ? undefined : next;
   }
 
   sweep(nowMs: number): void {
     this.#rejectDue(nowMs, () => 'no-capacity', nowMs);
     this.health.sweep(nowMs);
-    for (const state of this.#suspects.takeDue(nowMs)) this.#pump(state, nowMs);
   }
 
   /** Called before shutdown: rejects all queued requests. Requests in flight continue. Peers take back the requests that they forwarded. */
@@ -292,7 +293,7 @@ export class Dispatcher<T> {
     for (const ticket of this.#deadlines.due(untilMs)) {
       const state = this.#revisions.kept(ticket.revision);
       this.#reject(ticket, reasonOf(ticket));
-      this.#tidy(state, nowMs);
+      this.#revisions.tidy(state, nowMs);
     }
   }
 
@@ -355,7 +356,7 @@ export class Dispatcher<T> {
   }
 
   #pump(state: RevisionDispatch<T>, nowMs: number): void {
-    state.pump(nowMs, this.#deadlines, this.effects);
+    state.pump(this.#deadlines, this.effects);
     this.#revisions.measure(state, nowMs);
   }
 
@@ -363,7 +364,6 @@ export class Dispatcher<T> {
     const before = state.ownership.kind;
     state.ownership = state.isLimited ? ownershipUnder(this.#options.self, state.owner) : LOCAL;
     state.ownerVerdict = this.peers.verdictOn(state.owner && ownerTarget(state.owner));
-    this.#suspects.delete(state);
     this.#pump(state, nowMs);
     // A new owner sends its demand at once, even if its queue was not empty before.
     if (before !== state.ownership.kind && state.ownership.kind === 'local' && state.queue.length > 0) {
@@ -433,14 +433,10 @@ export class Dispatcher<T> {
     state.refresh(endpoint);
     this.#withdrawn.delete(endpoint);
     this.effects.push({ kind: 'drained', sandbox }, { kind: 'forget', address });
-    this.#tidy(state, nowMs);
+    this.#revisions.tidy(state, nowMs);
   }
 
   #eject(endpoint: EndpointState, phase: 'refused' | 'quarantined', nowMs: number): void {
     if (this.#ejected.eject(endpoint, phase, nowMs)) this.#refresh(endpoint, nowMs);
-  }
-
-  #tidy(state: RevisionDispatch<T>, nowMs: number): void {
-    if (this.#revisions.tidy(state, nowMs)) this.#suspects.delete(state);
   }
 }

@@ -12,8 +12,6 @@ export interface DispatcherOptions {
   /** Pause before an endpoint that refused a connection is tried again. It doubles with each refusal, up to the maximum. */
   readonly refusedRetryMs: number;
   readonly refusedRetryMaxMs: number;
-  /** For this long, no requests are forwarded to a peer that refused or is not the owner, unless an update names an owner. */
-  readonly suspectOwnerMs: number;
   /** How long the streams of a withdrawn endpoint may continue. */
   readonly streamGraceMs: number;
 }
@@ -23,7 +21,6 @@ export const DISPATCHER_DEFAULTS: Omit<DispatcherOptions, 'random' | 'self'> = {
   bucketMs: 8,
   refusedRetryMs: 1_000,
   refusedRetryMaxMs: 16_000,
-  suspectOwnerMs: 100,
   streamGraceMs: 300_000,
 };
 
@@ -38,4 +35,6 @@ export interface SubmitOptions {
   readonly affinity?: string | undefined;
   /** An asynchronous call: it queues behind all requests whose callers wait. */
   readonly isBackground?: boolean;
+  /** It adds nothing to the budgets. */
+  readonly isHedge?: boolean;
 }

@@ -5,12 +5,12 @@ import type { RevisionOwner, SandboxOwner } from '../model/sandbox.ts';
 
 /**
  * `local`: this data plane dispatches. `unowned`: the revision has a concurrency limit and no known owner; requests are queued here. `remote`:
- * another data plane dispatches. While it is suspect (it refused a connection, or answered that it is not the owner), requests are queued here.
+ * another data plane dispatches.
  */
 export type Ownership =
   | { readonly kind: 'local' }
   | { readonly kind: 'unowned' }
-  | { readonly kind: 'remote'; readonly owner: RevisionOwner; readonly suspectUntilMs: number };
+  | { readonly kind: 'remote'; readonly owner: RevisionOwner };
 
 export const LOCAL: Ownership = { kind: 'local' };
 export const UNOWNED: Ownership = { kind: 'unowned' };
@@ -30,5 +30,5 @@ export function ownershipUnder(self: Self, owner: RevisionOwner | undefined): Ow
   if (isSelf(self, owner)) return LOCAL;
   // An earlier incarnation of this data plane may have left requests in flight, so nothing is dispatched until the leader names a new owner.
   if (owner === undefined || owner.dataPlane === self.dataPlane) return UNOWNED;
-  return { kind: 'remote', owner, suspectUntilMs: 0 };
+  return { kind: 'remote', owner };
 }

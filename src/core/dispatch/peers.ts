@@ -1,7 +1,7 @@
 /** The peers of a data plane. A process that returns at another address is another peer. */
 import type { ConnectionCheck } from '../model/condition.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
-import { FORGOTTEN_MS, Peer, type Verdict } from './peer.ts';
+import { FORGOTTEN_MS, Peer, UNREACHABLE_MS, type Verdict } from './peer.ts';
 
 const keyOf = ({ id, address }: ConnectionCheck): string => `${id} ${address}`;
 
@@ -14,6 +14,7 @@ export const ownerTarget = ({ dataPlane, peer }: RevisionOwner): ConnectionCheck
 });
 
 export class Peers {
+  unreachableMs: number = UNREACHABLE_MS.unannounced;
   readonly #peers = new Map<string, Peer>();
   /** By worker: the port that has passed a connection check. One behind a firewall would never answer a probe. */
   readonly #listeners = new Map<string, ConnectionCheck>();
@@ -57,8 +58,13 @@ export class Peers {
     return before.address !== target.address;
   }
 
-  dataPlanes(): Peer[] {
-    return [...this.#peers.values()].filter(({ target }) => target.kind === 'peer');
+  /** False: it is a worker's port that has never passed a check, so its verdict concerns no request. */
+  isInUse({ kind, id, address }: ConnectionCheck): boolean {
+    return kind === 'peer' || address.startsWith('tls:') || this.#listeners.get(id)?.address === address;
+  }
+
+  all(): Peer[] {
+    return [...this.#peers.values()];
   }
 
   /** Forgets the peers that have had no request and no check for long. */

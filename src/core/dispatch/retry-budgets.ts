@@ -31,3 +31,24 @@ export class RetryBudgets {
     this.#spent.delete(revision);
   }
 }
+
+const HEDGES = { reserve: 10, share: 0.2, windowMs: 10_000 } as const;
+
+/** Limits hedges to a share of the recent requests. A silent host holds half a second of them, which no fixed reserve covers. */
+export class HedgeBudget {
+  /** Beyond the reserve. Savings and debts fade over the window. */
+  #balance = 0;
+  #atMs = 0;
+
+  deposit(nowMs: number, amount: number = HEDGES.share): void {
+    this.#balance = this.#balance * Math.exp((this.#atMs - nowMs) / HEDGES.windowMs) + amount;
+    this.#atMs = nowMs;
+  }
+
+  withdraw(nowMs: number): boolean {
+    this.deposit(nowMs, 0);
+    if (this.#balance + HEDGES.reserve < 1) return false;
+    this.#balance--;
+    return true;
+  }
+}

@@ -25,6 +25,7 @@ import type { EndpointState } from './endpoint.ts';
 import { LoadMeter } from './load.ts';
 import { LOCAL, type Ownership, UNOWNED } from './ownership.ts';
 import type { Verdict } from './peer.ts';
+import { HedgeBudget } from './retry-budgets.ts';
 import { type Ticket, TicketQueue } from './ticket.ts';
 
 /** The leader hears of a queue again when it has grown by this factor: of each request of a short queue, of few of a long one. */
@@ -35,6 +36,7 @@ export class RevisionDispatch<T> {
   readonly endpoints: Set<EndpointState> = new Set();
   readonly queue: TicketQueue<T> = new TicketQueue();
   readonly load: LoadMeter;
+  readonly hedges: HedgeBudget = new HedgeBudget();
   /** Undefined: the revision was deleted or is not known yet. */
   routing: RoutingSpec | undefined;
   /** As published by the leader. Only used with a concurrency limit. */
@@ -172,11 +174,11 @@ export class RevisionDispatch<T> {
   }
 
   /** Dispatches or forwards queued tickets as far as possible. DI4 holds afterwards. */
-  pump(nowMs: number, deadlines: Deadlines<T>, effects: DispatchEffect<T>[]): void {
+  pump(deadlines: Deadlines<T>, effects: DispatchEffect<T>[]): void {
     const ownership = this.ownership;
     if (ownership.kind === 'unowned') return;
     if (ownership.kind === 'local' || this.ownerVerdict !== 'sound') this.#dispatchAll(deadlines, effects);
-    else if (ownership.suspectUntilMs <= nowMs) this.#forwardAll(ownership.owner, deadlines, effects);
+    else this.#forwardAll(ownership.owner, deadlines, effects);
   }
 
   #dispatchAll(deadlines: Deadlines<T>, effects: DispatchEffect<T>[]): void {

@@ -69,13 +69,12 @@ export class Revisions<T> {
     if (state.inFlight > 0 || state.queue.length > 0) this.#active.add(state);
   }
 
-  /** Drops the revision's state if it is vacant. @returns whether it was dropped */
-  tidy(state: RevisionDispatch<T>, nowMs: number): boolean {
+  /** Drops the revision's state if it is vacant. */
+  tidy(state: RevisionDispatch<T>, nowMs: number): void {
     state.load.set(state.inFlight, nowMs);
-    if (!state.isVacant) return false;
+    if (!state.isVacant) return;
     this.#states.delete(state.id);
     this.#active.delete(state);
-    return true;
   }
 
   /** See {@link Dispatcher.loads}. */

@@ -37,6 +37,8 @@ export interface Beacon {
   readonly checks?: { readonly rows: readonly ConnectionCheck[] } | undefined;
   /** Peers of data planes from which the leader has no messages. Undefined: none. */
   readonly silent?: { readonly rows: readonly ConnectionCheck[] } | undefined;
+  /** The leader's setting, which data planes apply to their peers. Undefined: its release does not announce it. */
+  readonly suspicionMs?: number | undefined;
   /** Undefined: no quota keeps a sandbox from starting. */
   readonly quotas?: { readonly rows: readonly ReachedQuota[] } | undefined;
   /** Reconciliation has closed: snapshots are complete. */

@@ -6,7 +6,7 @@ import type { InboundRequest } from '../../ports/http-front.ts';
 import type { Logger, Random } from '../../ports/system.ts';
 import { respondError, type ErrorReason } from '../http/answers.ts';
 import type { DataPlaneConfig } from '../config.ts';
-import type { InvocationContext } from '../invocation/invocation.ts';
+import type { InvocationContext } from '../invocation/context.ts';
 import type { LeaderLink } from '../leader/leader-link.ts';
 import type { LookupAnswer, Lookups } from '../leader/lookups.ts';
 import type { Tables } from '../tables/tables.ts';

@@ -2,30 +2,30 @@
 import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
 import type { DispatchEffect } from '../../core/dispatch/effects.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
-import type { Invocation } from './invocation.ts';
+import type { OpenRequest } from './context.ts';
 
 /** Thousands of requests to one function may be dispatched or refused at once. The rest waits for the next turn, so that others are served in between. */
 export const EFFECTS_AT_ONCE = 64;
 
 interface Owner {
-  perform(effect: DispatchEffect<Invocation>): void;
+  perform(effect: DispatchEffect<OpenRequest>): void;
   /** Effects are due. It must call {@link EffectRunner.run}. */
   run(): void;
 }
 
 export class EffectRunner {
   readonly #clock: Clock;
-  readonly #dispatcher: Dispatcher<Invocation>;
+  readonly #dispatcher: Dispatcher<OpenRequest>;
   readonly #owner: Owner;
   #running = false;
   /** They wait for the next turn, and those that come before it do not wait for them. */
-  #postponed: DispatchEffect<Invocation>[] = [];
+  #postponed: DispatchEffect<OpenRequest>[] = [];
   #continues = false;
   #wake: Timer | undefined;
   #wakeMs = Number.POSITIVE_INFINITY;
   #stopped = false;
 
-  constructor(clock: Clock, dispatcher: Dispatcher<Invocation>, owner: Owner) {
+  constructor(clock: Clock, dispatcher: Dispatcher<OpenRequest>, owner: Owner) {
     this.#clock = clock;
     this.#dispatcher = dispatcher;
     this.#owner = owner;

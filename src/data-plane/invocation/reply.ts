@@ -1,6 +1,6 @@
-/** The caller's side of an Invocation: sends one response or error (IV1), and counts and times it. */
+/** The caller's side of an Invocation: sends one response or error (AT1), and counts and times it. */
 import type { Ticket } from '../../core/dispatch/ticket.ts';
-import type { ColdStart } from '../../core/model/timing.ts';
+import type { Send } from '../../core/requests/ended-request.ts';
 import type { RequestTimes } from '../../core/timing/request-times.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { Gone, HeaderList } from '../../ports/http-front.ts';
@@ -19,11 +19,13 @@ export interface ReplyContext {
   readonly isTrustedProxy: (address: string) => boolean;
 }
 
+export interface Response {
+  readonly status: number;
+  readonly headers: HeaderList;
+  readonly body: ByteSource;
+}
+
 export class Reply {
-  /** When the latest attempt was sent. */
-  dispatchedMs = 0;
-  /** Undefined: the request has not waited for the start of a sandbox. */
-  coldStart: ColdStart | undefined = undefined;
   readonly #context: ReplyContext;
   readonly #options: InvocationOptions;
   readonly #isBackground: boolean;
@@ -41,25 +43,20 @@ export class Reply {
     if (!this.#answered) request.inform?.(status, responseHeaders(headers, callId, fromPeer));
   }
 
-  respond(
-    ticket: Ticket<unknown>,
-    status: number,
-    headers: HeaderList,
-    body: ByteSource,
-    fromPeer: boolean,
-  ): void {
-    if (this.#answered) return body.cancel();
+  respond(ticket: Ticket<unknown>, send: Send, { status, headers, body }: Response): void {
     this.#answered = true;
     const { metrics, clock, isTrustedProxy } = this.#context;
-    const { request, callId, affinity, mount } = this.#options;
+    const { request, callId, affinity, mount, observed } = this.#options;
+    const fromPeer = send.sandbox === undefined;
+    observed.decidedBy(send, undefined);
     metrics.requests.inc((fromPeer ? headerOf(headers, 'x-baton-error') : undefined) ?? 'ok');
     const now = clock.now();
-    metrics.headSeconds.observe((now - this.dispatchedMs) / 1_000);
+    metrics.headSeconds.observe((now - send.sentMs) / 1_000);
     const answer = responseHeaders(headers, callId, fromPeer);
     if (mount !== undefined) restorePrefix(answer, mount);
     // The owner has measured the requests that were forwarded to it.
-    if (fromPeer) this.#options.observed.takeReport(answer);
-    else if (!this.#isBackground) this.#noteTimes(ticket, now, answer);
+    if (fromPeer) observed.takeReport(answer);
+    else if (!this.#isBackground) this.#noteTimes(ticket, send, now, answer);
     if (affinity !== undefined)
       addAffinityOf(this.#options, affinity, answer, ticket.endpoint?.token, isTrustedProxy);
     request.respond(status, answer, body);
@@ -82,20 +79,19 @@ export class Reply {
 
   /** Another Invocation will answer the request. */
   reroute(): void {
-    if (this.#answered) return;
     this.#answered = true;
     this.#options.onRerouted();
   }
 
   #noteTimes(
     { arrivedMs, endpoint, revision }: Ticket<unknown>,
+    { sentMs, coldStart }: Send,
     now: number,
     answer: [string, string][],
   ): void {
     const isWarm = endpoint !== undefined && endpoint.sinceMs <= arrivedMs;
     if (isWarm) this.#context.times.warm(revision, now - arrivedMs);
     if (!wantsTiming(this.#options.request.headers)) return;
-    const { dispatchedMs, coldStart } = this;
-    answer.push(['server-timing', serverTiming(dispatchedMs - arrivedMs, now - dispatchedMs, coldStart)]);
+    answer.push(['server-timing', serverTiming(sentMs - arrivedMs, now - sentMs, coldStart)]);
   }
 }

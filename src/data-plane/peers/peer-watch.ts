@@ -1,19 +1,32 @@
-/** Probes the peers that requests wait for, and passes each verdict (core/dispatch/peer.ts) to the dispatcher and the open requests. */
-import { PEER_TICK_MS, type Peer } from '../../core/dispatch/peer.ts';
+/** Probes the peers that requests wait for or that the leader asks about, and passes each verdict (core/dispatch/peer.ts) to the dispatcher and the open requests. */
+import {
+  FORGOTTEN_MS,
+  PEER_TICK_MS,
+  REPEAT_PROBE_MS,
+  UNREACHABLE_MS,
+  type Peer,
+} from '../../core/dispatch/peer.ts';
 import type { Peers } from '../../core/dispatch/peers.ts';
-import type { ConnectionCheck } from '../../core/model/condition.ts';
+import type { Beacon } from '../../core/model/broadcast.ts';
+import type { ConnectionCheck, Fault } from '../../core/model/condition.ts';
 import type { Suspicion } from '../../core/model/data-plane-report.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';
-import type { Exchange, Upstream, UpstreamRequest } from '../../ports/upstream.ts';
+import type { Exchange, ProbeResult, Upstream, UpstreamRequest } from '../../ports/upstream.ts';
 import { WatchedExchange, type WatchedHandlers, type Watcher } from './watched-exchange.ts';
 
+/** A request that was begun this shortly before a peer's start may have reached the new process. */
+const START_MARGIN_MS = 250;
+
 interface PeerWatchOptions {
+  readonly self: string;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly upstream: Upstream;
   readonly peers: Peers;
   /** The verdict on this peer has changed. */
   readonly onVerdict: (target: ConnectionCheck) => void;
+  /** {@link PeerWatch.faults} has changed. */
+  readonly onFault: () => void;
 }
 
 export class PeerWatch implements Watcher {
@@ -41,7 +54,7 @@ export class PeerWatch implements Watcher {
     this.#watch(peer).add(exchange);
     // It got its slot before the verdict.
     if (peer.verdict !== 'sound') this.clock.soon(() => exchange.onVerdict());
-    else if (handlers.isSafe || peer.isFresh(nowMs)) exchange.start();
+    else if (handlers.isSafe || peer.isFresh(nowMs) || peer.isUnknown) exchange.start();
     else if (!peer.isProbed) this.#probe(peer);
     return exchange;
   }
@@ -55,40 +68,51 @@ export class PeerWatch implements Watcher {
     if (verdict === 'sound') return;
     this.#options.logger.info({ peer: peer.target.id }, 'a peer responds again');
     this.#options.onVerdict(peer.target);
+    if (verdict === 'unreachable') this.#options.onFault();
   }
 
   ended(peer: Peer, exchange: WatchedExchange): void {
     this.#watched.get(peer)?.delete(exchange);
   }
 
-  onCheckPassed(target: ConnectionCheck): void {
-    const { peers, onVerdict } = this.#options;
-    if (peers.checked(target, this.clock.now())) onVerdict(target);
-    peers.sweep(this.clock.now(), this.#watched);
-  }
-
   /** The previous leader's host may be lost, and the new leader does not know the address of its data plane. */
   onLeader(): void {
-    for (const peer of this.#options.peers.dataPlanes()) if (!peer.isProbed) this.#probe(peer);
+    for (const peer of this.#options.peers.all()) if (peer.target.kind === 'peer') this.#ask(peer);
   }
 
-  /** The leader has no messages from these. */
-  onSilent(targets: readonly ConnectionCheck[]): void {
-    const { peers } = this.#options;
+  onBeacon({ suspicionMs, checks, silent }: Pick<Beacon, 'suspicionMs' | 'checks' | 'silent'>): void {
+    const { peers, self } = this.#options;
     const nowMs = this.clock.now();
-    for (const target of targets) {
-      const peer = peers.find(target);
-      if (peer?.verdict === 'unreachable') this.#lose(peer);
+    peers.unreachableMs = Math.max(suspicionMs ?? UNREACHABLE_MS.unannounced, UNREACHABLE_MS.least);
+    for (const target of checks?.rows ?? [])
+      if (target.kind === 'worker' || target.id !== self) this.#probe(peers.use(target, nowMs), true);
+    if (checks !== undefined) peers.sweep(nowMs, this.#watched);
+    for (const peer of silent?.rows.flatMap((target) => peers.find(target) ?? []) ?? []) {
+      if (peer.silentMs >= peers.unreachableMs) this.#lose(peer);
       // The leader needs a verdict on a data plane before it repeats its calls.
-      const isAsked = target.kind === 'peer' && peer !== undefined;
-      if (isAsked && !peer.isProbed && !peer.isFresh(nowMs)) this.#probe(peer);
+      else if (peer.target.kind === 'peer' && !peer.isFresh(nowMs)) this.#ask(peer);
     }
+  }
+
+  /** The latest first, since a report has room for only some. */
+  faults(): Fault[] {
+    const failed = this.#options.peers.all().filter(({ fault }) => fault !== undefined);
+    return failed
+      .sort((a, b) => b.usedMs - a.usedMs)
+      .map(({ target: { kind, id, address }, fault = '' }) => ({
+        kind,
+        subject: id,
+        place: address,
+        detail: fault,
+      }));
   }
 
   /** A report has room for only some. Those with open requests come first, then the latest. */
   suspicions(): Suspicion[] {
+    const { peers } = this.#options;
     return [...this.#watched]
-      .filter(([{ verdict }]) => verdict !== 'sound')
+      .filter(([{ verdict, silentMs }]) => verdict !== 'sound' || silentMs >= peers.unreachableMs)
+      .filter(([{ target }]) => peers.isInUse(target))
       .sort(([, a], [, b]) => a.size - b.size)
       .map(([{ target, verdict }]) => ({ isUnreachable: verdict === 'unreachable', ...target }))
       .reverse();
@@ -100,13 +124,20 @@ export class PeerWatch implements Watcher {
   }
 
   #lose(peer: Peer): void {
-    const open = this.#openAt(peer);
+    const { verdict } = peer;
+    // VD4
+    peer.verdict = 'unreachable';
+    if (verdict !== peer.verdict) this.#announce(peer);
+    this.#end(peer, this.#openAt(peer), 'was lost');
+  }
+
+  #end({ target }: Peer, open: readonly WatchedExchange[], why: string): void {
     if (open.length === 0) return;
     this.#options.logger.warn(
-      { peer: peer.target.id, requests: open.length },
-      'a peer is lost; ending its requests',
+      { peer: target.id, requests: open.length },
+      `a peer ${why}; ending its requests`,
     );
-    for (const exchange of open) exchange.onLost();
+    for (const exchange of open) exchange.onLost(why);
   }
 
   #openAt(peer: Peer): WatchedExchange[] {
@@ -123,14 +154,45 @@ export class PeerWatch implements Watcher {
     return open;
   }
 
-  #probe(peer: Peer): void {
-    if (this.upstream.probe === undefined) return;
+  #ask(peer: Peer): void {
+    peer.isAsked = true;
+    if (!peer.isProbed) this.#probe(peer);
+  }
+
+  #probe(peer: Peer, isCheck = false): void {
+    if (this.upstream.probe === undefined || this.#isStopped) return;
     const sentMs = this.clock.now();
     peer.probed();
     this.#watch(peer);
-    this.upstream.probe(peer.target, () => {
-      if (!this.#isStopped) this.heard(peer, sentMs);
+    this.upstream.probe(peer.target, (result) => {
+      if (!this.#isStopped) this.#onResult(peer, result, sentMs, isCheck);
     });
+  }
+
+  #onResult(peer: Peer, { evidence, error, uptime }: ProbeResult, sentMs: number, isCheck: boolean): void {
+    const { peers, onVerdict, onFault } = this.#options;
+    const { fault, target } = peer;
+    // A later probe or request has had a response.
+    if (evidence === 'silence' && !peer.isProbed) return;
+    peer.error = error;
+    peer.isUnknown = evidence === 'none';
+    if (error === undefined) peer.failedChecks = 0;
+    else if (isCheck && ++peer.failedChecks === 1)
+      this.clock.after(REPEAT_PROBE_MS, () => this.#probe(peer, true));
+    if (uptime !== undefined && uptime.incarnation !== peer.incarnation) {
+      peer.incarnation = uptime.incarnation;
+      const startedMs = sentMs - uptime.ms - START_MARGIN_MS;
+      this.#end(
+        peer,
+        this.#openAt(peer).filter((one) => one.waitsSince(startedMs)),
+        'has restarted',
+      );
+    }
+    if (evidence === 'answer') this.heard(peer, sentMs);
+    if (evidence === 'answer' && isCheck && peers.checked(target, this.clock.now())) onVerdict(target);
+    // Requests that wait for this probe may still find an open connection.
+    if (peer.isUnknown) for (const exchange of this.#openAt(peer)) exchange.onVerdict();
+    if ((fault === undefined) !== (peer.fault === undefined)) onFault();
   }
 
   #arm(): void {
@@ -138,18 +200,27 @@ export class PeerWatch implements Watcher {
     this.#timer = this.clock.after(PEER_TICK_MS, () => {
       this.#timer = undefined;
       for (const [peer, open] of [...this.#watched]) {
-        if (open.size > 0 || (peer.isProbed && !peer.isLongGone)) this.#tick(peer);
+        const isLongGone = Math.min(peer.silentMs, this.clock.now() - peer.usedMs) >= FORGOTTEN_MS;
+        if (open.size > 0 || (peer.isProbed && !isLongGone)) this.#tick(peer, open.size > 0);
         else this.#release(peer);
       }
       if (this.#watched.size > 0) this.#arm();
     });
   }
 
-  #tick(peer: Peer): void {
-    const { logger, onVerdict } = this.#options;
-    const { verdict, target } = peer;
-    if (peer.tick(this.clock.now())) this.#probe(peer);
-    if (peer.verdict === verdict) return;
+  #tick(peer: Peer, hasRequests: boolean): void {
+    const { verdict } = peer;
+    const isProbeDue = peer.tick(this.clock.now(), this.#options.peers.unreachableMs, hasRequests);
+    if (peer.needsConnection) this.upstream.reconnect?.(peer.target);
+    if (isProbeDue) this.#probe(peer);
+    if (peer.verdict !== verdict) this.#announce(peer);
+    if (peer.isLost) this.#lose(peer);
+  }
+
+  #announce(peer: Peer): void {
+    const { logger, onVerdict, onFault } = this.#options;
+    const { target } = peer;
+    if (peer.verdict === 'unreachable') onFault();
     logger.info({ peer: target.id, address: target.address }, `a peer is ${peer.verdict}`);
     onVerdict(target);
     for (const exchange of this.#openAt(peer)) exchange.onVerdict();

@@ -2,7 +2,7 @@
  * An exchange that follows the verdict on its peer.
  *
  *   WE1  a request that is not safe to repeat is sent only to a peer that has just responded, if need be to a probe;
- *   WE2  a suspicion ends only requests of which nothing was sent. The others end when the peer is lost.
+ *   WE2  a suspicion ends only requests of which nothing was sent. The others end when the peer is lost or has restarted.
  */
 import type { Peer, Verdict } from '../../core/dispatch/peer.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
@@ -19,7 +19,7 @@ import type {
 export interface WatchedHandlers extends UpstreamHandlers {
   /** The request changes nothing, and can be sent again. */
   readonly isSafe: boolean;
-  /** Called while the request is sent and has no response. The last call is with `sound`, before any other handler. */
+  /** Called while the request is sent and has no response. */
   onVerdict(verdict: Verdict): void;
 }
 
@@ -39,7 +39,8 @@ export class WatchedExchange implements Exchange, UpstreamHandlers {
   #exchange: Exchange | undefined = undefined;
   #awaitsResponse = true;
   #isDone = false;
-  #sentMs = 0;
+  #sentMs = Number.POSITIVE_INFINITY;
+  #hasSlowCaller = false;
 
   constructor(watcher: Watcher, peer: Peer, request: UpstreamRequest, handlers: WatchedHandlers) {
     this.#watcher = watcher;
@@ -62,12 +63,17 @@ export class WatchedExchange implements Exchange, UpstreamHandlers {
     else this.#handlers.onVerdict(verdict);
   }
 
-  onLost(): void {
-    this.#exchange?.breakOff?.(this.#error('was lost'));
+  /** A slow caller may still be reading a complete response from the socket's buffer. */
+  waitsSince(atMs: number): boolean {
+    return this.#sentMs < atMs && !this.#hasSlowCaller && this.#exchange?.isUnsent?.() !== true;
+  }
+
+  onLost(why: string): void {
+    this.#exchange?.breakOff?.(this.#error(why));
   }
 
   cancel(): void {
-    this.#stopWaiting();
+    this.#awaitsResponse = false;
     if (this.#exchange === undefined) this.#watcher.clock.soon(() => this.onDone(true));
     else this.#exchange.cancel();
   }
@@ -76,7 +82,7 @@ export class WatchedExchange implements Exchange, UpstreamHandlers {
     const exchange = this.#exchange;
     if (exchange?.abandon === undefined) return undefined;
     return () => {
-      this.#stopWaiting();
+      this.#awaitsResponse = false;
       exchange.abandon?.();
     };
   }
@@ -90,18 +96,19 @@ export class WatchedExchange implements Exchange, UpstreamHandlers {
   }
 
   onActivity(mayBeOld = false): void {
+    this.#hasSlowCaller = mayBeOld;
     if (!mayBeOld) this.#watcher.heard(this.#peer);
     this.#handlers.onActivity?.();
   }
 
   onResponse(status: number, headers: HeaderList, body: ByteSource): void {
-    this.#stopWaiting();
+    this.#awaitsResponse = false;
     this.#watcher.heard(this.#peer, this.#sentMs);
     this.#handlers.onResponse(status, headers, body);
   }
 
   onFailure(failure: UpstreamFailure, error: Error): void {
-    this.#stopWaiting();
+    this.#awaitsResponse = false;
     // The function is not to blame.
     if (failure === 'timeout' && this.#peer.verdict === 'unreachable')
       this.#handlers.onFailure('unreachable', this.#error('is unreachable'));
@@ -113,12 +120,6 @@ export class WatchedExchange implements Exchange, UpstreamHandlers {
     this.#isDone = true;
     this.#watcher.ended(this.#peer, this);
     this.#handlers.onDone(finished, limitsItself);
-  }
-
-  #stopWaiting(): void {
-    if (!this.#awaitsResponse) return;
-    this.#awaitsResponse = false;
-    this.#handlers.onVerdict('sound');
   }
 
   #recall(): void {

@@ -4,7 +4,8 @@ import type { InboundRequest } from '../../ports/http-front.ts';
 import type { Clock, Random } from '../../ports/system.ts';
 import { respondError, type ErrorReason } from '../http/answers.ts';
 import { deadlineOf } from '../http/grpc-deadline.ts';
-import { Invocation, type InvocationContext } from '../invocation/invocation.ts';
+import type { InvocationContext } from '../invocation/context.ts';
+import { Invocation } from '../invocation/invocation.ts';
 import type { InvocationOptions } from '../invocation/invocation-options.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
 

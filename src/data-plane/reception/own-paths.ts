@@ -7,7 +7,7 @@ import type { InboundRequest } from '../../ports/http-front.ts';
 import { respondText } from '../http/answers.ts';
 import type { DataPlaneConfig, DataPlanePorts } from '../config.ts';
 import { functionSeries } from '../monitoring/function-series.ts';
-import type { InvocationContext } from '../invocation/invocation.ts';
+import type { InvocationContext } from '../invocation/context.ts';
 import type { LeaderLink } from '../leader/leader-link.ts';
 import type { DataPlaneFigures, DataPlaneMetrics } from '../monitoring/metrics.ts';
 import type { OwnPath } from './routing.ts';

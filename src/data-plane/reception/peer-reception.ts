@@ -1,4 +1,5 @@
 /** Serves the peer listener: requests that another data plane has admitted and forwarded, and the view of the tables. */
+import { UPTIME_HEADER, writeUptime } from '../../lib/uptime.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import { PROBE_PATH } from '../../ports/upstream.ts';
 import { affinityOfHop } from '../http/affinity.ts';
@@ -15,19 +16,26 @@ const HOP_RETRY_MS = 20;
 
 export class PeerReception {
   readonly #options: ReceptionOptions;
+  readonly #started: { readonly wallMs: number; readonly atMs: number };
 
   constructor(options: ReceptionOptions) {
     this.#options = options;
+    this.#started = { wallMs: options.clock.wall(), atMs: options.clock.now() };
   }
 
   onPeer(request: InboundRequest): void {
     const { config, context, metrics, random } = this.#options;
     const callId = callerCallId(request.headers) ?? newCallId(random);
     if (!isHop(request.headers) && request.target === '/tables') return this.#showTables(request, callId);
-    if (!isHop(request.headers) && request.target === PROBE_PATH) return request.respond(204, [], undefined);
+    if (!isHop(request.headers) && request.target === PROBE_PATH) return this.#onProbe(request);
     const hop = readHop(request.headers, config.peerToken);
     if (hop === undefined) return refuse(metrics, request, callId, 'unauthorized');
     this.#onHop(new ObservedRequest(request, callId, context, 'hop'), callId, hop);
+  }
+
+  #onProbe(request: InboundRequest): void {
+    const { wallMs, atMs } = this.#started;
+    request.respond(204, [[UPTIME_HEADER, writeUptime(wallMs, this.#options.clock.now() - atMs)]], undefined);
   }
 
   #onHop(request: ObservedRequest, callId: string, hop: Hop): void {

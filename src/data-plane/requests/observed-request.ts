@@ -118,14 +118,17 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   sent(sentMs: number, sandbox: SandboxId | undefined, coldStart: ColdStart | undefined): Send {
     const spanId = this.trace?.isSampled === true ? this.#observer.tracer?.newSpanId() : undefined;
     const send = { sentMs, sandbox, coldStart, spanId, failure: undefined, report: undefined };
+    // Stages do not overlap, so a hedge ends the stage of the attempt before it.
+    const previous = this.sends.at(-1);
+    if (previous !== undefined) previous.failure ??= { why: 'unreachable', atMs: sentMs };
     this.sends.push(send);
     return send;
   }
 
-  /** The latest send has failed, and the request does not return to the queue: the time until its response belongs to that send. */
-  gaveUp(): void {
-    const send = this.sends.at(-1);
-    if (send?.failure !== undefined) send.failure = { ...send.failure, atMs: Number.POSITIVE_INFINITY };
+  /** The caller gets this send's response or failure. The time until then belongs to it, and a later hedge is left out. */
+  decidedBy(send: Send, why: string | undefined): void {
+    if (this.sends.length > 1) this.sends.length = this.sends.indexOf(send) + 1;
+    send.failure = why === undefined ? undefined : { why, atMs: Number.POSITIVE_INFINITY };
   }
 
   /** Makes the span of the latest send the parent of the function's spans. */

@@ -70,8 +70,7 @@ export interface TablesOptions {
   readonly onEffects: () => void;
   /** A sandbox ended by itself. */
   readonly onEnded: (sandbox: SandboxId, why: string) => void;
-  readonly onChecks: (checks: NonNullable<Beacon['checks']>) => void;
-  readonly onSilent?: (silent: NonNullable<Beacon['silent']>) => void;
+  readonly onBeacon: (beacon: Beacon) => void;
   /** Called with the digest of the certificates in each beacon. */
   readonly onCertificates?: (digest: number) => void;
   readonly onUsage: (usage: NonNullable<SpecBatch['usage']>) => void;
@@ -186,8 +185,7 @@ export class Tables {
       if (!this.#see(beacon.fence)) return this.#onLowerBeacon(beacon.fence);
       this.#options.link.leaseMs = beacon.leaseMs;
       if (beacon.quotas !== undefined) this.quotas.onBeacon(beacon.quotas.rows, this.#options.clock.now());
-      if (beacon.checks !== undefined) this.#options.onChecks(beacon.checks);
-      if (beacon.silent !== undefined) this.#options.onSilent?.(beacon.silent);
+      this.#options.onBeacon(beacon);
       if (beacon.certificateDigest !== undefined) this.#options.onCertificates?.(beacon.certificateDigest);
       const update = this.endpoints.onBeacon(beacon, this.#options.clock.now());
       // No pull is needed, so the table is complete, even if it is empty.

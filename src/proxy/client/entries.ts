@@ -30,6 +30,12 @@ export class Entries {
     return socket;
   }
 
+  /** EC3. A handshake has its own timeout. */
+  reconnect(address: SandboxAddress): void {
+    const connection = this.#connections.get(listenerOf(address) ?? '');
+    if (connection?.isEstablished === true) connection.retire();
+  }
+
   /** Each connection closes after its last stream. */
   close(): void {
     this.#isClosed = true;

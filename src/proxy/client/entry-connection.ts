@@ -4,7 +4,7 @@
  *   EC1  a retired connection gets no new stream. Its open streams continue, and it closes after the last one;
  *   EC2  a socket that the worker has not accepted has sent nothing (MX1), so it moves to the next connection. It fails only if the worker
  *        refuses it, or if the connection failed before the worker admitted this data plane;
- *   EC3  a connection that does not answer a ping is retired, and not closed: the network may recover.
+ *   EC3  a connection on which probes get no answer (core/dispatch/peer.ts) is retired, and not closed: the network may recover.
  */
 import type { TLSSocket } from 'node:tls';
 import { MUX_PROTOCOL } from '../mux/frames.ts';
@@ -15,9 +15,6 @@ import { RETIRED, type EntrySocket } from './entry-socket.ts';
 import type { HostNames } from '../../os/host-names.ts';
 import { connectTls, refusalError, type TlsClient } from './tls-dial.ts';
 
-/** EC3. A ping is sent at the first check after an unanswered write. Checks are counted, because this process may have been paused. */
-const CHECK_MS = 500;
-const SILENT_CHECKS = 3;
 /** For the worker to close its side of a retired connection. */
 const CLOSE_MS = 10_000;
 
@@ -45,8 +42,6 @@ export class EntryConnection {
   #error = new Error('the connection closed');
   #isAdmitted = false;
   #isRetired = false;
-  #isAwaitingBytes = false;
-  #silentChecks = 0;
   #timer: NodeJS.Timeout | undefined;
 
   /** @param listener `host:port` */
@@ -62,6 +57,10 @@ export class EntryConnection {
     // After a pause of this process, timers run before sockets are read.
     const onLate = (): void => void setImmediate(() => this.#session ?? this.retire());
     this.#timer = setTimeout(onLate, options.connectTimeoutMs).unref();
+  }
+
+  get isEstablished(): boolean {
+    return this.#session !== undefined;
   }
 
   /** False: it must be retired. */
@@ -94,17 +93,13 @@ export class EntryConnection {
       return this.retire();
     }
     this.#isHandshakeValid = handshakeCheck(this.#tls, this.#identity);
-    this.#tls.on('data', () => {
-      this.#isAdmitted = true;
-      this.#isAwaitingBytes = false;
-      this.#silentChecks = 0;
-    });
+    this.#tls.once('data', () => (this.#isAdmitted = true));
     const role = {
       side: 'data-plane',
       onGoAway: (reason: string) => this.#onGoAway(reason),
       onIdle: () => this.#onIdle(),
     } as const;
-    const session = sessionOn(this.#tls, role, this.#identity, () => this.#awaitBytes());
+    const session = sessionOn(this.#tls, role, this.#identity);
     this.#session = session;
     for (const socket of this.#sockets) if (!socket.destroyed) this.#open(session, socket);
   }
@@ -153,19 +148,6 @@ export class EntryConnection {
     this.retire();
     this.#stopTimer();
     this.#session?.close();
-  }
-
-  #awaitBytes(): void {
-    this.#isAwaitingBytes = true;
-    if (!this.#isRetired) this.#timer ??= setInterval(() => this.#check(), CHECK_MS).unref();
-  }
-
-  /** EC3 */
-  #check(): void {
-    if (!this.#isAwaitingBytes) return this.#stopTimer();
-    this.#silentChecks++;
-    if (this.#silentChecks === 1) this.#session?.ping();
-    else if (this.#silentChecks === SILENT_CHECKS) this.retire();
   }
 
   #stopTimer(): void {

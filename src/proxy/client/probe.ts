@@ -1,34 +1,76 @@
-/**
- * Probes of peers. A refusal is an answer too: the host is there, and requests to it fail at once. So is a failure of this process, such as a
- * lack of descriptors, which is no evidence against the peer.
- */
-import { PROBE_PATH, type Upstream } from '../../ports/upstream.ts';
-import { dial, type DialOptions } from './dial.ts';
-import { isTls, NO_ID } from './tls-dial.ts';
+/** Probes of peers. They take the same way as requests, so they also find closed ports and bad certificates. */
+import type { ConnectionCheck } from '../../core/model/condition.ts';
+import { explain } from '../../lib/errors.ts';
+import { readUptime, UPTIME_HEADER } from '../../lib/uptime.ts';
+import { PROBE_PATH, type ProbeResult, type Upstream } from '../../ports/upstream.ts';
+import { dial } from './dial.ts';
+import type { ConnectionOptions } from './h1-connection.ts';
+import { connectFailure } from './sandbox-socket.ts';
+import { isTls, NO_SANDBOX, PROBE_ID } from './tls-dial.ts';
 
-const TIMEOUT_MS = 3_000;
+/** A probe ends before the timeout of its connection, which would look like a refusal. */
+const SHARE_OF_CONNECT_TIMEOUT = 6 / 7;
 const NO_ANSWER: ReadonlySet<string> = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ETIMEDOUT']);
 
-const isAnswer = ({ code = '' }: NodeJS.ErrnoException): boolean => !NO_ANSWER.has(code);
+type OnResult = (result: ProbeResult) => void;
+
+export function probe(
+  target: ConnectionCheck,
+  upstream: Upstream,
+  options: ConnectionOptions,
+  onResult: OnResult,
+): void {
+  let isOver = false;
+  const end: OnResult = (result) => {
+    if (isOver) return;
+    isOver = true;
+    clearTimeout(timer);
+    onResult(result);
+  };
+  const scheme = options.identity === undefined ? 'tcp:' : 'tls:';
+  const giveUp =
+    target.kind === 'worker'
+      ? probeWorker(target, options, end)
+      : probeDataPlane(target.address.replace('tcp:', scheme), upstream, end);
+  const timer = setTimeout(() => {
+    end({ evidence: 'silence' });
+    giveUp();
+  }, options.connectTimeoutMs * SHARE_OF_CONNECT_TIMEOUT).unref();
+}
+
+function resultOf(error: NodeJS.ErrnoException): ProbeResult {
+  if (error.syscall === 'getaddrinfo') return { evidence: 'none', error: explain(error) };
+  if (connectFailure(error) === 'unsent') return { evidence: 'none' };
+  return { evidence: NO_ANSWER.has(error.code ?? '') ? 'silence' : 'answer', error: explain(error) };
+}
 
 /** With TLS, the entry refuses a stream on the connection that requests use. Without, the worker closes a new connection. */
-export function probeWorker(listener: string, options: DialOptions, onAnswer: () => void): void {
-  const answer = (): void => {
+function probeWorker(
+  { id, address }: ConnectionCheck,
+  options: ConnectionOptions,
+  end: OnResult,
+): () => void {
+  const answer = (text = ''): void => {
     socket.destroy();
-    onAnswer();
+    end({ evidence: 'answer', uptime: readUptime(text, id) });
   };
   // After a half-close, another program on that port closes too.
-  const onOpen = isTls(listener) ? answer : (): void => void socket.once('end', answer).end();
-  const socket = dial(isTls(listener) ? `${listener}/${NO_ID}` : listener, options, onOpen, () => undefined);
-  const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS).unref();
-  socket.once('close', () => clearTimeout(timer));
-  socket.on('error', (error: Error) => {
-    if (isAnswer(error)) onAnswer();
+  const onOpen = isTls(address) ? answer : (): void => void socket.once('end', answer).end();
+  const socket = dial(isTls(address) ? `${address}/${PROBE_ID}` : address, options, onOpen, (bytes) =>
+    answer(bytes.toString()),
+  );
+  socket.on('error', (error: NodeJS.ErrnoException) => {
+    // Without TLS, a refusal shows that the range of the sandboxes' ports is open.
+    const isOpenRange = !isTls(address) && (error.code === 'ECONNREFUSED' || error.code === 'ECONNRESET');
+    if (isOpenRange || error.message === NO_SANDBOX || readUptime(error.message) !== undefined)
+      answer(error.message);
+    else end(resultOf(error));
   });
+  return () => socket.destroy();
 }
 
 /** Releases before 0.6 respond with 401. */
-export function probeDataPlane(address: string, upstream: Upstream, onAnswer: () => void): void {
+function probeDataPlane(address: string, upstream: Upstream, end: OnResult): () => void {
   const exchange = upstream.send(
     {
       address,
@@ -41,16 +83,17 @@ export function probeDataPlane(address: string, upstream: Upstream, onAnswer: ()
       lingerMs: 0,
     },
     {
-      onResponse: onAnswer,
-      onFailure: (_failure, error) => {
-        if (isAnswer(error)) onAnswer();
+      onResponse: (_status, headers) => {
+        const [, text = ''] = headers.find(([name]) => name === UPTIME_HEADER) ?? [];
+        end({ evidence: 'answer', uptime: readUptime(text) });
       },
-      onDone: () => clearTimeout(timer),
+      onFailure: (_failure, error) => end(resultOf(error)),
+      onDone: () => undefined,
     },
   );
-  const timer = setTimeout(() => {
+  return () => {
     exchange.cancel();
     // A host that restarts would reset the idle connections under the next requests.
     upstream.forget(address);
-  }, TIMEOUT_MS).unref();
+  };
 }

@@ -7,6 +7,7 @@ import { connect, Socket, type LookupFunction } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
+import { readUptime } from '../../lib/uptime.ts';
 import type { Identity } from '../../tls/identity.ts';
 
 const LINE_BYTES = 512;
@@ -15,8 +16,8 @@ const NEWLINE = 10;
 /** After this long without a byte, TCP asks whether the other host is still there. An answer may say nothing for hours. */
 export const PROBE_MS = 30_000;
 
-/** No sandbox has this id, so an entry refuses it once it has accepted the certificate. */
-export const NO_ID = 'check';
+/** No sandbox has this id, so an entry refuses it once it has accepted the certificate. Since 0.7 the reason is its uptime. */
+export const PROBE_ID = 'probe';
 
 /** The reason that is no fault: the sandbox has ended. */
 export const NO_SANDBOX = 'the sandbox does not accept connections';
@@ -59,9 +60,10 @@ export function connectTls(
   return identity.secure(plain, host, { ALPNProtocols: [protocol] });
 }
 
-/** The error for an entry's refusal, which is logged unless the sandbox has just ended. */
+/** The error for an entry's refusal, which is logged unless the sandbox has just ended or it answers a probe. */
 export function refusalError(reason: string, listener: string, identity: TlsClient): Error {
-  if (reason !== NO_SANDBOX) identity.tell(`the worker at ${listener} rejected this data plane: ${reason}`);
+  if (reason !== NO_SANDBOX && readUptime(reason) === undefined)
+    identity.tell(`the worker at ${listener} rejected this data plane: ${reason}`);
   return Object.assign(new Error(reason), { code: reason === OVERLOADED ? 'EAGAIN' : 'ECONNREFUSED' });
 }
 

@@ -5,10 +5,16 @@
 import { limits } from '../../lib/limits.ts';
 import type { ConnectionCheck } from '../../core/model/condition.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
-import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
+import type {
+  Exchange,
+  ProbeResult,
+  Upstream,
+  UpstreamHandlers,
+  UpstreamRequest,
+} from '../../ports/upstream.ts';
 import { Entries } from './entries.ts';
 import { hostNames } from '../../os/host-names.ts';
-import { probeDataPlane, probeWorker } from './probe.ts';
+import { probe } from './probe.ts';
 import { atTurnEnd } from '../common/turn-end.ts';
 import { H1Connection, type ConnectionOptions } from './h1-connection.ts';
 import { H2Upstream } from './h2-upstream.ts';
@@ -92,10 +98,12 @@ export class SocketUpstream implements Upstream {
     };
   }
 
-  probe({ kind, address }: ConnectionCheck, onAnswer: () => void): void {
-    const scheme = this.#options.identity === undefined ? 'tcp:' : 'tls:';
-    if (kind === 'worker') probeWorker(address, this.#options, onAnswer);
-    else probeDataPlane(address.replace('tcp:', scheme), this, onAnswer);
+  probe(target: ConnectionCheck, onResult: (result: ProbeResult) => void): void {
+    probe(target, this, this.#options, onResult);
+  }
+
+  reconnect({ address }: ConnectionCheck): void {
+    this.#options.entries?.reconnect(address);
   }
 
   forget(address: SandboxAddress): void {

@@ -11,14 +11,12 @@ export function sessionOn(
   socket: TLSSocket,
   role: SessionRole,
   identity: Pick<Identity, 'tell'>,
-  onWrite?: () => void,
 ): MuxSession {
   const write = (parts: readonly Buffer[]): void => {
     if (!socket.writable) return;
     socket.cork();
     for (const part of parts) socket.write(part);
     socket.uncork();
-    onWrite?.();
   };
   const session = new MuxSession({ now: () => performance.now(), atTurnEnd, inNextTurn, write }, role);
   socket.on('data', (bytes: Buffer) => {

@@ -6,8 +6,8 @@ import type { Worker } from 'node:worker_threads';
 import type { HostPort } from '../../lib/host-port.ts';
 import { startThread } from '../../os/thread.ts';
 
-export function listenForProbes(address: HostPort): Worker {
-  const thread = startThread(new URL('./probe-thread', import.meta.url), address);
+export function listenForProbes(address: HostPort, id: string): Worker {
+  const thread = startThread(new URL('./probe-thread', import.meta.url), { address, id });
   thread.unref();
   return thread;
 }

@@ -2,8 +2,16 @@
 import { createServer } from 'node:net';
 import { workerData } from 'node:worker_threads';
 import type { HostPort } from '../../lib/host-port.ts';
+import { writeUptime } from '../../lib/uptime.ts';
 
-createServer((socket) => socket.destroy())
+const { address, id } = workerData as { address: HostPort; id: string };
+
+createServer((socket) => {
+  socket
+    .on('error', () => undefined)
+    .write(writeUptime(performance.timeOrigin, process.uptime() * 1_000, id));
+  socket.destroySoon();
+})
   // If the port is taken, as by another worker of this host, its owner answers.
   .on('error', () => undefined)
-  .listen(workerData as HostPort);
+  .listen(address);

@@ -14,10 +14,11 @@ import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
+import { writeUptime } from '../../lib/uptime.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
 import { hostNames } from '../../os/host-names.ts';
 import { connectFailure, SandboxSocket } from '../../proxy/client/sandbox-socket.ts';
-import { NO_SANDBOX, OVERLOADED, PROBE_MS, readLine } from '../../proxy/client/tls-dial.ts';
+import { NO_SANDBOX, OVERLOADED, PROBE_ID, PROBE_MS, readLine } from '../../proxy/client/tls-dial.ts';
 import { encodeFrames, FRAME, MUX_PROTOCOL, textPayload } from '../../proxy/mux/frames.ts';
 import type { MuxSession } from '../../proxy/mux/session.ts';
 import type { MuxStream } from '../../proxy/mux/stream.ts';
@@ -130,6 +131,10 @@ export class Entry {
   }
 
   #reach(id: string, outcome: Outcome): SandboxSocket | undefined {
+    if (id === PROBE_ID) {
+      outcome.onRefused(writeUptime(performance.timeOrigin, process.uptime() * 1_000));
+      return undefined;
+    }
     const address = this.#addressOf(id);
     if (address === undefined || this.#connections >= limits.workerTlsConnections) {
       outcome.onRefused(address === undefined ? NO_SANDBOX : OVERLOADED);

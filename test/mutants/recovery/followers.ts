@@ -147,7 +147,7 @@ export const followers: readonly Mutant[] = [
     edits: [
       {
         file: 'src/data-plane/invocation/invocation.ts',
-        find: ' : this.#reply.reroute();\n',
+        find: ' : this.reply.reroute();\n',
         replace: " : this.#fail('unknown-function');\n",
       },
     ],

@@ -56,7 +56,7 @@ describe('any history', () => {
     expect([...world.queued.keys()]).toEqual(['r1']);
   });
 
-  it('takes back a whole queue from an owner that refuses, in order', () => {
+  it('takes back a whole queue from an owner that has gone, in order', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray([0, 1, 2, 3], { minLength: 4, maxLength: 4 }), (order) => {
         const bench = new Bench();
@@ -64,6 +64,7 @@ describe('any history', () => {
         bench.dispatcher.setOwner(revisionId(7), owner('dp-2'), 0);
         const tickets = [0, 1, 2, 3].map((n) => bench.submit(`r${n}`));
         bench.take();
+        bench.dispatcher.setOwner(revisionId(7), undefined, 0);
         for (const at of order) {
           const ticket = tickets[at];
           if (ticket !== undefined) bench.dispatcher.forwardRefused(ticket, 0);

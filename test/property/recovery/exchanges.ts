@@ -2,6 +2,7 @@
  * What a data plane of the model does with a request that its dispatcher lets go: to a sandbox, or to the peer that owns the
  * revision. Connections that cannot be made are given up after a second, answers that do not come after the function's timeout.
  */
+import { RETRY_PAUSE_MS } from '../../../src/core/dispatch/attempts.ts';
 import type { Dispatcher } from '../../../src/core/dispatch/dispatcher.ts';
 import type { Ticket } from '../../../src/core/dispatch/ticket.ts';
 import { compareFence, type Incarnation } from '../../../src/core/model/fence.ts';
@@ -142,8 +143,10 @@ export class Exchanges {
   }
 
   #comeBack(ticket: Ticket<Request>): void {
-    if (!this.#self.isAlive) return;
-    this.#dispatcher.forwardRefused(ticket, this.#world.nowMs);
-    this.#self.carryOut();
+    this.#world.queue.after(RETRY_PAUSE_MS, () => {
+      if (!this.#self.isAlive) return;
+      this.#dispatcher.forwardRefused(ticket, this.#world.nowMs);
+      this.#self.carryOut();
+    });
   }
 }

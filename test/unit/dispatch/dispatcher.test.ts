@@ -334,15 +334,13 @@ describe('owners of revisions with a concurrency limit', () => {
     expect(bench.said()).toEqual(['b rejected not-owner']);
   });
 
-  it('waits when the owner refuses, and goes to a new owner as soon as one is named', () => {
+  it('tries the owner again after a refusal, and goes to a new owner as soon as one is named', () => {
     bench.dispatcher.setOwner(REVISION, owner('dp-2'), 0);
     const a = bench.submit('a');
     bench.take();
     bench.dispatcher.forwardRefused(a, 0);
-    bench.submit('b');
-    expect(bench.said()).toEqual(['demand 7', 'demand 7']);
-    bench.dispatcher.sweep(bench.dispatcher.nextWakeMs() ?? 0);
-    expect(bench.said()).toEqual(['a→dp-2', 'b→dp-2']);
+    expect(bench.said()).toEqual(['a→dp-2']);
+    bench.dispatcher.setOwner(REVISION, undefined, 100);
     bench.dispatcher.forwardRefused(a, 200);
     bench.take();
     bench.dispatcher.setOwner(REVISION, owner('dp-3'), 201);

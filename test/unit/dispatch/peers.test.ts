@@ -14,7 +14,7 @@ const LISTENER = { kind: 'worker', id: PLAIN.worker, address: 'tcp:a:29999' } as
 function silenceUntil(peer: Peer, verdict: Verdict, nowMs = 0): number {
   let ms = 0;
   for (; peer.verdict !== verdict && ms < FORGOTTEN_MS; ms += PEER_TICK_MS)
-    if (peer.tick(nowMs)) peer.probed();
+    if (peer.tick(nowMs, 3_000, true)) peer.probed();
   return ms;
 }
 
@@ -37,10 +37,17 @@ describe('a silent peer', () => {
     expect(silenceUntil(peer, 'suspect')).toBe(900);
   });
 
+  it('is not suspect while nothing waits for it, and unreachable after the given time', () => {
+    const peer = new Peer(LISTENER, 0);
+    peer.probed();
+    while (peer.verdict === 'sound') peer.tick(0, 8_000, false);
+    expect([peer.verdict, peer.silentMs, peer.fault]).toEqual(['unreachable', 8_000, 'no response']);
+  });
+
   it('is not blamed for a pause of the data plane', () => {
     const peer = new Peer(LISTENER, 0);
     peer.probed();
-    peer.tick(60_000);
+    peer.tick(60_000, 3_000, true);
     expect(peer.verdict).toBe('sound');
   });
 });

@@ -132,20 +132,6 @@ it('reports a sent request as lost with its connection, and sends a waiting one 
   expect(sandbox.requests).toEqual(['/held', '/']);
 });
 
-it('replaces a silent connection, whose requests complete when the network recovers', async () => {
-  const { sandbox, network, call, hold } = await setUp();
-  const { outcome } = await hold();
-  const [near, far] = network.connections[0] as [Socket, Socket];
-  near.unpipe().pause();
-  far.unpipe().pause();
-  sandbox.held[0]?.end('late');
-  expect(await call()).toBe('hello');
-  near.pipe(far).pipe(near);
-  expect(await outcome).toBe('late');
-  await eventually('the end of the first connection', LONG_MS, () => near.destroyed);
-  expect([sandbox.requests, network.connections.length]).toEqual([['/held', '/'], 2]);
-});
-
 it.each([
   ['worker', WORKER],
   ['dataPlane', DATA_PLANE],

@@ -16,7 +16,7 @@ import { areHalf, isDoubted } from './suspicions.ts';
 const CHECK_MS = 10_000;
 /** After a failure, so that a repair shows soon. */
 const RECHECK_MS = 2_000;
-/** Each costs every data plane a TLS handshake. In a large cluster, a round takes longer than {@link CHECK_MS}. */
+/** Each costs every data plane a probe, the first one a TLS handshake. In a large cluster, a round takes longer than {@link CHECK_MS}. */
 const CHECKS_PER_BEACON = 4;
 
 /** Each beacon reads every worker. In a larger fleet, the checks wait until a new leader has rebuilt its state. */

@@ -2,7 +2,7 @@
  * The leader's half of the verdicts on peers (dispatch/peer.ts, ADR 60).
  *
  *   SZ1  a suspicion stops nothing. The worker gets starts only if no other has room, and its revisions get spares (scaling/spares.ts);
- *   SZ2  beacons list the suspects from which the leader has no messages either. Only then does a data plane end its requests there;
+ *   SZ2  beacons list the suspects from which the leader has no messages either. A data plane then ends its requests there early;
  *   SZ3  a data plane is lost if its lease is over, and at least half of the others find it unreachable.
  */
 import type { DataPlaneId, RevisionId, WorkerId } from '../../../lib/ids.ts';

@@ -703,6 +703,10 @@ export interface Beacon {
   readonly silent?:
     | ConnectionChecks
     | undefined;
+  /** Data planes find a silent peer unreachable after this time. Absent: the leader's release does not announce it. */
+  readonly suspicionMs?:
+    | number
+    | undefined;
   /** Of the certificates for callers. Absent: the leader's release has none. */
   readonly certificateDigest?: number | undefined;
   readonly quotas?:
@@ -7178,6 +7182,7 @@ function createBaseBeacon(): Beacon {
     voucherKey: undefined,
     checks: undefined,
     silent: undefined,
+    suspicionMs: undefined,
     certificateDigest: undefined,
     quotas: undefined,
     storedSeq: undefined,
@@ -7225,6 +7230,9 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.silent !== undefined) {
       ConnectionChecks.encode(message.silent, writer.uint32(6882).fork()).join();
+    }
+    if (message.suspicionMs !== undefined) {
+      writer.uint32(8000).uint32(message.suspicionMs);
     }
     if (message.certificateDigest !== undefined) {
       writer.uint32(5205).fixed32(message.certificateDigest);
@@ -7361,6 +7369,14 @@ export const Beacon: MessageFns<Beacon> = {
             }
 
             message.silent = ConnectionChecks.decode(reader, reader.uint32());
+            continue;
+          }
+          case 1000: {
+            if (tag !== 8000) {
+              break;
+            }
+
+            message.suspicionMs = reader.uint32();
             continue;
           }
           case 650: {

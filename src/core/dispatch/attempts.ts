@@ -1,0 +1,163 @@
+/**
+ * The attempts of one request, to sandboxes and owners alike (ADR 65). Each has a number and a ticket of the dispatcher. A retry keeps
+ * both, and a hedge gets new ones. Attempt 0 begins in the queue.
+ *
+ *   AT1  a request gets one response or error, unless its caller leaves. The first response wins, and cancels the other attempt;
+ *   AT2  each slot is freed once, by `free` or `requeue`, when its exchange is over;
+ *   AT3  a request that is not safe is sent again only if no sandbox has received a byte of it;
+ *   AT4  a verdict cancels no attempt that was sent, and at most two are open.
+ */
+import { assert, unreachable } from '../../lib/assert.ts';
+import { limits } from '../../lib/limits.ts';
+import type { RejectReason } from './effects.ts';
+import type { Verdict } from './peer.ts';
+import {
+  RETRY_TABLE,
+  type Budget,
+  type Cause,
+  type Failure,
+  type RetryRow,
+  type Sent,
+} from './retry-table.ts';
+
+export const MAX_SENDS = 16;
+/** Before a retry after a repeated failure: time for a free descriptor, a new owner, or the exit of sandboxes that were killed together. */
+export const RETRY_PAUSE_MS = 100;
+
+export type AttemptEvent =
+  /** `granted`: it has left the queue with a slot or an owner. `closed`: its exchange or its pause is over. */
+  | { readonly kind: 'granted' | 'closed'; readonly id: number }
+  | { readonly kind: 'rejected'; readonly id: number; readonly reason: RejectReason }
+  | { readonly kind: 'verdict'; readonly id: number; readonly verdict: Verdict; readonly sent: Sent }
+  /** `isError`: an owner's own error, and no response of the function. */
+  | { readonly kind: 'responded'; readonly id: number; readonly isError: boolean }
+  /** `isLate`: its ticket may not wait in the queue any longer. */
+  | {
+      readonly kind: 'failed';
+      readonly id: number;
+      readonly failure: Failure;
+      readonly sent: Sent;
+      readonly isLate: boolean;
+    }
+  | { readonly kind: 'left' };
+
+export type AttemptEffect =
+  | { readonly kind: 'send' | 'cancel' | 'respond' | 'pause' | 'requeue' | 'free'; readonly id: number }
+  /** Queue a second attempt under this new number. */
+  | { readonly kind: 'hedge'; readonly id: number }
+  | { readonly kind: 'fail'; readonly id: number; readonly failure: Failure }
+  | { readonly kind: 'reject'; readonly id: number; readonly reason: RejectReason };
+
+export interface RevisionBudgets {
+  /** @returns false: it is used up */
+  withdraw(budget: 'retries' | 'hedges'): boolean;
+}
+
+/** `silent`: sent, to a peer that is not sound. `pausing` and `retrying` return to the queue when they are closed. */
+type Phase = 'queued' | 'sent' | 'silent' | 'pausing' | 'retrying' | 'responding' | 'over';
+
+export class Attempts {
+  readonly #isSafe: boolean;
+  readonly #budgets: RevisionBudgets;
+  readonly #phases: Phase[] = ['queued'];
+  /** The sends that a sandbox may have received. */
+  #runs = 0;
+  #failures: Partial<Record<Failure, number>> | undefined = undefined;
+
+  constructor(isSafe: boolean, budgets: RevisionBudgets) {
+    this.#isSafe = isSafe;
+    this.#budgets = budgets;
+  }
+
+  get mayHaveRun(): boolean {
+    return this.#runs > 0;
+  }
+
+  step(event: AttemptEvent): AttemptEffect[] {
+    if (event.kind === 'left') return this.#cancelAllBut(undefined);
+    const { id } = event;
+    const phase = this.#phases[id];
+    assert(phase !== undefined, 'an event belongs to an attempt');
+    // The dispatcher may have granted a slot just before the attempt was canceled.
+    if (phase === 'over')
+      return event.kind === 'granted' || event.kind === 'closed' ? [{ kind: 'free', id }] : [];
+    switch (event.kind) {
+      case 'granted':
+        this.#runs++;
+        return this.#enter('sent', { kind: 'send', id });
+      case 'rejected':
+        return this.#giveUp({ kind: 'reject', id, reason: event.reason });
+      case 'verdict':
+        return phase === 'sent' || phase === 'silent' ? this.#onVerdict(id, event.verdict, event.sent) : [];
+      case 'responded':
+        if (event.isError && this.#otherThan(id) !== undefined)
+          return this.#enter('over', { kind: 'cancel', id });
+        return [...this.#cancelAllBut(id), ...this.#enter('responding', { kind: 'respond', id })];
+      case 'failed':
+        return this.#onFailure(id, event.failure, event.sent, event.isLate);
+      case 'closed':
+        if (phase === 'pausing') return this.#enter('retrying', { kind: 'pause', id });
+        if (phase === 'retrying') return this.#enter('queued', { kind: 'requeue', id });
+        return this.#enter('over', { kind: 'free', id });
+      default:
+        return unreachable(event, 'attempt event');
+    }
+  }
+
+  #onVerdict(id: number, verdict: Verdict, sent: Sent): AttemptEffect[] {
+    const other = this.#otherThan(id);
+    this.#phases[id] = verdict === 'sound' ? 'sent' : 'silent';
+    if (verdict === 'sound') return other === 'sent' || other === 'silent' ? [] : this.#cancelAllBut(id);
+    if (this.#decide(verdict, sent, other === undefined) === 'wait') return [];
+    return this.#enter('queued', { kind: 'hedge', id: this.#phases.length });
+  }
+
+  #onFailure(id: number, failure: Failure, sent: Sent, isLate: boolean): AttemptEffect[] {
+    const other = this.#otherThan(id);
+    const count = (this.#failures?.[failure] ?? 0) + 1;
+    this.#failures = { ...this.#failures, [failure]: count };
+    if (sent === 'nothing' || failure === 'not-owner') this.#runs--;
+    const action = this.#decide(failure, sent, !isLate && (other === undefined || other === 'silent'));
+    if (action === 'fail') return this.#giveUp({ kind: 'fail', id, failure });
+    // The dispatcher avoids a sandbox that has refused and a suspect peer, so their retries need no pause.
+    this.#phases[id] = count > 1 && failure !== 'refused' && failure !== 'recalled' ? 'pausing' : 'retrying';
+    return [];
+  }
+
+  #decide(cause: Cause, sent: Sent, mayRepeat: boolean): RetryRow['action'] {
+    const allows = (budget: Budget): boolean => {
+      if (budget === 'sends') return (this.#failures?.unsent ?? 0) < MAX_SENDS;
+      if (budget === 'repeats') return mayRepeat && this.#runs <= limits.crashRetries;
+      return this.#budgets.withdraw(budget);
+    };
+    const row = RETRY_TABLE.find(
+      ({ causes = [cause], isSafe = this.#isSafe, sent: rowSent = sent, budgets = [] }) =>
+        causes.includes(cause) && isSafe === this.#isSafe && rowSent === sent && budgets.every(allows),
+    );
+    assert(row !== undefined, 'the last row matches everything');
+    return row.action;
+  }
+
+  /** The caller gets the error only if no other attempt can still respond. */
+  #giveUp(error: AttemptEffect): AttemptEffect[] {
+    this.#phases[error.id] = 'over';
+    return this.#otherThan(error.id) === undefined ? [error] : [];
+  }
+
+  #otherThan(id: number): Phase | undefined {
+    return this.#phases.find((phase, other) => other !== id && phase !== 'over');
+  }
+
+  #cancelAllBut(kept: number | undefined): AttemptEffect[] {
+    const effects: AttemptEffect[] = [];
+    for (let id = 0; id < this.#phases.length; id++)
+      if (id !== kept && this.#phases[id] !== 'over')
+        effects.push(...this.#enter('over', { kind: 'cancel', id }));
+    return effects;
+  }
+
+  #enter(phase: Phase, effect: AttemptEffect): AttemptEffect[] {
+    this.#phases[effect.id] = phase;
+    return [effect];
+  }
+}

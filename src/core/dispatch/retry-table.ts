@@ -1,0 +1,48 @@
+/** Every decision about a further attempt of a request. docs/reference/proxy.md#retries shows the same rows, and a test compares them. */
+
+/** The error of a request whose last attempt has failed in this way. ports/upstream.ts explains the failures. */
+export const ERRORS = {
+  refused: 'no-capacity',
+  recalled: 'no-capacity',
+  unsent: 'no-capacity',
+  /** An owner has refused the connection, or handed the request back. */
+  'not-owner': 'no-capacity',
+  lost: 'sandbox-crashed',
+  'peer-lost': 'worker-lost',
+  timeout: 'function-timeout',
+  protocol: 'bad-response',
+  unsupported: 'unsupported',
+} as const;
+
+export type Failure = keyof typeof ERRORS;
+/** A verdict leaves the attempt open. */
+export type Cause = Failure | 'suspect' | 'unreachable';
+/** `body`: at least a part of it, which cannot be read again. */
+export type Sent = 'nothing' | 'headers' | 'body';
+/** `sends` and `repeats` belong to the request, the others to its revision (retry-budgets.ts). */
+export type Budget = 'sends' | 'repeats' | 'retries' | 'hedges';
+
+/** An absent field matches everything. */
+export interface RetryRow {
+  readonly causes?: readonly Cause[];
+  readonly isSafe?: true;
+  readonly sent?: Sent;
+  readonly budgets?: readonly Budget[];
+  readonly action: 'wait' | 'hedge' | 'retry' | 'fail';
+}
+
+/** The first matching row applies. Only safe requests are repeated: even after a crash, a write may still be on its way to a database. */
+export const RETRY_TABLE: readonly RetryRow[] = [
+  { causes: ['refused', 'recalled', 'not-owner'], sent: 'nothing', action: 'retry' },
+  { causes: ['unsent'], sent: 'nothing', budgets: ['sends'], action: 'retry' },
+  { causes: ['suspect'], isSafe: true, sent: 'headers', budgets: ['repeats', 'hedges'], action: 'hedge' },
+  { causes: ['unreachable'], isSafe: true, sent: 'headers', budgets: ['repeats'], action: 'hedge' },
+  { causes: ['suspect', 'unreachable'], action: 'wait' },
+  { causes: ['lost'], isSafe: true, sent: 'headers', budgets: ['repeats', 'retries'], action: 'retry' },
+  // The loss of a host takes all requests at once, so no budget of the revision would suffice.
+  { causes: ['peer-lost'], isSafe: true, sent: 'headers', budgets: ['repeats'], action: 'retry' },
+  { action: 'fail' },
+];
+
+/** RFC 9110, section 9.2.1. */
+export const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);

@@ -1,0 +1,62 @@
+/** The parts of a data plane that all its invocations share. */
+import type { AttemptEvent } from '../../core/dispatch/attempts.ts';
+import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
+import type { RejectReason } from '../../core/dispatch/effects.ts';
+import type { EndpointState } from '../../core/dispatch/endpoint.ts';
+import type { StartDelays } from '../../core/dispatch/start-delays.ts';
+import type { Ticket } from '../../core/dispatch/ticket.ts';
+import type { RequestMeter } from '../../core/metrics/request-meter.ts';
+import type { RevisionOwner } from '../../core/model/sandbox.ts';
+import type { RevisionId } from '../../lib/ids.ts';
+import type { Gone } from '../../ports/http-front.ts';
+import type { TablePosition } from '../http/peer-hop.ts';
+import type { PeerWatch } from '../peers/peer-watch.ts';
+import type { RequestObserver } from '../requests/observed-request.ts';
+import type { AbandonedRequests } from './abandoned-requests.ts';
+import type { Endings } from './endings.ts';
+import type { ForwardedCalls } from './forwarded-calls.ts';
+import type { InvocationOptions } from './invocation-options.ts';
+import type { OnceBody } from './once-body.ts';
+import type { Reply, ReplyContext } from './reply.ts';
+import type { SandboxChecks } from './sandbox-check.ts';
+import type { Warning } from './warnings.ts';
+
+export interface InvocationContext extends RequestObserver, ReplyContext {
+  readonly dispatcher: Dispatcher<OpenRequest>;
+  readonly peers: PeerWatch;
+  readonly meter: RequestMeter;
+  readonly onColdStart: (revision: RevisionId, nowMs: number) => void;
+  readonly startDelays: StartDelays;
+  /** Explains a wait for a quota. Undefined: there was none. */
+  readonly reachedQuota: (name: string, arrivedMs: number) => string | undefined;
+  readonly isCutOff: () => boolean;
+  readonly endings: Endings;
+  readonly forwardedCalls: ForwardedCalls;
+  readonly peerToken: string;
+  readonly peerScheme: string;
+  readonly position: () => TablePosition;
+  /** Carries out the dispatcher's effects. */
+  readonly run: () => void;
+  readonly onRefused: (endpoint: EndpointState) => void;
+  readonly onQuarantined: () => void;
+  readonly checks: SandboxChecks;
+  readonly abandoned: AbandonedRequests;
+  readonly logBadAnswer: Warning;
+}
+
+/** An invocation, as the dispatcher's effects and its own attempts see it. */
+export interface OpenRequest {
+  readonly context: InvocationContext;
+  readonly options: InvocationOptions;
+  readonly body: OnceBody | undefined;
+  readonly reply: Reply;
+  /** It belongs to an asynchronous call. Its queue repeats it, so it never counts as safe. */
+  readonly isBackground: boolean;
+  readonly isSafe: boolean;
+  /** Undefined: its caller is still there. */
+  readonly howGone: Gone | undefined;
+  /** The ticket has left the queue, with a slot or for this owner. */
+  grant(ticket: Ticket<OpenRequest>, owner?: RevisionOwner): void;
+  reject(ticket: Ticket<OpenRequest>, reason: RejectReason): void;
+  step(event: AttemptEvent): void;
+}

@@ -1,0 +1,51 @@
+/** An attempt at the data plane that owns the request's revision. */
+import { ownerTarget } from '../../core/dispatch/peers.ts';
+import type { Failure, Sent } from '../../core/dispatch/retry-table.ts';
+import type { Ticket } from '../../core/dispatch/ticket.ts';
+import type { RevisionOwner } from '../../core/model/sandbox.ts';
+import type { ByteSource } from '../../ports/byte-stream.ts';
+import type { HeaderList } from '../../ports/http-front.ts';
+import { AFFINITY_HEADER } from '../http/affinity.ts';
+import { headerOf } from '../http/headers.ts';
+import { hopHeaders } from '../http/peer-hop.ts';
+import { timingWish } from '../http/server-timing.ts';
+import { REPORT_HEADER } from '../requests/owner-report.ts';
+import { Attempt } from './attempt.ts';
+import type { OpenRequest } from './context.ts';
+
+export class OwnerAttempt extends Attempt {
+  constructor(id: number, ticket: Ticket<OpenRequest>, owner: RevisionOwner) {
+    const { context, options, body } = ticket.payload;
+    const { request, revision, affinity, observed } = options;
+    const { clock, metrics, peerScheme, peerToken, position, dispatcher } = context;
+    const nowMs = clock.now();
+    super(id, ticket, observed.sent(nowMs, undefined, undefined));
+    metrics.forwarded.inc();
+    if (body !== undefined) body.keepsCopy = true;
+    const queueMs = ticket.deadlineMs - nowMs;
+    // Longer than the owner's own timeouts, so that the owner answers first.
+    const headTimeoutMs = queueMs + revision.routing.timeoutMs + dispatcher.peers.unreachableMs + 1_000;
+    this.start(ownerTarget(owner), { address: `${peerScheme}:${owner.peer}`, headTimeoutMs, lingerMs: 0 }, [
+      ...hopHeaders({ revision: revision.id, queueMs, position: position() }, peerToken),
+      [REPORT_HEADER, '1'],
+      ...timingWish(request.headers),
+      ...(affinity === undefined ? [] : [[AFFINITY_HEADER, affinity.token] as const]),
+    ]);
+  }
+
+  requeue(): void {
+    const { dispatcher, clock } = this.invocation.context;
+    dispatcher.forwardRefused(this.ticket, clock.now());
+  }
+
+  override onResponse(status: number, headers: HeaderList, body: ByteSource): void {
+    const error = headerOf(headers, 'x-baton-error');
+    if (error !== 'not-owner') return super.onResponse(status, headers, body, error !== undefined);
+    body.cancel();
+    this.report(error, this.invocation.body?.rewind() === false ? 'body' : 'nothing');
+  }
+
+  protected override report(failure: Failure, sent: Sent): void {
+    super.report(failure === 'refused' || failure === 'unsent' ? 'not-owner' : failure, sent);
+  }
+}

@@ -1,0 +1,150 @@
+/** An attempt at a sandbox. Its outcome also counts for the sandbox's health. */
+import { takeColdStart } from '../../core/dispatch/cold-start.ts';
+import type { EndpointState } from '../../core/dispatch/endpoint.ts';
+import type { Ticket } from '../../core/dispatch/ticket.ts';
+import type { ColdStart } from '../../core/model/timing.ts';
+import { assert } from '../../lib/assert.ts';
+import type { ByteSource } from '../../ports/byte-stream.ts';
+import type { HeaderList } from '../../ports/http-front.ts';
+import type { UpstreamFailure } from '../../ports/upstream.ts';
+import { Attempt } from './attempt.ts';
+import type { OpenRequest } from './context.ts';
+import { outcomeOf, reactionMs, type SentRequest } from './sandbox-check.ts';
+
+export class SandboxAttempt extends Attempt implements SentRequest {
+  readonly endpoint: EndpointState;
+  readonly sentMs: number;
+  readonly answersBefore: number;
+  readonly #timeoutMs: number;
+  /** With a concurrency limit, the slot of an unfinished request is watched (`quarantine`), and not its sandbox. */
+  readonly #isLimited: boolean;
+  #hasResponse = false;
+  /** The timeout of a call is reported once the sandbox has stopped working on it. */
+  #onStopped: (() => void) | undefined = undefined;
+
+  constructor(id: number, ticket: Ticket<OpenRequest>) {
+    const { endpoint, payload } = ticket;
+    const { request, revision, observed, viaPeer } = payload.options;
+    const { clock, dispatcher, forwardedCalls } = payload.context;
+    assert(endpoint !== undefined, 'DI2: a dispatched ticket has an endpoint');
+    const nowMs = clock.now();
+    super(id, ticket, observed.sent(nowMs, endpoint.endpoint.sandbox, noteWait(ticket, endpoint, nowMs)));
+    this.endpoint = endpoint;
+    this.sentMs = nowMs;
+    this.answersBefore = endpoint.answers;
+    this.#timeoutMs = revision.routing.timeoutMs;
+    this.#isLimited = revision.routing.concurrency > 0;
+    if (request.isGrpc === true) dispatcher.streams(ticket, nowMs);
+    if (payload.isBackground && viaPeer) forwardedCalls.began(this, nowMs + this.#timeoutMs);
+    this.start(dispatcher.peers.targetOf(endpoint.endpoint), {
+      address: endpoint.endpoint.address,
+      headTimeoutMs: this.#timeoutMs,
+      lingerMs: this.#isLimited ? reactionMs(this.#timeoutMs) : 0,
+      hidesLeaving: this.#isLimited && revision.isProgram,
+    });
+  }
+
+  requeue(): void {
+    const { dispatcher, clock, metrics } = this.invocation.context;
+    metrics.retries.inc(this.failure === 'recalled' ? 'unreachable' : this.failure);
+    if (this.failure === 'refused') dispatcher.refused(this.ticket, clock.now());
+    else dispatcher.requeue(this.ticket, clock.now());
+  }
+
+  override cancel(): void {
+    const { context, options, howGone, isBackground } = this.invocation;
+    const isAwaited = !this.#hasResponse && this.failure === undefined;
+    if (howGone !== 'left' || !isAwaited || isBackground) return super.cancel();
+    context.checks.record(this, 'abandoned');
+    if (this.#isLimited || this.exchange === undefined) return super.cancel();
+    // At an outlier the request runs on: its response or timeout shows whether the sandbox is broken (OL3). A gRPC call has no timeout.
+    if (!this.endpoint.outcomes.isOutlier || options.request.isGrpc === true)
+      context.abandoned.add(this, this.exchange, this.#timeoutMs);
+  }
+
+  override explain(onMessage: (message?: string) => void): void {
+    const { context, isBackground } = this.invocation;
+    const onExit = (why?: string): void => onMessage(why && `the sandbox exited before it responded: ${why}`);
+    super.explain((message) => {
+      if (this.failure === 'lost') context.endings.ask(this.endpoint.endpoint.sandbox, onExit);
+      else if (this.failure === 'timeout' && isBackground) this.#onStopped = onMessage;
+      else onMessage(message);
+    });
+  }
+
+  onSlowBody(): void {
+    const { dispatcher, clock } = this.invocation.context;
+    dispatcher.slowBody(this.ticket, clock.now());
+  }
+
+  onActivity(): void {
+    this.endpoint.activeMs = this.invocation.context.clock.now();
+  }
+
+  override onResponse(status: number, headers: HeaderList, body: ByteSource): void {
+    const { dispatcher, clock, run, checks } = this.invocation.context;
+    this.#hasResponse = true;
+    if (dispatcher.answered(this.ticket, clock.now())) run();
+    checks.responded(this, outcomeOf(status, headers, this.invocation.options.request.isGrpc));
+    super.onResponse(status, headers, body);
+  }
+
+  override onFailure(failure: UpstreamFailure, error: Error): void {
+    const { context, options, howGone, isBackground } = this.invocation;
+    const { callId, name, request } = options;
+    if (failure === 'refused') context.onRefused(this.endpoint);
+    if (failure === 'protocol') context.logBadAnswer({ callId, function: name, why: error.message });
+    // An upload that its caller has broken off is lost too.
+    if (failure === 'timeout' || failure === 'protocol' || (failure === 'lost' && howGone === undefined))
+      context.checks.record(this, 'failed');
+    if (failure === 'timeout' && !this.#isLimited && !isBackground && howGone === undefined)
+      context.checks.timedOut(this, this.#timeoutMs, request.isGrpc === true);
+    super.onFailure(failure, error);
+  }
+
+  override onDone(finished: boolean, limitsItself = false): void {
+    const { dispatcher, clock, abandoned, checks, forwardedCalls } = this.invocation.context;
+    if (limitsItself)
+      return checks.awaitRoom(this.endpoint, reactionMs(this.#timeoutMs), (hasRoom) => this.onDone(hasRoom));
+    if (this.invocation.isBackground) forwardedCalls.ended(this);
+    if (this.invocation.howGone !== undefined) abandoned.ended(this, finished);
+    // The sandbox may still be working on the request, and its end cannot be observed.
+    if (!finished && this.#isLimited && !this.isUnsent) dispatcher.quarantine(this.ticket, clock.now());
+    if (finished && this.#isLimited) this.#onStopped?.();
+    else if (this.#onStopped !== undefined) this.#stopSandbox(this.#onStopped);
+    super.onDone(finished);
+  }
+
+  /** The call's next attempt must not run beside this one, and only the end of its sandbox stops a handler that ignores its signal. */
+  #stopSandbox(onStopped: () => void): void {
+    const { dispatcher, clock, onQuarantined, checks } = this.invocation.context;
+    dispatcher.quarantine(this.ticket, clock.now());
+    onQuarantined();
+    void checks
+      .untilStopped(this.endpoint.endpoint.address, this.invocation.options.revision)
+      .then(onStopped);
+  }
+}
+
+/** Counts the ticket's time in the queue. @returns undefined unless it has waited for the whole start of the sandbox */
+function noteWait(
+  ticket: Ticket<OpenRequest>,
+  endpoint: EndpointState,
+  nowMs: number,
+): ColdStart | undefined {
+  const { metrics, times, startDelays, reachedQuota, onColdStart } = ticket.payload.context;
+  const { name, observed } = ticket.payload.options;
+  metrics.queueSeconds.observe((nowMs - ticket.arrivedMs) / 1_000);
+  if (endpoint.sinceMs > ticket.arrivedMs) {
+    observed.isCold = true;
+    if (!endpoint.wasAwaited) onColdStart(ticket.revision, nowMs);
+    endpoint.wasAwaited = true;
+  }
+  const coldStart = takeColdStart(ticket, nowMs);
+  if (coldStart === undefined) return undefined;
+  metrics.coldStart(coldStart);
+  times.cold(ticket.revision, coldStart);
+  // A wait for a quota is no overload, which would refuse the cold starts of other prefixes.
+  if (reachedQuota(name, ticket.arrivedMs) === undefined) startDelays.started(coldStart, nowMs);
+  return coldStart;
+}
