@@ -2,7 +2,8 @@
  * The connection of a caller that has changed to another protocol (RFC 9110, section 7.8): bytes both ways until both sides have ended.
  *
  *   TU1  silence ends nothing while both sides are open; a host that is gone is noticed by TCP;
- *   TU2  the end of one side is passed on as that, and a failure as a failure.
+ *   TU2  the end of one side is passed on as that, and a failure as a failure;
+ *   TU3  a listener that closes ends a WebSocket with 1001, between two frames. The caller's reply then closes the sandbox's side.
  */
 import type { Socket } from 'node:net';
 import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
@@ -11,6 +12,10 @@ import type { CoarseClock } from './coarse-clock.ts';
 import { inNextTurn } from '../common/fairness.ts';
 import type { Outbox } from '../common/outbox.ts';
 import { reset } from '../common/reset.ts';
+import { GOING_AWAY, WebSocketFrames } from './web-socket-frames.ts';
+
+/** TU3: for the rest of a frame, and the caller's reply. */
+const CLOSE_MS = 500;
 
 export class CallerTunnel implements ByteSink {
   /** It counts as one request. */
@@ -30,6 +35,9 @@ export class CallerTunnel implements ByteSink {
   /** What the sandbox sends, once it has answered 101 with this head. */
   #source: ByteSource | undefined = undefined;
   #head = '';
+  /** Undefined: it is no WebSocket. */
+  #frames: WebSocketFrames | undefined = undefined;
+  #isGoingAway = false;
   #isOpen = false;
   /** Somebody wants what the caller sends. */
   #isHeard = true;
@@ -48,7 +56,8 @@ export class CallerTunnel implements ByteSink {
   }
 
   /** The sandbox agrees. */
-  accept(head: string, source: ByteSource): void {
+  accept(head: string, source: ByteSource, protocol: string): void {
+    if (protocol.toLowerCase() === 'websocket') this.#frames = new WebSocketFrames();
     this.#head = head;
     this.#source = source;
   }
@@ -98,7 +107,15 @@ export class CallerTunnel implements ByteSink {
   }
 
   write(chunk: Uint8Array): boolean {
-    this.#outbox.add(chunk);
+    if (this.#hasSandboxEnded) return true;
+    const frames = this.#frames;
+    if (frames !== undefined && this.#isGoingAway) {
+      this.#outbox.add(chunk.subarray(0, frames.skipFrame(chunk, 0)));
+      this.#closeAtBoundary(frames);
+    } else {
+      for (let at = 0; at < chunk.length;) at = frames?.skipFrame(chunk, at) ?? chunk.length;
+      this.#outbox.add(chunk);
+    }
     return this.#outbox.send();
   }
 
@@ -110,7 +127,7 @@ export class CallerTunnel implements ByteSink {
   }
 
   fail(): void {
-    this.breakOff();
+    this.#reset();
   }
 
   /** Nobody reads what the sandbox sends. */
@@ -118,7 +135,23 @@ export class CallerTunnel implements ByteSink {
     this.#source?.cancel();
   }
 
+  /** TU3 */
   breakOff(): void {
+    if (this.#frames === undefined || this.#socket.destroyed) return this.#reset();
+    if (this.#isGoingAway) return;
+    this.#isGoingAway = true;
+    const limit = setTimeout(() => this.#reset(), CLOSE_MS);
+    this.#socket.once('close', () => clearTimeout(limit));
+    this.#closeAtBoundary(this.#frames);
+  }
+
+  #closeAtBoundary({ isAtBoundary, hasClose }: WebSocketFrames): void {
+    if (!isAtBoundary) return;
+    if (!hasClose) this.#outbox.add(GOING_AWAY);
+    this.end();
+  }
+
+  #reset(): void {
     this.#outbox.flush();
     reset(this.#socket);
   }
@@ -132,7 +165,7 @@ export class CallerTunnel implements ByteSink {
     const takesNothing = this.#blockedMs !== undefined && clock.isOver(this.#blockedMs, this.#idleMs);
     const saysNothing =
       this.#hasSandboxEnded && !socket.isPaused() && clock.isOver(this.#readMs, this.#idleMs);
-    if (takesNothing || saysNothing) this.breakOff();
+    if (takesNothing || saysNothing) this.#reset();
   }
 
   /** It is never idle: when the listener closes, it lasts until the grace is over. */

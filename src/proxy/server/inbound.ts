@@ -111,7 +111,7 @@ export class Inbound implements InboundRequest {
       const { upgrade } = this.#head;
       assert(upgrade !== undefined && source !== undefined, 'only a caller that asks for it gets a tunnel');
       const own = `${fieldLine('upgrade', upgrade)}connection: upgrade\r\n`;
-      this.tunnel?.accept(interimHead(status, headers, own), source);
+      this.tunnel?.accept(interimHead(status, headers, own), source, upgrade);
     } else this.answer = new Answer(this.#carrier, status, headers, body);
     this.#carrier.onAnswer(this);
   }

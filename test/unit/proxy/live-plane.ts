@@ -38,6 +38,7 @@ interface LiveFunction extends RecordOptions {
 }
 
 interface LiveOptions {
+  readonly drainGraceMs?: number;
   /** The data plane that owns the functions with a limit; otherwise this one does. */
   readonly peer?: string | undefined;
   readonly front?: Partial<FrontOptions>;
@@ -64,7 +65,12 @@ export async function livePlane(
 
 export async function liveParts(
   known: readonly LiveFunction[],
-  { peer, front, upstream: upstreamOptions }: LiveOptions = {},
+  {
+    peer,
+    front,
+    upstream: upstreamOptions,
+    drainGraceMs = DATA_PLANE_DEFAULTS.drainGraceMs,
+  }: LiveOptions = {},
 ): Promise<Live> {
   const names = subjects(CLUSTER);
   const broker = new MemoryBroker(systemClock, quiet);
@@ -108,6 +114,7 @@ export async function liveParts(
       id: dataPlaneId('dp-1'),
       caller: LOCAL,
       peer: LOCAL,
+      drainGraceMs,
       peerToken: 't',
       peerScheme: identity === undefined ? 'tcp' : 'tls',
     },

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { liveEntry } from './live-entry.ts';
-import { livePlane } from './live-plane.ts';
+import { liveParts, livePlane } from './live-plane.ts';
 
 const LONG_MS = 10_000;
 const IDLE_MS = 200;
@@ -180,6 +180,43 @@ describe.each([
       }),
     );
   });
+});
+
+describe('a data plane that stops', () => {
+  const GOING_AWAY = '\x88\x02\x03\xe9';
+  const LONG = `\x82\x7e\x01\x00${'\x88'.repeat(256)}\x82\x7f\0\0\0\0\0\x01\0\0${'x'.repeat(65_536)}`;
+
+  async function webSocket(plane: DataPlane, frames: string): Promise<{ caller: End; sandbox: End }> {
+    sandboxes = [];
+    const caller = call(plane, ASK.replace('Thing/1', 'WebSocket'));
+    const sandbox = await asked();
+    sandbox.socket.write(`${SWITCH.replace('thing/1', 'websocket')}${frames}`, 'latin1');
+    await caller.hears(`\r\n\r\n${frames}`);
+    caller.text = '';
+    return { caller, sandbox };
+  }
+
+  it.each(['its own callers', 'the callers of another'])(
+    'closes the WebSockets of %s with 1001, between two frames',
+    async (whose) => {
+      const address = `tcp:127.0.0.1:${(server.address() as AddressInfo).port}`;
+      const { plane: stopping } = await liveParts([{ name: 'ant', sandbox: address, concurrency: 0 }], {
+        drainGraceMs: 50,
+      });
+      const plane =
+        whose === 'its own callers' ? stopping : await livePlane(address, `127.0.0.1:${stopping.peerPort}`);
+      const idle = await webSocket(plane, `\x89\0${LONG}`);
+      const busy = await webSocket(plane, '\x81\x04ha');
+      const closing = await webSocket(plane, '\x88\0');
+      idle.caller.socket.once('data', () => busy.sandbox.socket.write('lf\x81\x04late', 'latin1'));
+      await stopping.stop();
+      const callers = [idle.caller, busy.caller, closing.caller];
+      await Promise.all(callers.map((caller) => caller.hearsEnd()));
+      expect(callers.map(({ text }) => text)).toEqual([GOING_AWAY, `lf${GOING_AWAY}`, '']);
+      for (const { socket } of callers) socket.destroy();
+      await plane.stop();
+    },
+  );
 });
 
 describe('another protocol', () => {
