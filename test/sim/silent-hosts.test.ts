@@ -287,11 +287,11 @@ scenario('a pause discards no running GET, and hedges only some', {}, {}, async 
 
 describe('behind a broken link', () => {
   scenario('a running POST fails after 20 s', { timeoutMs: 120_000 }, {}, async (hosts, cluster) => {
-    const post = hosts.send({ ...POST, ...SLOW });
+    const post = hosts.send({ patienceMs: 60_000, ...POST, ...SLOW });
     await cluster.sleep(100);
     hosts.cutLink();
     const { text, endedMs } = await post;
-    expect([text.includes('worker-lost'), Math.round(endedMs / 1_000)]).toEqual([true, 20]);
+    expect([text, Math.round(endedMs / 1_000)]).toEqual([expect.stringContaining('worker-lost'), 20]);
   });
 
   for (const [title, keys, limitMs] of [

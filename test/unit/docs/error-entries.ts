@@ -355,7 +355,7 @@ export const INVOCATION_ERRORS: Readonly<
   },
   'worker-lost': {
     meaning:
-      'The host of the sandbox, or of the data plane that the request was forwarded to, stopped responding. The message names the worker or data plane.',
+      'The host of the sandbox, or of the data plane that the request was forwarded to, stopped responding or restarted. If it was only paused or cut off, the request may still take effect later. The message names the worker or data plane.',
     retry: MAY_HAVE_RUN,
     remedy: 'Run `baton status`, and check that host and its network. New requests go to other hosts.',
   },
