@@ -1,7 +1,8 @@
 /** Turns a file or directory into deployable code: makes a directory's plan, runs its steps, and packages the result. */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { LATEST_DEFAULTS } from '../lib/defaults.ts';
+import { hasDefault, LATEST_DEFAULTS } from '../lib/defaults.ts';
+import { withContentTime } from './artifact/archive.ts';
 import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
 import { packArtifact, type PackOptions } from './artifact/parts.ts';
 import { passedSecrets } from './builds/build-secrets.ts';
@@ -343,12 +344,13 @@ async function packageCode(
   ofProject: Partial<Finish> = {},
 ): Promise<Packaged> {
   const { path, command, env, origin } = request;
+  const release = request.defaults?.release ?? LATEST_DEFAULTS;
   const finish = (plan: Plan): Promise<Plan> =>
     finishPlan(plan, {
       shown: path,
       taskLines: own.chosen?.taskLines ?? [],
       isSite: own.chosen?.start.kind === 'site',
-      release: request.defaults?.release ?? LATEST_DEFAULTS,
+      release,
       isBuilt: own.chosen?.isBuilt === true,
       isBuildable: false,
       secrets: {},
@@ -359,5 +361,6 @@ async function packageCode(
     });
   const options = { ...request, ...own, finish, variables: variableValues(env) };
   const plan = await planFunction(path, command, variableFiles(env), options);
-  return packagedPlan(plan, await packArtifact(plan.entries, request), origin);
+  const entries = hasDefault(release, 'contentTimes') ? plan.entries.map(withContentTime) : plan.entries;
+  return packagedPlan(plan, await packArtifact(entries, request), origin);
 }

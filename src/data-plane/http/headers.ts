@@ -4,6 +4,7 @@
  */
 import { isCallId } from '../../lib/call-id.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
+import { isSamePackagedTime, misleadingConditions } from './file-times.ts';
 
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'connection',
@@ -78,9 +79,12 @@ export interface Caller {
 /** Headers from a caller to a sandbox or to the owner. */
 export function requestHeaders(headers: HeaderList, caller: Caller, callId: string): [string, string][] {
   const named = connectionNamed(headers);
+  const since = headerOf(headers, 'if-modified-since');
+  const withheld = since === undefined ? undefined : misleadingConditions(since);
   const out: [string, string][] = [['host', caller.host]];
   for (const [name, value] of headers)
-    if (!isOurs(name, value, caller) && named?.has(name) !== true) out.push([name, value]);
+    if (!isOurs(name, value, caller) && named?.has(name) !== true && withheld?.includes(name) !== true)
+      out.push([name, value]);
   out.push(
     ['x-forwarded-for', caller.client],
     ['x-forwarded-host', caller.host],
@@ -92,6 +96,22 @@ export function requestHeaders(headers: HeaderList, caller: Caller, callId: stri
   if (caller.prefix !== '') out.push(['x-forwarded-prefix', caller.prefix]);
   if (takesTrailers(headers)) out.push(['te', 'trailers']);
   return out;
+}
+
+/** Evaluates the condition that {@link requestHeaders} has withheld. `If-None-Match` outranks it (RFC 9110, 13.1.3). */
+export function isUnchangedFile(
+  { method, headers }: { readonly method: string; readonly headers: HeaderList },
+  status: number,
+  response: HeaderList,
+): boolean {
+  const since = headerOf(headers, 'if-modified-since');
+  if (since === undefined || status !== 200 || (method !== 'GET' && method !== 'HEAD')) return false;
+  return (
+    headerOf(headers, 'if-none-match') === undefined &&
+    // The body is read and discarded, so it must have an end.
+    headerOf(response, 'content-length') !== undefined &&
+    isSamePackagedTime(since, headerOf(response, 'last-modified'))
+  );
 }
 
 /** What else `te` may say concerns one connection alone. */

@@ -6,7 +6,8 @@ import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { Gone, HeaderList } from '../../ports/http-front.ts';
 import type { Clock } from '../../ports/system.ts';
 import { BODY_FAILURES, respondError, type ErrorReason } from '../http/answers.ts';
-import { headerOf, responseHeaders } from '../http/headers.ts';
+import { DISCARD } from '../http/file-times.ts';
+import { headerOf, isUnchangedFile, responseHeaders } from '../http/headers.ts';
 import { restorePrefix } from '../http/restore-prefix.ts';
 import { serverTiming, wantsTiming } from '../http/server-timing.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
@@ -59,7 +60,9 @@ export class Reply {
     else if (!this.#isBackground) this.#noteTimes(ticket, send, now, answer);
     if (affinity !== undefined)
       addAffinityOf(this.#options, affinity, answer, ticket.endpoint?.token, isTrustedProxy);
-    request.respond(status, answer, body);
+    if (!isUnchangedFile(request, status, answer)) return request.respond(status, answer, body);
+    request.respond(304, answer, undefined);
+    body.start(DISCARD);
   }
 
   fail(reason: ErrorReason, message?: string): void {

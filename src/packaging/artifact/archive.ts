@@ -1,6 +1,7 @@
 /** Makes archives that depend only on names, content and executable bits, so that equal functions have equal digests. */
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readSync, type Stats } from 'node:fs';
+import { extname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { Header, Pax } from 'tar';
@@ -14,6 +15,11 @@ const PIECE_BYTES = 262_144;
 const [SYSTEM_AT, ANY_SYSTEM] = [9, 255];
 const WEB_FILE =
   /\.(?:html?|css|[cm]?js|json|map|svg|png|jpe?g|gif|webp|avif|ico|webmanifest|xml|md|csv|pdf|wasm)$/i;
+const FONT = /\.(?:woff2?|[ot]tf|eot)$/i;
+const IN_PACKAGE = /(?:^|\/)(?:node_modules|site-packages)\//;
+/** Sources and their compiled forms, whose times make, interpreters and class loaders compare. */
+const COMPILED =
+  /(?:\.(?:py[ciox]?|[ch](?:pp|xx)?|cc|[ado]|so|mk|rs|go|java|class|jsp|clj[cs]?|exs?|erl|beam|rb|[pm]o|[cm]?tsx?|s[ac]ss|less|lock|toml)|[Mm]akefile|Gemfile)$/;
 
 export type Content =
   | { readonly kind: 'directory' }
@@ -26,6 +32,8 @@ export interface FileContent {
   readonly source: string;
   readonly version: FileVersion;
   readonly isExecutable: boolean;
+  /** Its time follows its content, although it is none of the project's web files. */
+  readonly hasContentTime?: true;
 }
 
 /** `path` is that in the archive. */
@@ -37,6 +45,20 @@ export type OnProgress = (done: number, total: number) => void;
 /** Whether servers commonly send such a file as it is. */
 export function isWebFile(name: string): boolean {
   return WEB_FILE.test(name);
+}
+
+function isOwnWebFile(path: string): boolean {
+  return (isWebFile(path) || path.endsWith('.txt')) && !IN_PACKAGE.test(path);
+}
+
+/** Applies the default `contentTimes`: servers also send downloads, media, and the scripts of packages. */
+export function withContentTime(entry: Entry): Entry {
+  const { path } = entry;
+  if (entry.kind !== 'file' || path.startsWith('.baton-') || isOwnWebFile(path)) return entry;
+  const mayBeServed = IN_PACKAGE.test(path)
+    ? isWebFile(path) || FONT.test(path)
+    : !COMPILED.test(path) && !(entry.isExecutable && extname(path) === '');
+  return mayBeServed ? { hasContentTime: true, ...entry } : entry;
 }
 
 export function fileAt(source: string, { ino, size, mtimeMs, ctimeMs, mode }: Stats): FileContent {
@@ -131,10 +153,8 @@ function* headerOf(entry: Entry): Generator<Buffer> {
  * have the time 0: tools such as Python compare it with that of a compiled file.
  */
 function timeOf(entry: Entry): Date {
-  const isServed = isWebFile(entry.path) || entry.path.endsWith('.txt');
-  if (entry.kind !== 'file' || !isServed || /(?:^|\/)(?:node_modules|site-packages)\//.test(entry.path))
-    return new Date(0);
-  // 30 bits of seconds end in 2004, so the time is never in the future.
+  if (entry.kind !== 'file' || !(entry.hasContentTime ?? isOwnWebFile(entry.path))) return new Date(0);
+  // 30 bits of seconds end in 2004, so the time is never in the future. Data planes know this range (data-plane/http/file-times.ts).
   return new Date((Buffer.from(contentHash(entry), 'base64url').readUInt32BE() >>> 2) * 1_000);
 }
 

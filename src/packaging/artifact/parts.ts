@@ -112,7 +112,7 @@ function detailsOf(entry: Entry): string {
   if (entry.kind === 'link') return entry.target;
   const hash =
     entry.kind === 'file' ? contentHash(entry) : createHash('sha256').update(entry.text).digest('base64url');
-  return `${entry.isExecutable === true} ${hash}`;
+  return `${entry.isExecutable === true} ${'hasContentTime' in entry} ${hash}`;
 }
 
 function isUnchanged(entry: Entry): boolean {

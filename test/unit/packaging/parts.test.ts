@@ -95,8 +95,16 @@ describe('a program', () => {
     expect((await deploy()).keys).toEqual(keys);
   });
 
+  it.each(['prices.dat', 'node_modules/ui/ui.css'])('gives %s another time when it changes', async (path) => {
+    const timeWith = async (text: string): Promise<number> => {
+      folder.write({ [`app/${path}`]: text });
+      return statSync(`${await cluster.unpack(await deploy())}/${path}`).mtimeMs;
+    };
+    expect(await timeWith('one')).not.toBe(await timeWith('two'));
+  });
+
   it('is one archive for a cluster that accepts no parts', async () => {
-    const { keys } = await deploy({ destination: WITHOUT_PARTS });
+    const { keys } = await deploy({ destination: WITHOUT_PARTS, defaults: { release: '0.5' } });
     expect(keys.parts).toBeUndefined();
     expect(keys.artifact).toBe((await packageFunction(folder.at('app'), PROGRAM.command)).digest);
   });

@@ -1,0 +1,23 @@
+/**
+ * A packaged file's time is a hash of its content, or 0 (packaging/artifact/archive.ts). Such times have no order, but servers respond with
+ * 304 unless the file is later than `If-Modified-Since`. So a sandbox does not get that condition, and the data plane compares for equality.
+ */
+import type { ByteSink } from '../../ports/byte-stream.ts';
+
+/** In January 2004. */
+const LAST_PACKAGED_MS = 2 ** 30 * 1_000;
+
+export const DISCARD: ByteSink = { write: () => true, end: () => undefined, fail: () => undefined };
+
+/** @param since the value of `If-Modified-Since`. @returns the names of the request's headers that could cause a wrong 304 */
+export function misleadingConditions(since: string): readonly string[] {
+  const timeMs = Date.parse(since);
+  // An ETag that is made of the size and the time 0 does not follow the content either.
+  if (timeMs === 0) return ['if-modified-since', 'if-none-match'];
+  return timeMs > 0 && timeMs < LAST_PACKAGED_MS ? ['if-modified-since'] : [];
+}
+
+export function isSamePackagedTime(since: string, lastModified: string | undefined): boolean {
+  const timeMs = Date.parse(since);
+  return timeMs > 0 && timeMs < LAST_PACKAGED_MS && timeMs === Date.parse(lastModified ?? '');
+}

@@ -1,0 +1,28 @@
+/** Conditional requests for packaged files, whose times have no order. */
+import { expect, it } from 'vitest';
+import { isUnchangedFile, requestHeaders } from '../../../src/data-plane/http/headers.ts';
+
+const CALLER = { client: '', host: '', proto: 'http', port: '', prefix: '' } as const;
+const inYear = (year: number): string => new Date(Date.UTC(year, 0)).toUTCString();
+
+it.each([
+  [1970, []],
+  [1999, ['if-none-match']],
+  [2024, ['if-modified-since', 'if-none-match']],
+])('for a time in %i, a sandbox gets the conditions %j', (year, conditions) => {
+  const headers = Object.entries({ 'if-modified-since': inYear(year), 'if-none-match': '"a"' });
+  const names = requestHeaders(headers, CALLER, '').map(([name]) => name);
+  expect(names.filter((name) => name.startsWith('if-'))).toEqual(conditions);
+});
+
+it.each([
+  ['the same time', 1999, 1999, {}, true],
+  ['an earlier time', 1999, 1985, {}, false],
+  ['the time 0', 1970, 1970, {}, false],
+  ['a real time, which the program has compared', 2024, 2024, {}, false],
+  ['another ETag', 1999, 1999, { 'if-none-match': '"a"' }, false],
+])('decides on 304 for a file with %s', (_title, cached, present, more, isUnchanged) => {
+  const headers = Object.entries({ 'if-modified-since': inYear(cached), ...more });
+  const response = Object.entries({ 'last-modified': inYear(present), 'content-length': '1' });
+  expect(isUnchangedFile({ method: 'GET', headers }, 200, response)).toBe(isUnchanged);
+});
