@@ -1,6 +1,7 @@
 /**
- * Deploys awkward programs with real builds of 0.4 and 0.5, and upgrades the cluster. It compares their responses, variables, signals and
- * processes: as stored, deployed again, and deployed under a new name. Each difference must be a correction or a new default.
+ * Deploys awkward programs with real builds of earlier releases, and upgrades the cluster. It compares their responses, variables, arguments,
+ * files, signals, processes and restarts: as stored, deployed again, and deployed under a new name. Each difference must be a correction or
+ * a new default.
  */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -11,7 +12,12 @@ import { packageRoot } from '../../cluster/package-root.ts';
 import { previousProgram } from '../../cluster/testbed/previous-release.ts';
 import type { Sandbox } from '../../src/api/client/client.ts';
 import { hasDefault, LATEST_DEFAULTS, type DefaultName } from '../../src/lib/defaults.ts';
-import { AWKWARD_PROGRAMS, type AwkwardProgram } from '../fixtures/awkward-programs.ts';
+import {
+  AWKWARD_PROGRAMS,
+  POLLER,
+  WRITING_PROGRAM,
+  type AwkwardProgram,
+} from '../fixtures/awkward-programs.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { http, TestCluster, until, type ClusterView } from './harness.ts';
 
@@ -21,11 +27,16 @@ const SCALES_TO_ZERO = ['--set', 'stableWindowMs=2000', '--set', 'scaleToZeroGra
 /** Only their presence is compared. */
 const VARIES = /^(?:PORT|BATON_(?:FUNCTION|SANDBOX|GENERATION|REVISION|URL|WORKER_LIFE))$/;
 /** Without jails, the function's directory is named by its artifact. */
-const DIGEST = /[\da-f]{64}/g;
+const DIGEST = /[\da-f]{64}[.\da-f]*/g;
 
 /** By the fact that may differ. */
 const NEW_DEFAULTS: Readonly<Record<string, DefaultName>> = {
-  processes: 'procfileCommands',
+  processes: 'procfileRules',
+  restarts: 'procfileRules',
+  arguments: 'procfileRules',
+  $_: 'procfileRules',
+  $SHLVL: 'procfileRules',
+  times: 'contentTimes',
   $FORWARDED_ALLOW_IPS: 'callerInPython',
   $BATON_FORWARDED: 'callerInPython',
   $PYTHONPATH: 'callerInPython',
@@ -33,15 +44,13 @@ const NEW_DEFAULTS: Readonly<Record<string, DefaultName>> = {
 };
 
 /** Words of the changelog. */
-const CORRECTIONS = { signals: 'no longer reaches the children of a running program', bash: 'run in bash' };
+const CORRECTIONS = { signals: 'no longer reaches the children of a running program' };
 
 type Facts = Readonly<Record<string, string>>;
 type Stage = 'as stored' | 'deployed again' | 'under a new name';
 
 function reasonFor(fact: string, program: AwkwardProgram, stage: Stage, release: string): string | undefined {
-  if (fact === 'signals') return program.hasSeveralProcesses && CORRECTIONS.signals;
-  const isInBash = 'Procfile' in program.files && stage !== 'as stored';
-  if (isInBash && ['$_', '$SHLVL'].includes(fact)) return CORRECTIONS.bash;
+  if (fact === 'signals' && release !== '0.6') return program.hasSeveralProcesses && CORRECTIONS.signals;
   const row = stage === 'under a new name' ? NEW_DEFAULTS[fact] : undefined;
   return row === undefined || hasDefault(release, row) ? undefined : row;
 }
@@ -59,8 +68,22 @@ async function deploy(cluster: TestCluster, words: readonly string[]): Promise<v
   expect(code, stderr).toBe(0);
 }
 
+/** Waits until its polling process has been started twice more, or stays stopped. */
+async function restartsOf(cluster: TestCluster, name: string): Promise<string> {
+  const described = async (): Promise<string> => JSON.stringify(await cluster.json('describe', name));
+  if (!(await described()).includes(`"${POLLER}"`)) return '';
+  const batches = async (): Promise<number> =>
+    (await cluster.run('logs', name)).stdout.split('one batch').length;
+  const before = await batches();
+  const outcome = async (): Promise<string | false> =>
+    (await described()).includes('not restarted')
+      ? 'stays stopped'
+      : (await batches()) >= before + 2 && 'restarted';
+  return until(`the restarts of ${name}`, outcome, 2 * WAIT_MS);
+}
+
 /** Calls the function, and waits until that sandbox has been scaled away. */
-async function observe(cluster: TestCluster, name: string): Promise<Facts> {
+async function observe(cluster: TestCluster, name: string, { files }: AwkwardProgram): Promise<Facts> {
   const call = async () => {
     const response = await http(`${cluster.view.dataPlanes[0]?.url}/function/${name}/page`, {
       timeoutMs: WAIT_MS,
@@ -70,7 +93,9 @@ async function observe(cluster: TestCluster, name: string): Promise<Facts> {
   };
   const { status, headers, body } = await until(`a response of ${name}`, call, WAIT_MS);
   expect(status, `${name}: ${body}`).toBe(200);
-  const variables = JSON.parse(body) as Facts;
+  const { variables, ...seen } = JSON.parse(body) as Record<'arguments' | 'tree' | 'times', string> & {
+    variables: Facts;
+  };
   const id = variables['BATON_SANDBOX'] ?? '';
   const remaining = async (): Promise<Sandbox[] | false> => {
     const listed = await http(`${cluster.view.replicas[0]?.http}/v1/sandboxes`);
@@ -85,7 +110,11 @@ async function observe(cluster: TestCluster, name: string): Promise<Facts> {
   return {
     headers: Object.keys(headers).toSorted().join(),
     signals: (stdout.match(/(?<=signals: ).*/g) ?? []).join(),
-    processes: [...new Set(others.flatMap(({ process }) => process ?? []))].join(),
+    processes: [...new Set(others.flatMap(({ process }) => process ?? []))]
+      .filter((process) => process !== POLLER)
+      .join(),
+    restarts: files['Procfile']?.includes(POLLER) === true ? await restartsOf(cluster, name) : '',
+    ...seen,
     ...Object.fromEntries(stable),
   };
 }
@@ -95,10 +124,15 @@ it('the changelog lists the corrections', () => {
   for (const words of Object.values(CORRECTIONS)) expect(changelog).toContain(words);
 });
 
-it.for(['0.4', '0.5'] as const)(
-  'programs of %s behave as before',
+it.for([
+  ['0.4', 'auto', AWKWARD_PROGRAMS],
+  ['0.5', 'auto', AWKWARD_PROGRAMS],
+  ['0.6', 'auto', AWKWARD_PROGRAMS],
+  ['0.5', 'none', { writing: WRITING_PROGRAM }],
+] as const)(
+  'programs of %s behave as before, with isolation %s',
   { timeout: 1_500_000 },
-  async (release) => {
+  async ([release, isolation, all]) => {
     const previous = previousProgram(release);
     const cluster = new TestCluster();
     const folder = new Folder();
@@ -113,17 +147,22 @@ it.for(['0.4', '0.5'] as const)(
       ...SCALES_TO_ZERO,
       ...flags,
     ];
-    const programs = Object.entries(AWKWARD_PROGRAMS).filter(
-      ([, { needs04 }]) => release === '0.4' || !needs04,
+    const programs = Object.entries<AwkwardProgram>(all).filter(
+      ([, { needs04, defaults }]) => (release !== '0.5' || !needs04) && (release === '0.6' || !defaults),
     );
+    // Release 0.6 runs some programs only with the defaults that they were written for.
+    const defaultsOf = ({ defaults, leavesChild }: AwkwardProgram): string =>
+      release === '0.6' && leavesChild ? '0.5' : (defaults ?? release);
 
-    const size = ['--replicas', '1', '--data-planes', '1', '--workers', '1'];
+    const size = ['--replicas', '1', '--data-planes', '1', '--workers', '1', '--isolation', isolation];
     cluster.view = JSON.parse(await earlier('up', '--detach', '--json', ...size)) as ClusterView;
     const baselines = new Map<string, Facts>();
     await forEach(programs, async ([name, program]) => {
       for (const [file, text] of Object.entries(program.files)) folder.write({ [`${name}/${file}`]: text });
-      await earlier('deploy', ...deployment(name, name, program));
-      baselines.set(name, await observe(cluster, name));
+      folder.write({ [`${name}/edition.py`]: '1' });
+      const older = defaultsOf(program) === release ? [] : ['--defaults', defaultsOf(program)];
+      await earlier('deploy', ...older, ...deployment(name, name, program));
+      baselines.set(name, await observe(cluster, name, program));
     });
     await earlier('down');
     await cluster.up();
@@ -138,18 +177,22 @@ it.for(['0.4', '0.5'] as const)(
       const isNew = stage === 'under a new name';
       const name = isNew ? `new-${source}` : source;
       const what = `${source}, ${stage}`;
-      if (stage !== 'as stored') await deploy(cluster, deployment(source, name, program));
-      const after = await observe(cluster, name);
+      // A worker then takes the other parts from the tree that it has.
+      folder.write({ [`${source}/edition.py`]: isNew ? '3' : '2' });
+      const keys = isNew && program.leavesChild ? ['--set', 'signalChildren=true'] : [];
+      if (stage !== 'as stored') await deploy(cluster, [...keys, ...deployment(source, name, program)]);
+      const after = await observe(cluster, name, program);
+      expect.soft(program !== WRITING_PROGRAM || after['tree']?.includes('shop.db'), what).toBe(true);
       expect.soft(after['signals'], what).toBe('SIGTERM,finished');
       expect
         .soft(after['processes'], what)
         .toBe(isNew ? (program.processes ?? []).join() : before['processes']);
       expect
         .soft(await cluster.json('describe', name), what)
-        .toMatchObject({ defaults: isNew ? LATEST_DEFAULTS : release });
+        .toMatchObject({ defaults: isNew ? LATEST_DEFAULTS : defaultsOf(program) });
       for (const fact of Object.keys({ ...before, ...after })) {
         if (after[fact] === before[fact]) continue;
-        const reason = reasonFor(fact, program, stage, release);
+        const reason = reasonFor(fact, program, stage, defaultsOf(program));
         const key = `${stage}: ${fact} (${reason})`;
         expect.soft(reason, `${what}: ${fact} was ${before[fact]}, and is ${after[fact]}`).toBeDefined();
         explained[key] = (explained[key] ?? 0) + 1;
