@@ -30,7 +30,7 @@ export function addBuildOptions(command: Command): Command {
       '--kind <kind>',
       `take the directory for this kind of project: ${KIND_NAMES}, which also drops the stored build flags`,
     )
-    .option('--build', 'install and build, even if the directory would run as it is')
+    .option('--build', 'install the dependencies again and build, even if the directory would run as it is')
     .option('--no-build', 'take the directory as it is, without installing or building')
     .option('--build-command <command>', 'build with this shell command instead of the project’s build')
     .option(

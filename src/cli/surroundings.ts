@@ -43,9 +43,9 @@ export function clusterSurroundings(
     const spec = changes && (await currentFunction(client, name))?.spec;
     const document = changes ? changedSettings(spec && documentFromWire(spec), changes) : described;
     const [stored, rows] = await Promise.all([permitted(keysAtDeployment(client, name)), workersOf(client)]);
+    const isLocal = context.localCluster() !== undefined;
     const assumed = async (): Promise<Machine> => {
       const own = await thisMachine();
-      const isLocal = context.localCluster() !== undefined;
       return {
         ...own,
         platform: platform ?? (isLocal ? own.platform : own.platform.replace(/^\w+/, 'linux')),
@@ -53,6 +53,7 @@ export function clusterSurroundings(
     };
     const selected = selectedBy(document, rows);
     return {
+      isRemote: !isLocal,
       isJailed: selected.length > 0 && selected.every(({ isolation }) => isolation?.startsWith('jail')),
       workers: commonMachine(rows, document, platform) ?? (await assumed()),
       variables: variablesOf(document),

@@ -14,6 +14,7 @@ import { formatKeysOf, isFormatChange } from '../format-keys.ts';
 import type { Described } from '../functions-file.ts';
 import { hostUrl, inPrintedOrder } from '../host-url.ts';
 import { redeploy, djangoWarnings, missingHostWarnings } from '../host-warnings.ts';
+import { withCacheUse, type CacheUse } from '../../packaging/builds/cache-use.ts';
 import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
@@ -46,6 +47,7 @@ import { tellHints } from '../hints.ts';
 import type { Hints } from '../../packaging/kinds/hints.ts';
 
 interface DeployFlags extends SettingFlags, PutFlags, PreviewFlags, BuildFlags {
+  readonly cache?: boolean;
   readonly plan?: boolean;
   readonly name?: string;
   readonly replica?: string;
@@ -79,6 +81,7 @@ export function addDeployCommand(program: UserCommand): void {
     );
   addBuildOptions(command)
     .option('--dockerfile', 'build the directory’s Dockerfile, whatever else it holds')
+    .option('--no-cache', 'ignore this machine’s caches of builds, packages and downloads')
     .option('--platform <platform>', PLATFORM_HELP)
     .option('--plan', 'print how the directory would be built and started, and change nothing');
   addSettingOptions(command)
@@ -135,8 +138,13 @@ Examples:
 `,
     )
     .runs((context, _path: string, _argv: string[], flags: DeployFlags, of: Command) =>
-      deploy(context, flags, pathAndCommand(of)),
+      withCacheUse(cacheUseOf(flags), () => deploy(context, flags, pathAndCommand(of))),
     );
+}
+
+function cacheUseOf({ cache, build }: DeployFlags): CacheUse {
+  if (cache === false) return 'none';
+  return build === true ? 'downloads' : 'all';
 }
 
 async function deploy(

@@ -1,7 +1,6 @@
 /** Runs the steps of a recipe in a work copy of the project. */
 import { mkdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
-import { isBatonError } from '../../lib/errors.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import type { Project, Surroundings } from '../kinds/project.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
@@ -10,9 +9,11 @@ import { statOf } from '../files/source.ts';
 import { explainWithheld, masked, passedSecrets } from './build-secrets.ts';
 import { trimCache } from './cache-space.ts';
 import { bootId, cacheDirectory, CacheEntry, digestOf } from './cache.ts';
+import { emptyToolCaches, ignoresCaches } from './cache-use.ts';
+import { install, installInPlace } from './installation.ts';
 import { Mirror } from './mirror.ts';
 import { isNetworkVariable, overShell } from './network-variables.ts';
-import { dropOwnEnvironment, restoreWorkersEnvironment, withOwnPackages } from './python-for-steps.ts';
+import { withOwnPackages } from './python-for-steps.ts';
 import { runCommand } from './run-command.ts';
 import { runStep } from './run-step.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
@@ -21,7 +22,9 @@ import { readSourceText } from '../../config/text.ts';
 
 const PROGRESS_CHARS = 100;
 /** An installation of another format is repeated. */
-const INSTALLATION_FORMAT = 2;
+const INSTALLATION_FORMAT = 3;
+/** Inputs of an installation, also in hidden directories and in those that are not packaged. */
+const PATCH = /\.(?:patch|diff)$|(?:^|\/)\.pnpmfile\.[cm]js$/;
 
 /** Called when work begins, and with the last line of its output. */
 export type OnWork = (work: string, output?: string) => void;
@@ -57,6 +60,8 @@ export async function build<T>(
   const onLine = (line: string): void => options.onWork(work, line.trim().slice(0, PROGRESS_CHARS));
   const directory = mirror.placeOf(project.directory);
   const env = { ...environmentOf(surroundings, directory, entry.path), ...secrets };
+  const downloads = join(entry.path, 'downloads');
+  const caches = ignoresCaches() ? emptyToolCaches(downloads) : {};
   const copy: WorkCopy = {
     directory,
     root: mirror.placeOf(root),
@@ -65,7 +70,7 @@ export async function build<T>(
     run: (command, { cwd = directory, env: own, programs, shown, hint, onOutput } = {}) =>
       runCommand(command, {
         cwd,
-        env: { ...env, ...own, PATH: [programs ?? [], env['PATH']].flat().join(delimiter) },
+        env: { ...env, ...caches, ...own, PATH: [programs ?? [], env['PATH']].flat().join(delimiter) },
         shown,
         hint,
         onOutput,
@@ -86,10 +91,11 @@ export async function build<T>(
       (path) => withheld.has(path) || path === dirname(entry.path) || hasSecret(path, surroundings),
     );
     try {
-      await bringUpToDate({ entry, mirror, copy, steps, surroundings, begin }, options);
+      await bringUpToDate({ entry, mirror, copy, steps, surroundings, env, begin }, options);
     } catch (error) {
       throw explainWithheld(error, surroundings.secrets, secrets);
     } finally {
+      rmSync(downloads, { recursive: true, force: true });
       // By now, the tools and interpreters of this build are marked as used.
       trimCache(cacheDirectory());
     }
@@ -118,15 +124,19 @@ interface Work {
   readonly copy: WorkCopy;
   readonly steps: Steps;
   readonly surroundings: Surroundings;
+  readonly env: NodeJS.ProcessEnv;
   readonly begin: (work: string) => void;
 }
 
 async function bringUpToDate(
-  { entry, mirror, copy, steps, surroundings, begin }: Work,
+  { entry, mirror, copy, steps, surroundings, env, begin }: Work,
   { isInPlace, onLine }: BuildOptions,
 ): Promise<void> {
   const shown = (all: readonly Step[]): readonly string[] => all.map((step) => step.shown);
-  const inputs = steps.inputs.map((file) => statOf(file)?.isFile() === true && readFileSync(file, 'base64'));
+  const inputs = [...steps.inputs, ...mirror.sourcesLike(PATCH)].map((file) => [
+    file,
+    statOf(file)?.isFile() === true && readFileSync(file, 'base64'),
+  ]);
   const releases = (surroundings.interpreters ?? []).map(({ release }) => release);
   const installed = digestOf([
     INSTALLATION_FORMAT,
@@ -145,52 +155,26 @@ async function bringUpToDate(
     mirror.fingerprint,
     surroundings.variables,
   ]);
-  const before = entry.state;
-  if (isInPlace && before.built === built) return;
-  const isInstalled = before.installed === installed;
-  if (before.installed !== undefined && before.boot !== bootId()) dropUnsynced(mirror, copy, steps);
-  const caches = (steps.caches ?? []).map((name) => mirror.pathOf(join(copy.directory, name)));
-  const kept = new Set([...(isInstalled ? (before.added ?? []) : []), ...caches]);
-  const wasSource = new Set(before.copied);
-  const copied = isInPlace ? mirror.paths : [];
-  entry.state = isInstalled ? { installed, added: before.added ?? [], copied } : { copied };
-  await mirror.write((path) => (isInPlace ? wasSource.has(path) : !kept.has(path)));
-  restoreWorkersEnvironment(copy);
-  if (!isInstalled || before.boot !== bootId()) dropOwnEnvironment(copy);
-  if (steps.manager !== undefined) begin(`preparing ${steps.manager.program}`);
-  const equipped = steps.manager === undefined ? copy : await withTool(steps.manager, copy);
+  if (isInPlace && entry.state.built === built) return;
+  // The manager's settings are among the sources, so it is prepared after they were copied.
+  let equipped: WorkCopy | undefined;
+  const equip = async (): Promise<WorkCopy> => {
+    if (steps.manager === undefined) return copy;
+    if (equipped === undefined) begin(`preparing ${steps.manager.program}`);
+    return (equipped ??= await withTool(steps.manager, copy));
+  };
   const run = async (step: Step): Promise<void> => {
+    const withManager = await equip();
     const line = `running ${step.shown}`;
     onLine(line);
     begin(line);
-    await runStep(step, equipped);
+    await runStep(step, withManager);
   };
-  if (!isInstalled || !(await succeeds(steps.hooks ?? [], run))) {
-    // A hook may fail on its own earlier output.
-    if (isInstalled) {
-      entry.state = { copied };
-      await mirror.write((path) => before.added?.includes(path) === true);
-    }
-    for (const path of steps.reinstalled ?? [])
-      rmSync(mirror.placeOf(path), { recursive: true, force: true });
-    for (const step of steps.install) await run(step);
-    await entry.recordInstallation({ installed, added: mirror.additions(), copied });
-  } else if (steps.install.length > 0 && !isInPlace) onLine('dependencies are unchanged; nothing to install');
-  await withOwnPackages(steps, equipped, surroundings.fallbackPython, async () => {
+  await (isInPlace ? installInPlace : install)({ entry, mirror, copy, steps, installed, env, run });
+  await withOwnPackages(steps, copy, surroundings.fallbackPython, async () => {
     for (const step of steps.build) await run(step);
   });
   entry.state = { ...entry.state, built };
-}
-
-async function succeeds(steps: readonly Step[], run: (step: Step) => Promise<void>): Promise<boolean> {
-  try {
-    for (const step of steps) await run(step);
-    return true;
-  } catch (error) {
-    // After Ctrl-C, no installation may start.
-    if (isBatonError(error) && error.message.includes('failed with exit code')) return false;
-    throw error;
-  }
 }
 
 /** Files above the copied directory that the code imports or names, and packages that package.json names by path. */
@@ -241,12 +225,4 @@ function environmentOf(
     GIT_CEILING_DIRECTORIES: entry,
     PYTHONDONTWRITEBYTECODE: '1',
   };
-}
-
-/** Only an installation is synced. A power failure may have emptied the sources that were copied since, and the caches of builds. */
-function dropUnsynced(mirror: Mirror, { directory, root }: WorkCopy, { caches = [] }: Steps): void {
-  mirror.copyAllAgain();
-  const ofTools = [root, directory].map((at) => join(at, 'node_modules/.cache'));
-  for (const path of [...ofTools, ...caches.map((name) => join(directory, name))])
-    rmSync(path, { recursive: true, force: true });
 }

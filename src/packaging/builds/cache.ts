@@ -9,6 +9,7 @@ import { textOf } from '../../os/kernel-files.ts';
 import { withLock } from '../../os/lock.ts';
 import { syncTree } from '../../os/sync-tree.ts';
 import { emptyEntry, freeDisk, isDiskFull, isRunning, LOCK, markUsed, STATE } from './cache-space.ts';
+import { takeRenewal } from './cache-use.ts';
 
 const LOCK_PATIENCE_MS = 1_800_000;
 
@@ -20,7 +21,7 @@ export interface BuildState {
   readonly boot?: string;
   /** The digest of the last complete installation's steps and inputs. */
   readonly installed?: string;
-  /** Paths that this installation added beside the sources. */
+  /** Under `baton dev`: paths that this installation added beside the sources. */
   readonly added?: readonly string[];
   /** The digest of the last complete build's steps and sources. */
   readonly built?: string;
@@ -93,6 +94,7 @@ export class CacheEntry {
         : undefined;
     const lock = { path, text: String(process.pid), mode: 0o600, refusal, staleMs: 200 };
     const attempt = (): Promise<T> => {
+      if (takeRenewal(this.path, 'none')) emptyEntry(this.path);
       this.#dropUnsynced();
       return work().catch((error: unknown) => {
         if (isDiskFull(error)) emptyEntry(this.path);

@@ -8,6 +8,7 @@ import { isOnPath } from '../../os/machine.ts';
 import { toolMissing } from '../../sandbox/images/skopeo.ts';
 import { invalidPath } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
+import { ignoresCaches } from './cache-use.ts';
 import { commandText, type ImageStep, type WorkCopy } from './step.ts';
 import { readSourceText } from '../../config/text.ts';
 
@@ -34,6 +35,7 @@ export async function imageStep(project: Project, file: string): Promise<ImageSt
   const build = [
     ...[builder, 'build', ...(builder === 'buildah' ? ['--layers'] : [])],
     ...[...(needsChroot ? ['--isolation', 'chroot'] : []), '--platform', platform.replace(/^\w+/, 'linux')],
+    ...(ignoresCaches() ? ['--no-cache'] : []),
     ...(project.request.buildSecrets ?? []).flatMap((name) => ['--secret', `id=${name},env=${name}`]),
     ...[...args.flatMap((name) => ['--build-arg', name]), '-f', file],
   ];

@@ -6,6 +6,7 @@ import {
   lstatSync,
   mkdirSync,
   readlinkSync,
+  realpathSync,
   rmSync,
   symlinkSync,
   utimesSync,
@@ -21,7 +22,8 @@ import { entriesOf, isDependencies } from '../files/own-files.ts';
 
 /** Other work, such as a progress line, gets a turn after this many files. */
 const FILES_PER_TURN = 200;
-const INSTALLED = /^\.pnp\.|^install-state\.gz$/;
+/** The records of tools. They describe packages or output that the copy may lack. */
+const TOOL_STATE = /^\.pnp\.|^install-state\.gz$|tsbuildinfo$/;
 
 export class Mirror {
   readonly #base: string;
@@ -40,6 +42,11 @@ export class Mirror {
     return join(this.#target, relative(this.#base, source));
   }
 
+  /** The place of a relative path in the copy. */
+  at(path: string): string {
+    return `${this.#target}/${path}`;
+  }
+
   /** The relative path of a place in the copy. */
   pathOf(place: string): string {
     return relative(this.#target, place);
@@ -55,7 +62,7 @@ export class Mirror {
       if (i % FILES_PER_TURN === 0) await turn();
       const stat = lstatSync(path, { throwIfNoEntry: false });
       const name = basename(path);
-      if (stat === undefined || name === '.git' || INSTALLED.test(name) || isWithheld(path)) continue;
+      if (stat === undefined || name === '.git' || TOOL_STATE.test(name) || isWithheld(path)) continue;
       if (!stat.isFile() && !paths.includes(path)) {
         const isOfTool = name.startsWith('.') && rules.some((one) => one.of(path, true) === 'ignored');
         if (isOfTool || isDependencies(path) || isLeftOut(path)) continue;
@@ -81,12 +88,30 @@ export class Mirror {
     return [...this.#sources.keys()];
   }
 
-  /** Relative paths of the entries in the copy that are no sources, without their content and without installed packages. */
+  /** Relative paths of the entries in the copy that are no sources, without their content. */
   additions(): readonly string[] {
     return [...this.#sources]
       .filter(([, stat]) => stat.isDirectory())
       .flatMap(([path]) => entriesOf(join(this.#target, path)).map(({ name }) => join(path, name)))
-      .filter((path) => !this.#sources.has(path) && !/(?:^|\/)(?:node_modules|\.venv)$/.test(path));
+      .filter((path) => !this.#sources.has(path));
+  }
+
+  /** Absolute paths. */
+  sourcesLike(pattern: RegExp): readonly string[] {
+    return this.paths.filter((path) => pattern.test(path)).map((path) => join(this.#base, path));
+  }
+
+  versionOfSource(path: string): string | undefined {
+    const stat = this.#sources.get(path);
+    return stat && versionText(stat);
+  }
+
+  /** Relative paths of the files that were written since they were copied. */
+  changedCopies(): readonly string[] {
+    return [...this.#sources].flatMap(([path, source]) => {
+      const copy = source.isFile() ? lstatSync(this.at(path), { throwIfNoEntry: false }) : undefined;
+      return copy === undefined || isAlike(source, copy) ? [] : path;
+    });
   }
 
   /** The next write also replaces the files that have their source's size and time. */
@@ -94,9 +119,8 @@ export class Mirror {
     this.#trustsCopies = false;
   }
 
-  /** Copies the sources that differ. @param isStale whether an addition is removed */
-  async write(isStale: (path: string) => boolean): Promise<void> {
-    for (const path of this.additions().filter(isStale)) remove(join(this.#target, path));
+  /** Copies the sources that differ. @param kept relative paths whose copies stay as they are */
+  async write(kept?: ReadonlySet<string>): Promise<void> {
     // A renamed directory brings other files to a path, and their times do not show it.
     const record = `${this.#target}.versions`;
     const copied = new Set(this.#trustsCopies ? textOf(record).split('\0') : []);
@@ -108,7 +132,12 @@ export class Mirror {
       const present = lstatSync(to, { throwIfNoEntry: false });
       const version = `${versionText(stat)} ${path}`;
       versions.push(version);
-      if (present !== undefined && isSame(stat, present) && (copied.has(version) || stat.isDirectory()))
+      if (kept?.has(path) === true) continue;
+      if (
+        present !== undefined &&
+        isSame(stat, present) &&
+        (copied.has(version) || (stat.isDirectory() && hasItsCase(to)))
+      )
         continue;
       if (present !== undefined) remove(to);
       if (stat.isDirectory()) mkdirSync(to, { recursive: true });
@@ -131,11 +160,17 @@ export class Mirror {
 /** A source that changed after it was copied differs, even if it has its old size and time. */
 function isSame(source: Stats, copy: Stats): boolean {
   if (!source.isFile()) return source.isDirectory() && copy.isDirectory();
+  return source.ctimeMs < copy.ctimeMs && isAlike(source, copy);
+}
+
+/** On macOS, a path also finds the directory that had its name in other capitals. */
+function hasItsCase(path: string): boolean {
+  return basename(realpathSync.native(path)) === basename(path);
+}
+
+function isAlike(source: Stats, copy: Stats): boolean {
   return (
-    source.mode === copy.mode &&
-    source.size === copy.size &&
-    source.ctimeMs < copy.ctimeMs &&
-    Math.abs(source.mtimeMs - copy.mtimeMs) < 1
+    source.mode === copy.mode && source.size === copy.size && Math.abs(source.mtimeMs - copy.mtimeMs) < 1
   );
 }
 

@@ -1,7 +1,7 @@
 /** Decides whether a project runs as it is, or needs an installation and a build first. */
 import { extname, join, resolve } from 'node:path';
 import { build, type BuildFailure } from 'esbuild';
-import type { Project } from '../kinds/project.ts';
+import { surroundingsIfUniform, type Project } from '../kinds/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { commandWords } from '../node/workspace.ts';
@@ -9,7 +9,7 @@ import { isRunnable } from '../programs/start-command.ts';
 import { lacksImportedPackage, packagesMismatch } from './node-installed.ts';
 import { declaredDependencies, hasNodePackages, nodeSteps } from './node-steps.ts';
 import { pythonSteps, pythonToolSteps } from './python-steps.ts';
-import { staleOutput } from './stale-output.ts';
+import { missedVariable, staleOutput } from './stale-output.ts';
 import { commandStep, hasSteps, joinedSteps, NO_STEPS, withReason, type Steps } from './step.ts';
 import { callsIn, type Call } from '../programs/shell-line.ts';
 import { followsAnyServer, withoutUtilities } from '../kinds/declared.ts';
@@ -27,7 +27,12 @@ const RUNS_PYTHON = /\b(?:python3?|mkdocs|sphinx-build|pelican)\b/;
 export async function stepsIfUnprepared(project: Project, ...entries: readonly string[]): Promise<Steps> {
   if (!project.mayBuild || !project.has('package.json')) return NO_STEPS;
   if (project.isBuildAsked) return nodeSteps(project);
-  const reason = staleOutput(project.directory, entries) ?? (await packagesMismatch(project));
+  const variables = async (): Promise<readonly string[]> =>
+    Object.keys((await surroundingsIfUniform(project))?.variables ?? {});
+  const reason =
+    staleOutput(project.directory, entries) ??
+    (await missedVariable(project.directory, entries, variables)) ??
+    (await packagesMismatch(project));
   if (reason !== undefined) return withReason(reason, await nodeSteps(project));
   if (hasNodePackages(project) && !lacksImportedPackage(project.directory)) return NO_STEPS;
   if (entries.length === 0) return nodeSteps(project);

@@ -16,10 +16,10 @@ import { commandStep, commandText, type RunOptions, type Step, type Steps } from
 
 /** Without a build script, these may compile the project. An installation runs them, but is not repeated when a source changes. */
 const HOOKS = ['postinstall', 'prepare'];
-const NO_BUILD = /^(?:npx )?(?:husky|simple-git-hooks|lefthook|patch-package|prisma generate)\b[^&;]*$/;
-/** The build script does the same. */
-const PART_OF_BUILD = /^(?:nux[ti] prepare|svelte-kit sync\b[^&;]*|\w+ (?:run )?build)$/;
-const SCRIPTS = ['build', 'heroku-postbuild', 'preinstall', 'install', ...HOOKS];
+const NO_BUILD =
+  /^(?:npx )?(?:husky|simple-git-hooks|lefthook|only-allow|patch-package|prisma generate)\b[^&;]*$/;
+const LIFE_CYCLE = ['preinstall', 'install', ...HOOKS];
+const SCRIPTS = ['build', 'heroku-postbuild', ...LIFE_CYCLE];
 const CONFIGURATION = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', 'bunfig.toml'];
 export const USUAL_OUTPUTS: readonly string[] = ['dist', 'build', 'out', '_site'];
 /** Files that an installation reads, at any depth. Prisma generates its client then. */
@@ -91,8 +91,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
     }));
   const commands = buildCommands(project, program, build.usual);
   const own = commands.map((command) => commandStep(command, { env: { ...env, ...build.env } }));
-  // npm links these packages, and the other managers copy them.
-  const copied = program === 'npm' ? [] : [...new Set([root, ...needed])].flatMap(localPackageFiles);
+  const { copied, hooked } = ownPackages(root, root === directory ? membersOf(root) : needed, program);
   const unusedLocks = NODE_LOCKS.filter((name) => name !== lock && existsSync(join(root, name)));
   const isForeign = workers.platform !== OWN_PLATFORM && build.isStatic !== true;
   return {
@@ -105,8 +104,8 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
       ...files,
       ...copied,
     ],
-    hooks: hookSteps(directory, program, commands),
-    reinstalled: copied.length === 0 ? [] : [join(root, 'node_modules')],
+    hooks: hooked.flatMap((at) => hookSteps(at, root, program)),
+    hooked,
     build: [...memberSteps, ...own],
     withheld: [
       // Without a lock file, the packages of all members would be resolved.
@@ -122,24 +121,47 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
   };
 }
 
-/** The files of the packages that a manifest names by a directory. */
-function localPackageFiles(directory: string): readonly string[] {
+/** The packages that a manifest names by a directory. */
+function localPackages(directory: string): readonly string[] {
   const { dependencies, devDependencies, optionalDependencies } = manifestOf(directory);
   return Object.values({ ...dependencies, ...devDependencies, ...optionalDependencies })
     .flatMap((version) => /^(?:file:|(?=\.\.?\/))(.+)/.exec(version)?.[1] ?? [])
-    .flatMap((path) => ownFiles(resolve(directory, path)).files);
+    .map((path) => resolve(directory, path));
 }
 
-/** @param commands of the build, which may include hooks already */
-function hookSteps(
-  directory: string,
+/** `copied`: files that become part of the installation. `hooked`: the packages whose install scripts may read any source. */
+function ownPackages(
+  root: string,
+  members: readonly string[],
   program: string,
-  commands: readonly (readonly string[])[],
-): readonly Step[] {
+): { readonly copied: readonly string[]; readonly hooked: readonly string[] } {
+  const locals = [root, ...members].flatMap(localPackages);
+  const isNpm = program === 'npm';
+  // npm links local packages. The other managers copy them, and run the root's preinstall script before all else.
+  const read = isNpm ? [] : [...locals, ...(readsSources(root, ['preinstall']) ? [root] : [])];
+  const linked = new Set([...(isNpm ? locals : []), ...members, root]);
+  return {
+    copied: [
+      ...read.flatMap((at) => ownFiles(at).files),
+      ...locals.flatMap((at) => [at, join(at, 'package.json')]),
+    ],
+    hooked: [...linked].filter((at) => readsSources(at, LIFE_CYCLE)),
+  };
+}
+
+function readsSources(directory: string, names: readonly string[]): boolean {
   const { scripts = {} } = manifestOf(directory);
-  return HOOKS.filter((name) => !commands.some((command) => command.includes(name)))
-    .filter((name) => ![/^$/, NO_BUILD, PART_OF_BUILD].some((pattern) => pattern.test(scripts[name] ?? '')))
-    .map((name) => commandStep([program, 'run', name], { env: { ...INSTALL_ENV, ...YARN_ENV } }));
+  return names.some((name) => Boolean(scripts[name]) && !NO_BUILD.test(scripts[name] ?? ''));
+}
+
+function hookSteps(directory: string, root: string, program: string): readonly Step[] {
+  const { scripts = {} } = manifestOf(directory);
+  // Running the script `install` also runs those before and after it.
+  const names = scripts['install'] ? ['install', 'prepare'] : LIFE_CYCLE;
+  const options = { place: relative(root, directory), env: { ...INSTALL_ENV, ...YARN_ENV } };
+  return names
+    .filter((name) => Boolean(scripts[name]))
+    .map((name) => commandStep([program, 'run', name], options));
 }
 
 /** Output that a fresh clone lacks. Few builds remove it first, so the output of a deleted source would stay. */

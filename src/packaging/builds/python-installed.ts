@@ -1,11 +1,12 @@
 /** Checks installed Python packages against a project's pins and the workers' platform. */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { OWN_PLATFORM } from '../../os/machine.ts';
+import { programPlaces } from '../../os/program-places.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { linesOf } from '../files/source.ts';
-import type { Project } from '../kinds/project.ts';
+import type { Project, Surroundings } from '../kinds/project.ts';
 import { scriptSource } from '../python/scripts.ts';
 import type { Requirements } from './python-requirements.ts';
 import { isInRange } from './python-versions.ts';
@@ -16,6 +17,8 @@ const TAG_PROCESSORS: Readonly<Record<string, RegExp>> = {
   amd64: /(?:x86_64|universal2)$/,
   arm64: /(?:aarch64|arm64|universal2)$/,
 };
+/** Another host has only its distribution's Python in the same place. */
+const OF_DISTRIBUTION = /^(?:\/usr)?\/bin\//;
 
 export interface Distribution {
   readonly name: string;
@@ -41,6 +44,8 @@ export async function environmentMismatch(
     const isOfOtherMachine = home !== undefined && (platform !== OWN_PLATFORM || !existsSync(home));
     if (isOfOtherMachine || foreignDistribution(installed, platform) !== undefined)
       return `${environment} was not made for ${platform}`;
+    if (home !== undefined && !haveInterpreter(await project.surroundings(), root, home))
+      return `${environment} needs the Python in ${home}, which the workers may lack`;
   }
   const missing = requirements.listed.find(
     ({ name, isConditional }) =>
@@ -49,6 +54,18 @@ export async function environmentMismatch(
   return missing === undefined
     ? pinMismatch(environment, installed, requirements)
     : `${environment} lacks ${missing.name}`;
+}
+
+/** @param home the directory of the interpreter that made the environment at `root` */
+function haveInterpreter({ isRemote, isJailed, workers }: Surroundings, root: string, home: string): boolean {
+  const link = join(root, 'bin/python');
+  const program = existsSync(link) ? realpathSync(link) : link;
+  const paths = [`${home}/`, ...(program.startsWith(`${root}/`) ? [] : [program])];
+  const hasVersion = workers.pythons.some((version) => existsSync(join(root, `lib/python${version}`)));
+  if (isRemote === true) return hasVersion && paths.every((path) => OF_DISTRIBUTION.test(path));
+  // A local cluster has the PATH of its user's shell.
+  const visible = programPlaces(process.env['PATH'] ?? '');
+  return isJailed !== true || paths.every((path) => visible.some((place) => path.startsWith(`${place}/`)));
 }
 
 /** The same for the packages of this machine's `python3`, which the workers must have too. */

@@ -1,4 +1,4 @@
-/** Finds output of an earlier build that is older than the sources. It compares modification times, as make does. */
+/** Finds output of an earlier build that is older than the sources, or lacks the function's variables. It compares modification times, as make does. */
 import { basename, dirname, join, relative } from 'node:path';
 import { GitIgnore } from '../files/git-ignore.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
@@ -6,6 +6,7 @@ import { ownFiles } from '../files/own-files.ts';
 import { headTextOf, headOf, statOf } from '../files/source.ts';
 import { manifestOf, packageOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
+import { mentionedIn } from './mentions.ts';
 import { withDependencies } from './native-packages.ts';
 import { buildScripts, USUAL_OUTPUTS } from './node-steps.ts';
 
@@ -16,6 +17,13 @@ const NO_SOURCE =
   /^(?:\.|baton\.ya?ml$|Procfile$|Dockerfile$|README|CHANGELOG|LICENSE)|(?:^|\/)(?:tests?|__tests__|e2e|coverage)\/|\.(?:test|spec)\.\w+$|\.(?:log|db|sqlite3?|tsbuildinfo)$/;
 /** These are also shipped with a finished build. */
 const BESIDE_OUTPUT = /^(?:[^/]*\.(?:json|lockb?|ya?ml)|server\.[cm]?js|(?:public|static)\/.*)$/;
+/** Bundlers read these hidden files, which Git often ignores. */
+const SETTINGS =
+  /^\.(?:env(?:\.(?!example|sample|template|test|development).+)?|(?:babel|swc|postcss|browserslist|parcel)rc.*)$/;
+/** Frameworks put the variables with these prefixes into their output. */
+const PUBLIC_VARIABLE = /^(?:VITE|REACT_APP|VUE_APP|GATSBY|(?:NEXT_|EXPO_)?PUBLIC)_/;
+const TEXT = /\.(?:[cm]?[jt]sx?|html?|vue|svelte|astro|ejs|njk|sh)$/;
+const CONFIGURATION = /\.config\.|\/(?:Makefile|gulpfile\.\w+|webpack\.[^/]+)$/;
 const READ_BYTES = 65_536;
 
 /**
@@ -37,6 +45,65 @@ export function staleOutput(directory: string, entries: readonly string[]): stri
       return `${relative(directory, stale.path)} is older than ${relative(directory, changed.path)}`;
   }
   return undefined;
+}
+
+/**
+ * Output in the directory was built without the function's variables.
+ * @param ofFunction returns their names, and is called only if the output could depend on them
+ * @returns the reason for a build, if that may read one
+ */
+export async function missedVariable(
+  directory: string,
+  entries: readonly string[],
+  ofFunction: () => Promise<readonly string[]>,
+): Promise<string | undefined> {
+  if (!readsVariables(directory)) return undefined;
+  const { outputs, sources, isBuildable } = filesOf(directory, entries);
+  if (!isBuildable) return undefined;
+  const names = (await ofFunction()).filter((name) => name !== 'NODE_ENV');
+  const { lines, run } = buildCode(directory);
+  const texts = sources.filter((file) => TEXT.test(file));
+  const inSources = mentionedIn(texts, names);
+  const readAtStart = mentionedIn(
+    [...entries, ...outputs.flat().filter((file) => /\.[cm]?js$/.test(file))],
+    inSources,
+  );
+  const [name] = [
+    ...names.filter(
+      (one) => PUBLIC_VARIABLE.test(one) || lines.some((line) => line.split(/\W+/).includes(one)),
+    ),
+    ...mentionedIn(
+      [...run.map((file) => join(directory, file)), ...sources.filter((file) => CONFIGURATION.test(file))],
+      names,
+    ),
+    ...mentionedIn(
+      texts,
+      Object.keys(process.env).filter((one) => PUBLIC_VARIABLE.test(one)),
+    ),
+    ...(outputs.length === 0 ? [] : inSources.filter((one) => !readAtStart.includes(one))),
+  ];
+  return name && `the build may read the variable ${name}`;
+}
+
+/** TypeScript's compiler alone reads none. */
+function readsVariables(directory: string): boolean {
+  return (
+    buildScripts(directory).length > 0 &&
+    buildCode(directory).lines.some((line) => !/^tsc(?: [^&;|$]*)?$/.test(line))
+  );
+}
+
+/** The lines of the build's scripts, and the files that they run. */
+function buildCode(directory: string): {
+  readonly lines: readonly string[];
+  readonly run: readonly string[];
+} {
+  const { scripts = {} } = manifestOf(directory);
+  const lines = Object.entries(scripts).flatMap(([name, line]) =>
+    /build|compile/.test(name) || buildScripts(directory).includes(name) ? [line] : [],
+  );
+  const run = lines.flatMap((line) => line.match(/(?<=\b(?:node|tsx|sh|bash) +)[\w./-]+/g) ?? []);
+  return { lines, run };
 }
 
 /** @param program its path from the directory of a Go module */
@@ -91,12 +158,13 @@ function filesOf(directory: string, entries: readonly string[]): PackageFiles {
   ].filter((group) => group.length > 0);
   const generated = others.filter((file) => GENERATED.test(file) && isIgnored(file));
   const sources = others.filter((file) => !isIgnored(file));
+  const settings = files.filter((file) => SETTINGS.test(basename(file)));
   // The time of a directory shows that a source was removed or renamed.
   const parents = new Set(sources.map(dirname));
   for (const changing of [directory, ...others.filter(isIgnored).map(dirname)]) parents.delete(changing);
   return {
     outputs: known.length > 0 || generated.length === 0 ? known : [generated],
-    sources: [...sources, ...parents],
+    sources: [...sources, ...parents, ...(readsVariables(directory) ? settings : [])],
     isBuildable:
       scripts.length > 0 &&
       sources.some((file) => !entries.includes(file) && !BESIDE_OUTPUT.test(relative(directory, file))),
@@ -106,11 +174,7 @@ function filesOf(directory: string, entries: readonly string[]): PackageFiles {
 /** Whether an entry of the directory is compiled from TypeScript, or is the target of the build's commands or of a script that they run. */
 function isWritten(directory: string, path: string): boolean {
   if (path.endsWith('.js') && statOf(path.replace(/js$/, 'ts')) !== undefined) return true;
-  const { scripts = {} } = manifestOf(directory);
-  const lines = Object.entries(scripts).flatMap(([name, line]) =>
-    /build|compile/.test(name) || buildScripts(directory).includes(name) ? [line] : [],
-  );
-  const run = lines.flatMap((line) => line.match(/(?<=\b(?:node|tsx|sh|bash) +)[\w./-]+/g) ?? []);
+  const { lines, run } = buildCode(directory);
   const text = (name: string): string =>
     statOf(join(directory, name))?.isFile() === true ? headTextOf(join(directory, name), READ_BYTES) : '';
   const outDir = /"outDir"\s*:\s*"(.*?)"/.exec(text('tsconfig.json'))?.[1] ?? '';

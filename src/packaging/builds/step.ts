@@ -127,8 +127,8 @@ export interface Steps {
   readonly inputs: readonly string[];
   /** The installation's scripts that may read any source. They run instead of an installation that is kept. */
   readonly hooks?: readonly Step[];
-  /** Absolute paths whose copies are removed before an installation, which would keep outdated files in them. */
-  readonly reinstalled?: readonly string[];
+  /** Absolute paths of the packages that have such scripts. */
+  readonly hooked?: readonly string[];
   readonly build: readonly Step[];
   /** The commands, and the scripts that they run, get this package manager by its name. */
   readonly manager?: Tool | undefined;
@@ -138,7 +138,7 @@ export interface Steps {
   readonly outside?: readonly string[];
   /** Absolute paths of files that are not copied. */
   readonly withheld?: readonly string[];
-  /** Entries of the function's directory in which a build keeps its own cache. */
+  /** Paths from the function's directory that stay between builds. They hold caches that do not depend on earlier output. */
   readonly caches?: readonly string[];
   /** Facts for the plan. */
   readonly notes?: readonly string[];
@@ -158,7 +158,7 @@ export function joinedSteps(all: readonly Steps[]): Steps {
     manager: all.find((one) => one.manager !== undefined)?.manager,
     install: all.flatMap((one) => one.install),
     hooks: all.flatMap((one) => one.hooks ?? []),
-    reinstalled: all.flatMap((one) => one.reinstalled ?? []),
+    hooked: all.flatMap((one) => one.hooked ?? []),
     inputs: all.flatMap((one) => one.inputs),
     build: all.flatMap((one) => one.build),
     outside: all.flatMap((one) => one.outside ?? []),

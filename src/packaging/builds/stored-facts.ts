@@ -7,6 +7,7 @@ import type { Destination } from '../artifact/parts.ts';
 import { Facts, type FactList } from '../files/file-facts.ts';
 import type { Packaged } from '../packaged.ts';
 import { trimCache } from './cache-space.ts';
+import { ignoresCaches } from './cache-use.ts';
 import { cacheDirectory, CacheEntry, entryPath } from './cache.ts';
 
 const FACTS = 'facts';
@@ -23,7 +24,7 @@ export async function withStoredFacts(
   if (destination === undefined) return pack();
   // Another baton may read files differently, and another zlib may give a part another digest.
   const version = `${destination.batonVersion} ${process.versions.zlib}`;
-  const facts = new Facts(load(project, version));
+  const facts = new Facts(ignoresCaches() ? [] : load(project, version));
   const packaged = await facts.during(pack);
   if (packaged.parts !== undefined) store(project, version, facts.toKeep());
   return packaged;

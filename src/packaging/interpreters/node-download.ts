@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { CacheEntry } from '../builds/cache.ts';
 import { statOf } from '../files/source.ts';
+import { ignoresCaches } from '../builds/cache-use.ts';
 
 /** Those of node-gyp, nvm, fnm and n. */
 const MIRROR_VARIABLES = [
@@ -39,7 +40,7 @@ export async function nodeRelease(major: number, range: string): Promise<string>
       range,
     );
   };
-  if (newest() === null || Date.now() - (statOf(file)?.mtimeMs ?? 0) > INDEX_LIFE_MS)
+  if (ignoresCaches() || newest() === null || Date.now() - (statOf(file)?.mtimeMs ?? 0) > INDEX_LIFE_MS)
     try {
       writeFileSync(file, (await listedReleases()).join('\n'));
     } catch (error) {

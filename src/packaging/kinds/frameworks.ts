@@ -49,7 +49,8 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
     output: '.next/standalone/',
     start: 'node server.js',
     finished: '.next/BUILD_ID',
-    caches: ['.next'],
+    // Not all of .next/cache, which also has the responses that the build has fetched.
+    caches: ['webpack', 'turbopack', 'swc'].map((name) => `.next/cache/${name}`),
     // The default of `output` in next.config.js.
     env: { NEXT_PRIVATE_STANDALONE: 'true' },
     server: nextServer,

@@ -30,6 +30,8 @@ export interface Surroundings {
   readonly workers: Machine;
   /** All workers that may run the function have jails. */
   readonly isJailed?: boolean;
+  /** The workers are not those of a local cluster. */
+  readonly isRemote?: boolean;
   /** The function's plain variables, which a build gets. */
   readonly variables: Readonly<Record<string, string>>;
   /** The names of the function's secrets, and baton's token. A build gets neither. */

@@ -188,7 +188,8 @@ export class ArtifactCache implements UnpackedArtifacts {
       tree.sandboxes++;
       // A start may be renaming the tree of a prefetch.
       if (wanted?.isBackground === true || (await isThere(path))) return path;
-      await this.#trees.remove(tree);
+      tree.sandboxes--;
+      tree.state = 'given-up';
     }
   }
 

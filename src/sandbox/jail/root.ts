@@ -2,16 +2,14 @@
  * The root file system of jails that run the host's own programs: what programs need of the host, read-only, and nothing else of it.
  */
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { textOf } from '../../os/kernel-files.ts';
+import { isOfSystem, programPlaces } from '../../os/program-places.ts';
 import { quoted } from './keeper.ts';
 import { JAIL_USERS } from './jail-users.ts';
 import { CLONE_ROOTS } from './kernel/clone-mounts.ts';
 import { MOUNTED } from './public-etc.ts';
 
-/** Where distributions keep programs and their libraries. */
-const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store', '/gnu/store'];
 /** Packages generate these, and links in /usr lead to them. */
 const GENERATED = [
   '/var/cache/fontconfig',
@@ -19,9 +17,6 @@ const GENERATED = [
 ];
 /** The ids of the accounts that packages create, such as www-data (login.defs(5)). */
 const LAST_SYSTEM_ID = 999;
-/** Version managers keep what the programs on a PATH need beside the directory on it. */
-const BESIDE_PROGRAMS = ['lib', 'lib64', 'libexec', 'share', 'versions', 'version', 'plugins'];
-const PROGRAMS = /^(?:bin|sbin|shims)$/;
 
 export interface RootOptions {
   /** Of the worker's programs. */
@@ -33,12 +28,7 @@ export interface RootOptions {
 
 /** Shell commands that make the tree in `root`, an empty directory. */
 export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOptions): string {
-  const own = path
-    .split(delimiter)
-    .filter(isAbsolute)
-    .map((folder) => resolve(folder))
-    .filter((folder) => !isOfSystem(folder));
-  const places = [...SYSTEM, ...GENERATED, ...own.flatMap(programsAt)];
+  const places = [...programPlaces(path), ...GENERATED];
   const etc = readdirSync('/etc').filter((name) => MOUNTED.test(name));
   const { first } = JAIL_USERS;
   const texts = {
@@ -81,20 +71,6 @@ function readOnlyBelow(root: string): string {
   point=$(printf %b "$point")
   case $point in "$below"/*) mount -o remount,bind,ro "$point" || true ;; esac
 done`;
-}
-
-function isOfSystem(folder: string): boolean {
-  return SYSTEM.some((place) => folder === place || folder.startsWith(`${place}/`));
-}
-
-function programsAt(folder: string): readonly string[] {
-  const above = dirname(folder);
-  // In a home, `share` has a person's data.
-  const isPersonal = above === homedir() || above.endsWith('/.local');
-  const beside = BESIDE_PROGRAMS.filter((name) => !isPersonal || name !== 'share');
-  return PROGRAMS.test(folder.slice(above.length + 1))
-    ? [folder, ...beside.map((name) => join(above, name)), join(above, 'bin')]
-    : [folder];
 }
 
 function withoutNested(places: readonly string[]): readonly string[] {

@@ -9,6 +9,7 @@ import { trimCache } from '../../../src/packaging/builds/cache-space.ts';
 import { CacheEntry } from '../../../src/packaging/builds/cache.ts';
 import { packagePath } from '../../../src/packaging/package-path.ts';
 import { folder, project } from './served.ts';
+import { withCacheUse } from '../../../src/packaging/builds/cache-use.ts';
 
 const MIB = 1_048_576;
 const endedPid = spawnSync('true').pid;
@@ -97,4 +98,23 @@ it('after a reboot, copies the sources again and drops the caches of tools', asy
   writeFileSync(state, readFileSync(state, 'utf8').replace('"boot":"', '"boot":"earlier'));
   const check = 'grep good index.html && test ! -e node_modules/.cache';
   await expect(build(path, check)).resolves.toMatchObject({ isBuilt: true });
+});
+
+it('begins a build without the output of the last one, and without the records of tools', async () => {
+  const path = project({ 'index.html': '', 'tsconfig.tsbuildinfo': '' });
+  const line = 'test "$(ls)" = index.html && mkdir -p made node_modules/.tmp';
+  await build(path, line);
+  await expect(build(path, line)).resolves.toMatchObject({ isBuilt: true });
+});
+
+it('with --no-cache, empties an entry once for the whole command', async () => {
+  const entry = new CacheEntry('node', '');
+  const download = (): Promise<boolean> =>
+    entry.exclusively(async () => {
+      const isCached = entry.state.installed !== undefined;
+      entry.state = { installed: 'a' };
+      return isCached;
+    });
+  await download();
+  expect(await withCacheUse('none', async () => [await download(), await download()])).toEqual([false, true]);
 });

@@ -9,6 +9,7 @@ import { isInRange } from '../../../src/packaging/builds/python-versions.ts';
 import { packagePath, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
 import { Folder } from '../cli/folder.ts';
 import { distribution, within, type Files } from './packages.ts';
+import type { Surroundings } from '../../../src/packaging/kinds/project.ts';
 
 const AS_IT_IS = 'it needs no installation and no build';
 const EARLIER = new Date(1e12);
@@ -36,6 +37,9 @@ function request(more: Partial<PathRequest> = {}, platform = OWN_PLATFORM): Path
     ...more,
   };
 }
+
+const requestIn = (changes: Partial<Surroundings>): PathRequest =>
+  request({ surroundings: async () => ({ ...(await request().surroundings()), ...changes }) });
 
 /** The second reason of a plan says why it builds. @param later files that were written after the others */
 async function reasonFor(files: Files, later: Files = {}, asked = request()): Promise<string | undefined> {
@@ -80,6 +84,29 @@ describe('the output of an earlier build', () => {
     folder.write(within('app', { ...compiled, 'src/old.ts': '' }), EARLIER);
     rmSync(folder.at('app/src/old.ts'));
     expect(await reasonFor({})).toBe('dist/web.js is older than src');
+  });
+
+  const bundled = project('pack --mode $MODE', 'node dist/web.js', {
+    'pack.config.js': 'process.env.CDN',
+    'src/web.ts': 'process.env.INLINED; process.env.DATABASE',
+    'dist/web.js': 'process.env.DATABASE',
+    '.gitignore': '.env*',
+  });
+
+  it.each(['VITE_API', 'MODE', 'CDN', 'INLINED'])('is rebuilt for the variable %s', async (name) => {
+    expect(await reasonFor(bundled, {}, requestIn({ variables: { [name]: '1' } }))).toBe(
+      `the build may read the variable ${name}`,
+    );
+  });
+
+  it('stays with variables that only the running program reads', async () => {
+    expect(await reasonFor(bundled, {}, requestIn({ variables: { DATABASE: '1', TZ: 'UTC' } }))).toBe(
+      AS_IT_IS,
+    );
+  });
+
+  it.each(['.env.production', '.babelrc'])('is rebuilt after an edit of %s', async (file) => {
+    expect(await reasonFor(bundled, { [file]: '' })).toBe(`dist/web.js is older than ${file}`);
   });
 
   it('stays after changes that no build reads', async () => {
@@ -217,6 +244,24 @@ describe('installed Python packages', () => {
     rmSync(folder.at('app/.venv'), { recursive: true });
     expect(await reasonFor(environment('1.0'))).toContain(`.venv has my-codec 1.0, and ${source} asks for`);
     expect((await planOf(request())).install).toEqual([`${command}, for Python 3.11`]);
+  });
+
+  it.each<[string, Partial<Surroundings>, boolean]>([
+    ['/var', {}, true],
+    ['/var', { isJailed: true }, false],
+    ['/usr/lib', { isJailed: true }, true],
+    ['/usr/lib', { isRemote: true }, false],
+    ['/usr/bin', { isRemote: true }, true],
+    [
+      '/usr/bin',
+      { isRemote: true, workers: { platform: OWN_PLATFORM, node: '20.19.0', pythons: ['3.12'] } },
+      false,
+    ],
+  ])('need their interpreter in %s on workers with %j', async (home, workers, counts) => {
+    const files = { ...pyproject, ...environment('2.0'), '.venv/pyvenv.cfg': `home = ${home}` };
+    expect(await reasonFor(files, {}, requestIn(workers))).toBe(
+      counts ? AS_IT_IS : `.venv needs the Python in ${home}, which the workers may lack`,
+    );
   });
 
   it('must be complete, except for packages with markers', async () => {

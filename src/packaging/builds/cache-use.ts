@@ -1,0 +1,41 @@
+/** Carries the flags `--build` and `--no-cache` of one command to all users of the build cache. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { join } from 'node:path';
+
+/** `downloads`: packages are installed again, but tools keep their downloads. */
+export type CacheUse = 'all' | 'downloads' | 'none';
+
+/** pnpm's store is missing: it is addressed by content, and an installation works only with the store that it was made from. */
+const DIRECTORIES = [
+  'npm_config_cache',
+  'YARN_CACHE_FOLDER',
+  'YARN_GLOBAL_FOLDER',
+  'BUN_INSTALL_CACHE_DIR',
+  'PIP_CACHE_DIR',
+  'UV_CACHE_DIR',
+  'POETRY_CACHE_DIR',
+  'PIPENV_CACHE_DIR',
+  'GOCACHE',
+];
+
+const current = new AsyncLocalStorage<{ readonly use: CacheUse; readonly renewed: Set<string> }>();
+
+export function withCacheUse<T>(use: CacheUse, work: () => T): T {
+  return use === 'all' ? work() : current.run({ use, renewed: new Set() }, work);
+}
+
+export const ignoresCaches = (): boolean => current.getStore()?.use === 'none';
+
+/** True once for each entry, if the command has this use. So the functions of one project share the new content. */
+export function takeRenewal(entry: string, use: CacheUse): boolean {
+  const command = current.getStore();
+  if (command?.use !== use || command.renewed.has(entry)) return false;
+  command.renewed.add(entry);
+  return true;
+}
+
+/** The variables that give package managers and build tools empty caches below the directory. */
+export function emptyToolCaches(directory: string): Readonly<Record<string, string>> {
+  const moved = DIRECTORIES.map((name) => [name, join(directory, name)] as const);
+  return { TURBO_FORCE: 'true', NX_SKIP_NX_CACHE: 'true', ...Object.fromEntries(moved) };
+}

@@ -1,0 +1,158 @@
+/** Gives a work copy its sources and its packages. It keeps the last installation only if a new one would give the same files. */
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isBatonError } from '../../lib/errors.ts';
+import { statOf } from '../files/source.ts';
+import { takeRenewal } from './cache-use.ts';
+import { bootId, type CacheEntry } from './cache.ts';
+import { changedInstallerVariable, variableDigests, type VariableDigests } from './installer-variables.ts';
+import {
+  firstChanged,
+  restoreInventory,
+  takeInventory,
+  type HookTraces,
+  type Inventory,
+} from './inventory.ts';
+import type { Mirror } from './mirror.ts';
+import { dropOwnEnvironment, restoreWorkersEnvironment } from './python-for-steps.ts';
+import type { Step, Steps, WorkCopy } from './step.ts';
+
+const RECORD = 'inventory.json';
+/** npm, pnpm and Yarn 1 write these after the scripts of the dependencies, and before those of the project. */
+const LAST_WRITTEN = ['.package-lock.json', '.modules.yaml', '.yarn-integrity'];
+const PACKAGES = /(?:^|\/)(?:node_modules|\.venv)$/;
+
+export interface Installation {
+  readonly entry: CacheEntry;
+  readonly mirror: Mirror;
+  readonly copy: WorkCopy;
+  readonly steps: Steps;
+  /** The digest of its steps and inputs. */
+  readonly installed: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly run: (step: Step) => Promise<void>;
+}
+
+interface InstallationRecord {
+  readonly inventory: Inventory | undefined;
+  readonly variables: VariableDigests;
+}
+
+export async function install(work: Installation): Promise<void> {
+  const { entry, copy, steps, installed } = work;
+  const notify = (line: string): void => void (steps.install.length > 0 && copy.notify(line));
+  recover(work);
+  if (!takeRenewal(entry.path, 'downloads') && entry.state.installed === installed) {
+    const obstacle = await reuse(work);
+    if (obstacle === undefined)
+      return notify('dependencies are unchanged; nothing to install (--no-cache installs them again)');
+    notify(`installing again, because ${obstacle}`);
+  }
+  await installAnew(work);
+}
+
+/** @returns why the installation cannot be used */
+async function reuse({ entry, mirror, copy, steps, env, run }: Installation): Promise<string | undefined> {
+  const record = readRecord(entry);
+  if (record === undefined) return 'the cache is incomplete';
+  const { inventory, variables } = record;
+  if (inventory === undefined) return 'the project’s install scripts may change its packages';
+  const variable = changedInstallerVariable(variables, variableDigests(env), copy.root, steps.inputs);
+  if (variable !== undefined) return `the variable ${variable} has changed`;
+  const { hooks = [], caches = [] } = steps;
+  const kept = caches.map((name) => mirror.pathOf(join(copy.directory, name)));
+  let changed = await restoreInventory(mirror, inventory, kept);
+  if (changed === undefined && hooks.length > 0) {
+    if (!(await succeeds(hooks, run))) return 'an install script failed';
+    changed = firstChanged(mirror, inventory);
+  }
+  return changed && `${changed} was changed after the last installation`;
+}
+
+function readRecord({ path }: CacheEntry): InstallationRecord | undefined {
+  try {
+    return JSON.parse(readFileSync(join(path, RECORD), 'utf8')) as InstallationRecord;
+  } catch {
+    return undefined;
+  }
+}
+
+async function installAnew(work: Installation): Promise<void> {
+  const { entry, mirror, copy, steps, installed, env, run } = work;
+  entry.state = {};
+  remove(mirror.at(''));
+  dropOwnEnvironment(copy);
+  await mirror.write();
+  let nodeEndedMs = 0;
+  for (const step of steps.install) {
+    await run(step);
+    if (step.action === 'command' && step.production !== undefined) nodeEndedMs = Date.now();
+  }
+  const traces = hookTraces(work, nodeEndedMs);
+  const record: InstallationRecord = {
+    inventory: traces && takeInventory(mirror, traces),
+    variables: variableDigests(env),
+  };
+  writeFileSync(join(entry.path, RECORD), JSON.stringify(record));
+  await entry.recordInstallation({ installed });
+}
+
+/** @returns undefined if the output of the hooks cannot be told from the packages */
+function hookTraces({ mirror, copy, steps }: Installation, untilMs: number): HookTraces | undefined {
+  const places = (steps.hooked ?? []).map((directory) => mirror.placeOf(directory));
+  const packages = places.filter((place) => place !== copy.root).map((place) => mirror.pathOf(place));
+  const [afterMs] = places.includes(copy.root)
+    ? LAST_WRITTEN.flatMap((name) => statOf(join(copy.root, 'node_modules', name))?.ctimeMs ?? [])
+    : [untilMs];
+  return afterMs === undefined ? undefined : { afterMs, untilMs, packages };
+}
+
+/** For `baton dev`. The function runs in the copy, so the files that it and its builds have written stay. */
+export async function installInPlace(work: Installation): Promise<void> {
+  const { entry, mirror, copy, steps, installed, run } = work;
+  recover(work);
+  const before = entry.state;
+  const { added = [] } = before;
+  const removeAdditions = (isStale: (path: string) => boolean): void => {
+    for (const path of mirror.additions().filter(isStale)) remove(mirror.at(path));
+  };
+  const wasSource = new Set(before.copied);
+  const copied = mirror.paths;
+  const isInstalled = before.installed === installed;
+  entry.state = isInstalled ? { installed, added, copied } : { copied };
+  await mirror.write();
+  removeAdditions((path) => wasSource.has(path));
+  const hooks = (steps.hooks ?? []).filter((hook) => !steps.build.some(({ shown }) => shown === hook.shown));
+  // A hook may fail on its own earlier output.
+  if (isInstalled && (await succeeds(hooks, run))) return;
+  entry.state = { copied };
+  removeAdditions((path) => PACKAGES.test(path) || (isInstalled && added.includes(path)));
+  dropOwnEnvironment(copy);
+  for (const step of steps.install) await run(step);
+  await entry.recordInstallation({ installed, added: mirror.additions(), copied });
+}
+
+/** Only an installation is synced. A power failure may have emptied the sources that were copied since, and the caches of builds. */
+function recover({ entry, mirror, copy, steps: { caches = [] } }: Installation): void {
+  restoreWorkersEnvironment(copy);
+  if (entry.state.boot === bootId()) return;
+  mirror.copyAllAgain();
+  dropOwnEnvironment(copy);
+  for (const at of [copy.root, copy.directory]) remove(join(at, 'node_modules/.cache'));
+  for (const name of caches) remove(join(copy.directory, name));
+}
+
+async function succeeds(steps: readonly Step[], run: Installation['run']): Promise<boolean> {
+  try {
+    for (const step of steps) await run(step);
+    return true;
+  } catch (error) {
+    // After Ctrl-C, no installation may start.
+    if (isBatonError(error) && error.message.includes('failed with exit code')) return false;
+    throw error;
+  }
+}
+
+function remove(path: string): void {
+  rmSync(path, { recursive: true, force: true });
+}

@@ -1,0 +1,45 @@
+/** Finds a changed variable that an installation may read. Most variables are for the running program, and need no new installation. */
+import { join } from 'node:path';
+import { ownFiles } from '../files/own-files.ts';
+import { manifestOf } from '../node/installed-packages.ts';
+import { digestOf } from './cache.ts';
+import { mentionedIn } from './mentions.ts';
+import { installedPackages } from './production-packages.ts';
+
+const OF_TOOLS =
+  /^(?:(?:npm_config|yarn|pnpm|bun|pip|pipenv|uv|poetry|prisma|puppeteer|playwright|cmake)_|(?:cc|cxx|\w+flags)$)/i;
+/** These differ between two terminals, or are set by the installation's step. */
+const IGNORED = /^(?:_|PATH|OLDPWD|SHLVL|CI|NODE_ENV|npm_config_(?:user_agent|loglevel|yes))$/;
+const SCRIPTS = ['preinstall', 'install', 'postinstall'];
+const CODE = /\.(?:[cm]?js|sh|py|gypi?)$/;
+
+/** By name. The values may be credentials, so they are not stored. */
+export type VariableDigests = Readonly<Record<string, string>>;
+
+export function variableDigests(env: NodeJS.ProcessEnv): VariableDigests {
+  const entries = Object.entries(env).filter(([name]) => !IGNORED.test(name));
+  return Object.fromEntries(entries.map(([name, value]) => [name, digestOf([name, value])]));
+}
+
+/**
+ * A variable counts if it configures an installer, or if an input or a package with an install script mentions it.
+ * @param root has the installed packages
+ */
+export function changedInstallerVariable(
+  before: VariableDigests,
+  now: VariableDigests,
+  root: string,
+  inputs: readonly string[],
+): string | undefined {
+  const changed = Object.keys({ ...before, ...now }).filter((name) => before[name] !== now[name]);
+  const ofTool = changed.find((name) => OF_TOOLS.test(name));
+  if (changed.length === 0 || ofTool !== undefined) return ofTool;
+  const scripted = installedPackages(root).filter((at) =>
+    SCRIPTS.some((name) => manifestOf(at).scripts?.[name]),
+  );
+  const code = scripted.flatMap((at) => [
+    join(at, 'package.json'),
+    ...ownFiles(at).files.filter((file) => CODE.test(file)),
+  ]);
+  return mentionedIn([...inputs, ...code], changed)[0];
+}

@@ -1,0 +1,113 @@
+/**
+ * Lists the files that an installation has made in a work copy, so that each build begins with exactly these and the sources.
+ *
+ *   IN1  all other files are removed, so no tool finds the record of an earlier build without its output;
+ *   IN2  if a listed file has changed, the installation is not used again;
+ *   IN3  the output of the project's own hooks is not listed: it depends on the sources, so the hooks run again.
+ */
+import { lstatSync, readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
+import { basename } from 'node:path';
+import { crc32 } from 'node:zlib';
+import { contains } from '../files/left-out.ts';
+import type { Mirror } from './mirror.ts';
+import { NODE_LOCKS } from './package-manager.ts';
+
+const DIRECTORY = 'directory';
+const IN_PACKAGES = /(?:^|\/)(?:node_modules|\.venv)(?:\/|$)/;
+const OF_TOOL = /(?:^|\/)node_modules\/\.(?:cache|tmp|vite[^/]*)(?:\/|$)/;
+/** Package managers write these until they exit. */
+const OF_MANAGER = /(?:^|\/)node_modules(?:\/\.[^/]+)?$/;
+/** Builds often write these again with the same content, as `prisma generate` does. */
+const GENERATED = /(?:^|\/)node_modules\/(?:\.prisma\/|\.[^/]+$)/;
+/** Python checks bytecode against its source, and packaging leaves it out. */
+const BYTECODE = /(?:^|\/)\.venv\/.*\/__pycache__$/;
+
+/** Pairs of a path in the copy and its version. */
+type Versions = readonly (readonly [path: string, version: string])[];
+
+export interface Inventory {
+  readonly added: Versions;
+  /** Sources whose copies the installation has changed, such as a lock file or a generated client. */
+  readonly rewritten: Versions;
+}
+
+export interface HookTraces {
+  /** The root's hooks ran between these times. */
+  readonly afterMs: number;
+  readonly untilMs: number;
+  /** The paths of other packages with hooks, which run among those of the dependencies. */
+  readonly packages: readonly string[];
+}
+
+/** @returns undefined if a hook has changed installed packages, since it could not run on the original ones again */
+export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | undefined {
+  const added: [string, string][] = [];
+  let isPatched = false;
+  const isOfHook = (path: string, { ctimeMs }: Stats): boolean => {
+    if (OF_MANAGER.test(path) || NODE_LOCKS.includes(basename(path))) return false;
+    const isRecent = ctimeMs > hooks.afterMs && ctimeMs <= hooks.untilMs;
+    if (!IN_PACKAGES.test(path) || OF_TOOL.test(path))
+      return isRecent || hooks.packages.some((at) => contains(at, path));
+    isPatched ||= isRecent;
+    return false;
+  };
+  const visit = (path: string): void => {
+    if (BYTECODE.test(path)) return;
+    const stat = lstatSync(mirror.at(path));
+    const before = added.length;
+    if (stat.isDirectory()) for (const name of readdirSync(mirror.at(path))) visit(`${path}/${name}`);
+    if (!isOfHook(path, stat) || added.length > before) added.push([path, versionOf(mirror, path)]);
+  };
+  for (const path of mirror.additions()) visit(path);
+  const rewritten = mirror
+    .changedCopies()
+    .filter((path) => !isOfHook(path, lstatSync(mirror.at(path))))
+    .map((path) => [path, bothVersions(mirror, path)] as const);
+  return isPatched ? undefined : { added, rewritten };
+}
+
+/**
+ * Brings the sources up to date, and removes all that is neither a source nor installed (IN1).
+ * @param caches paths that stay
+ * @returns a listed file that has changed or is gone (IN2)
+ */
+export async function restoreInventory(
+  mirror: Mirror,
+  { added, rewritten }: Inventory,
+  caches: readonly string[],
+): Promise<string | undefined> {
+  const outdated = rewritten.find(([path, version]) => bothVersions(mirror, path) !== version);
+  if (outdated !== undefined) return outdated[0];
+  await mirror.write(new Set(rewritten.map(([path]) => path)));
+  const unseen = new Map(added);
+  const visit = (path: string): void => {
+    if (caches.includes(path) || BYTECODE.test(path)) return;
+    const version = versionOf(mirror, path);
+    if (unseen.get(path) === version) unseen.delete(path);
+    else if (!caches.some((cache) => contains(path, cache)))
+      return rmSync(mirror.at(path), { recursive: true, force: true });
+    if (version === DIRECTORY) for (const name of readdirSync(mirror.at(path))) visit(`${path}/${name}`);
+  };
+  for (const path of mirror.additions()) visit(path);
+  return unseen.keys().next().value;
+}
+
+/** The first listed file that has changed or is gone. */
+export function firstChanged(mirror: Mirror, { added }: Inventory): string | undefined {
+  return added.find(([path, version]) => versionOf(mirror, path) !== version)?.[0];
+}
+
+function bothVersions(mirror: Mirror, path: string): string {
+  return `${mirror.versionOfSource(path)}, ${versionOf(mirror, path)}`;
+}
+
+function versionOf(mirror: Mirror, path: string): string {
+  const stat = lstatSync(mirror.at(path), { throwIfNoEntry: false });
+  if (stat === undefined) return '';
+  if (stat.isDirectory()) return DIRECTORY;
+  const { mode, size, nlink, mtimeMs, ctimeMs } = stat;
+  if (stat.isFile() && (GENERATED.test(path) || !IN_PACKAGES.test(path)))
+    return `${mode} ${size} ${crc32(readFileSync(mirror.at(path)))}`;
+  // pnpm and Bun link files to their stores, and each new link moves the change time.
+  return `${mode} ${size} ${Math.round((nlink > 1 ? mtimeMs : ctimeMs) * 1_000)}`;
+}

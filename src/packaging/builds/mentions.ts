@@ -1,0 +1,19 @@
+/** Searches files for the names of variables. */
+import { headOf, statOf } from '../files/source.ts';
+
+const READ_BYTES = 4_194_304;
+
+/** @returns the names that are a whole word in one of the files */
+export function mentionedIn(files: readonly string[], names: readonly string[]): readonly string[] {
+  const open = new Set(names.filter((name) => /^\w+$/.test(name)));
+  const pattern = new RegExp(`\\b(?:${[...open].join('|')})\\b`, 'g');
+  const found: string[] = [];
+  for (const file of files) {
+    if (open.size === 0) break;
+    const stat = statOf(file);
+    if (stat?.isFile() !== true) continue;
+    for (const [name] of headOf(file, Math.min(stat.size, READ_BYTES)).matchAll(pattern))
+      if (open.delete(name)) found.push(name);
+  }
+  return found;
+}
