@@ -10,6 +10,7 @@ import { chmodSync, copyFileSync, existsSync, mkdirSync, statSync } from 'node:f
 import { isIP } from 'node:net';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { hostPortsText } from '../../lib/host-ports.ts';
+import { ensureOwnDirectory } from '../../os/own-directory.ts';
 import type { CallRelay, RelayListener } from '../process/call-relay.ts';
 import { Guardian, MARK } from '../process/guardian.ts';
 import { linkOwnNode } from '../process/own-node.ts';
@@ -79,7 +80,8 @@ export class JailedPlaces implements Places, JailSite {
     chmodSync(options.directory, statSync(options.directory).mode & ~OTHER_USERS);
     this.#guardian = new Guardian(options);
     this.mark = { [MARK]: this.#guardian.mark };
-    this.mounts = join(this.#guardian.sockets, 'mounts');
+    // Not in /tmp: the host sees an empty directory, and a cleaner that removed it would detach all mounts below it.
+    this.mounts = join(this.#guardian.memory, 'mounts');
     this.runtime = new OciRuntime(options.runtime, join(this.mounts, 'state'));
     this.cgroups = new JailCgroups(this.keeper, home, this.#guardian.mark);
     this.#memoryMiB = options.memoryMiB;
@@ -116,11 +118,12 @@ export class JailedPlaces implements Places, JailSite {
 
   async #prepare(): Promise<void> {
     await this.#guardian.sweepEarlierIncarnations();
+    ensureOwnDirectory(this.#guardian.memory);
     // The users inside must be able to pass.
-    chmodSync(this.#guardian.sockets, 0o711);
+    chmodSync(this.#guardian.memory, 0o711);
     mkdirSync(this.mounts, { mode: 0o711 });
     const mounts = quoted(this.mounts);
-    // systemd-tmpfiles removes old directories in /tmp unless they are locked (tmpfiles.d(5)). The host sees this one as empty.
+    // systemd-tmpfiles spares a locked directory, whatever rules the host has (tmpfiles.d(5)).
     await this.keeper.run(`command exec 7<${mounts} && flock -s 7`);
     await this.keeper.run(
       `umask 022 && mount -t tmpfs -o mode=711 baton ${mounts} && mkdir ${quoted(this.root)}`,

@@ -6,7 +6,7 @@ import { opensAnyPort } from '../../lib/host-ports.ts';
 import type { Logger } from '../../ports/system.ts';
 import { quoted, type Keeper } from './keeper.ts';
 import { INTERFACE } from './network-addresses.ts';
-import { FIND_UPLINKS, HOST_FORWARDS, startForwarding } from './network-forwarding.ts';
+import { FIND_UPLINKS, HOST_FORWARDS, notForwarding, startForwarding } from './network-forwarding.ts';
 import { Ipv6Services } from './network-ipv6-services.ts';
 import type { Refusal } from './network-refusals.ts';
 import { RelayQuota } from './network-relay.ts';
@@ -29,6 +29,7 @@ export class Firewall {
   /** The host's `ip_forward` and its default routes, as the table has them. */
   #forwards = '';
   #routes = '';
+  #uplinks: readonly string[] = [];
   #timer: NodeJS.Timeout | undefined;
   #refresh: Promise<void> | undefined;
   #isClosed = false;
@@ -48,8 +49,9 @@ export class Firewall {
     const [table, open, shut] = [this.#table, this.group, this.group + 1];
     try {
       this.#forwards = await keeper.run(HOST_FORWARDS);
-      this.#routes = this.#defaultRoutes();
+      this.#routes = defaultRoutesIn(this.#routeTable());
       const [uplinks, exits] = [await this.#lines(FIND_UPLINKS), await this.#lines(DEFAULT_ROUTES)];
+      this.#uplinks = uplinks;
       await keeper.run(startForwarding(uplinks));
       const rules = rulesOf({ ...this.#options, table, open, shut, uplinks, exits });
       await keeper.run(loadRules(table, [open, shut], rules));
@@ -110,8 +112,9 @@ export class Firewall {
   async #follow(): Promise<void> {
     try {
       await this.#followListeners();
-      await this.#followRoutes();
-      await this.#followForwarding();
+      const table = this.#routeTable();
+      await this.#followRoutes(defaultRoutesIn(table));
+      await this.#followForwarding(interfacesIn(table));
     } catch (error) {
       this.#logger?.warn({ error: explain(error) }, 'cannot update the sandbox firewall rules');
     }
@@ -125,21 +128,27 @@ export class Firewall {
     await this.#replace('map', 'ipv6_relays', pairs);
   }
 
-  async #followRoutes(): Promise<void> {
-    const routes = this.#defaultRoutes();
+  async #followRoutes(routes: string): Promise<void> {
     if (routes === this.#routes) return;
     await this.#replace('set', 'exits', names(await this.#lines(DEFAULT_ROUTES)));
     this.#routes = routes;
   }
 
-  /** A write to `ip_forward` changes all interfaces: the host becomes a router, or stops forwarding for sandboxes too. */
-  async #followForwarding(): Promise<void> {
+  /**
+   * A write to `ip_forward` changes all interfaces: the host becomes a router, or stops forwarding for sandboxes too. NetworkManager
+   * resets a single interface whenever it activates its connection, and a new interface begins without forwarding.
+   */
+  async #followForwarding(routed: readonly string[]): Promise<void> {
     const forwards = await this.#keeper.run(HOST_FORWARDS);
-    if (forwards === this.#forwards) return;
+    const needed = [...new Set([...this.#uplinks, ...routed])];
+    const interfaces = forwards.trim() === '0' ? await this.#lines(notForwarding(needed)) : [];
+    if (forwards === this.#forwards && interfaces.length === 0) return;
     const uplinks = await this.#lines(FIND_UPLINKS);
     await this.#replace('set', 'uplinks', names(uplinks));
     await this.#keeper.run(startForwarding(uplinks));
     this.#forwards = forwards;
+    this.#uplinks = uplinks;
+    if (interfaces.length > 0) this.#logger?.info({ interfaces }, 'enabled forwarding for sandboxes');
   }
 
   async #replace(kind: 'set' | 'map', name: string, elements: readonly string[]): Promise<void> {
@@ -148,13 +157,22 @@ export class Firewall {
     await this.#keeper.run(changeRules(quoted(`flush ${kind} ${target}${add}`)));
   }
 
-  /** Those of the main table, read without starting a process or waking a thread. */
-  #defaultRoutes(): string {
-    const table = readFileSync(this.#keeper.networkFile('route'), 'latin1');
-    return table.match(/^\S+\t0{8}\t/gm)?.join() ?? '';
+  /** The main table, read without starting a process or waking a thread. */
+  #routeTable(): string {
+    return readFileSync(this.#keeper.networkFile('route'), 'latin1');
   }
 
   async #lines(script: string): Promise<readonly string[]> {
     return (await this.#keeper.run(script)).split('\n').filter(Boolean);
   }
+}
+
+function defaultRoutesIn(table: string): string {
+  return table.match(/^\S+\t0{8}\t/gm)?.join() ?? '';
+}
+
+/** Those that lead to other hosts. */
+function interfacesIn(table: string): string[] {
+  const all = table.match(/^\S+(?=\t[\dA-F]{8}\t)/gm) ?? [];
+  return all.filter((name) => name !== 'lo' && !name.startsWith(INTERFACE));
 }

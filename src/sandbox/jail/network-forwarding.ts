@@ -5,6 +5,7 @@
  *   NF1  an interface that forwards for sandboxes only is named in a set `uplinks` on the host: in the table of each worker, which outlives a
  *        flush of all rules, and in one of all workers, which outlives them if all their processes are killed at once.
  */
+import { quoted } from './keeper.ts';
 import { INTERFACE } from './network-addresses.ts';
 
 const SHARED = `${INTERFACE}forwarding`;
@@ -40,6 +41,14 @@ ${commands}
 /** Writes 1 if the host is a router. It starts no process. */
 export const HOST_FORWARDS: string = `read -r forwards <${SETTINGS}/ip_forward; echo $forwards`;
 
+/** Writes the names of those among these interfaces that exist and do not forward. It starts no process. */
+export function notForwarding(interfaces: readonly string[]): string {
+  return `for name in ${interfaces.map(quoted).join(' ')}; do
+  forwards=; read -r forwards <"${SETTINGS}/conf/$name/forwarding"
+  [ "$forwards" != 0 ] || echo "$name"
+done 2>/dev/null`;
+}
+
 /** Writes the names of the interfaces that forward for sandboxes only. */
 export const FIND_UPLINKS: string = underLock(`if [ "$(cat ${SETTINGS}/ip_forward)" = 0 ]; then
   { uplinks
@@ -57,7 +66,7 @@ table inet ${SHARED} {
   ${routerRules(uplinks)}
 }
 END
-(cd ${SETTINGS}/conf && for name in ${uplinks.join(' ')} ${INTERFACE}*; do { echo 1 >$name/forwarding; } 2>/dev/null || [ ! -d $name ]; done)`);
+(cd ${SETTINGS}/conf && for name in ${uplinks.map(quoted).join(' ')} ${INTERFACE}*; do { echo 1 >$name/forwarding; } 2>/dev/null || [ ! -d $name ]; done)`);
 }
 
 /** For the end of the worker with this table: the last of the host switches forwarding off, unless the host forwards by now. */

@@ -1,12 +1,13 @@
 /** Plain processes of this host. Nothing keeps them from it but the operating system's users. */
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
-import { mkdirSync, rmSync, statSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
+import { ensureOwnDirectory } from '../../os/own-directory.ts';
 import type { CallRelay } from './call-relay.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { connectedPorts, type PortUse } from './connected-ports.ts';
@@ -134,11 +135,7 @@ class PlainPlace implements Place {
 
   async bring(request: StartRequest): Promise<void> {
     if (request.secrets?.some(({ asFile }) => asFile) !== true) return;
-    const { memory } = this.#places.guardian;
-    mkdirSync(memory, { recursive: true, mode: 0o700 });
-    // Every user can create directories in /dev/shm.
-    if (statSync(memory).uid !== process.getuid?.())
-      throw new BatonError('io', `${memory} belongs to another user`);
+    ensureOwnDirectory(this.#places.guardian.memory);
     this.#secrets = this.#places.secretsOf(request.sandbox);
     writeSecretFiles(request, this.#secrets);
   }
@@ -165,7 +162,9 @@ class PlainPlace implements Place {
   }
 
   socket(sandbox: SandboxId): { readonly inside: string; readonly outside: string } {
-    const path = join(this.#places.guardian.sockets, sandbox);
+    const { sockets } = this.#places.guardian;
+    ensureOwnDirectory(sockets);
+    const path = join(sockets, sandbox);
     return { inside: path, outside: path };
   }
 
@@ -236,7 +235,7 @@ class PlainPlace implements Place {
     this.signal('SIGKILL');
     if (sandbox !== undefined) {
       await this.#places.guardian.sweepSandbox(sandbox);
-      rmSync(this.socket(sandbox).outside, { force: true });
+      rmSync(join(this.#places.guardian.sockets, sandbox), { force: true });
     }
     if (this.#secrets !== undefined) rmSync(this.#secrets, { recursive: true, force: true });
     if (this.#port !== undefined) this.#places.ports.release(this.#port);

@@ -1,6 +1,6 @@
 /** JavaScript sandboxes, as real processes. */
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { pidsWhere } from '../../../src/sandbox/process/proc.ts';
@@ -33,6 +33,16 @@ describe('a module with a handler', () => {
     expect(isAlive(pid)).toBe(true);
     expect(stages.map(({ name }) => name)).toEqual(['boot', 'load', 'listen']);
     expect(await call(address)).toMatchObject({ status: 200, body: 'hi' });
+  });
+
+  test('starts after the directory of the sockets was removed, but not behind a link in its place', async () => {
+    const start = () => bench.start(module(`export default () => 'hi';`));
+    const sockets = dirname((await start()).address.slice('unix:'.length));
+    rmSync(sockets, { recursive: true });
+    symlinkSync(bench.directory, sockets);
+    await expect(start()).rejects.toThrow('is a link');
+    rmSync(sockets);
+    expect(await call((await start()).address)).toMatchObject({ status: 200, body: 'hi' });
   });
 
   test('may export a server that does not listen', async () => {

@@ -232,6 +232,25 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
     expect(await ask(inside(one), `internet=tcp:${INTERNET}:80`)).toEqual({ internet: `outside ${HOST}` });
   });
 
+  test('restores the forwarding of an interface that was reset or is new, for sandboxes only', async () => {
+    await machine.serve(machine.private, 'private=tcp:0.0.0.0:80');
+    await machine.serve(machine.outside, 'outside=tcp:0.0.0.0:80');
+    const { networks, inside } = await startWorker(20_000);
+    const one = await networks.take();
+    const forwarding = (name: string) =>
+      shell(machine.host, `cat /proc/sys/net/ipv4/conf/${name}/forwarding`);
+    await shell(machine.host, 'echo 0 >/proc/sys/net/ipv4/conf/eth0/forwarding');
+    await expect.poll(() => forwarding('eth0'), POLL).toBe('1\n');
+    expect(await ask(inside(one), `internet=tcp:${INTERNET}:80`)).toEqual({ internet: `outside ${HOST}` });
+    expect(await ask(machine.outside, `private=tcp:${PRIVATE}:80`)).toEqual({ private: REFUSED });
+    await shell(
+      machine.host,
+      'ip link add vpn0 up type veth peer name vpn1 && ip addr add 10.99.0.1/24 dev vpn0',
+    );
+    await expect.poll(() => forwarding('vpn0'), POLL).toBe('1\n');
+    expect(await traces()).toContain('"vpn0"');
+  });
+
   test('leaves the host’s IPv6 routing alone', async () => {
     await shell(
       machine.host,
