@@ -14,7 +14,7 @@ import {
   type StorageFault,
 } from '../../src/lib/jetstream-health.ts';
 import { sleep, until } from '../../src/lib/waiting.ts';
-import { testDisk } from '../../src/os/disk.ts';
+import { DiskTester } from '../../src/os/disk.ts';
 import { withServer, type ServerLogin } from './lone-server.ts';
 import type { NatsConf } from './render.ts';
 
@@ -116,7 +116,8 @@ function untilRepairable(
 }
 
 async function hasRoom(directory: string): Promise<boolean> {
-  const disk = await testDisk(directory);
+  const tester = new DiskTester(directory);
+  const disk = await tester.test().finally(() => tester.close());
   if (disk === undefined || disk.failure !== undefined) return false;
   return disk.freeBytes >= Math.min(ROOM.bytes, disk.totalBytes * ROOM.share);
 }

@@ -37,7 +37,8 @@ import type { LogPage, LogsQuery } from '../api/server/logs-backend.ts';
 import type { RequestPage, RequestsQuery } from '../api/server/requests-backend.ts';
 import type { ReleaseStart } from '../api/server/runs-backend.ts';
 import type { StoredArtifact } from '../ports/artifact-store.ts';
-import { Artifacts, transferMs } from './artifacts/artifacts.ts';
+import { Artifacts } from './artifacts/artifacts.ts';
+import { ARTIFACT_TIMEOUT_MS, ArtifactIntake } from './artifacts/intake.ts';
 import { Parts } from './artifacts/parts.ts';
 import { Backups } from './backups.ts';
 import { LeaderCalls } from './calls/leader-calls.ts';
@@ -60,7 +61,7 @@ import { foundIfNew } from './membership/founding.ts';
 import { Replicas } from './membership/replicas.ts';
 import { replicaMetrics, type LeaderFigures } from './monitoring/metrics.ts';
 import { refusal } from './raft/refusals.ts';
-import { describeSickness, sickLeaderHint } from './raft/sickness.ts';
+import { sickLeaderHint } from './raft/sickness.ts';
 import { Registrations } from './functions/registrations.ts';
 import { Replica } from './replica.ts';
 import { requestRecords } from './monitoring/request-records.ts';
@@ -69,12 +70,10 @@ import { Releases } from './tasks/releases.ts';
 import { Runs } from './tasks/runs.ts';
 import { Tokens } from './access/tokens.ts';
 import { Triggers } from './triggers/triggers.ts';
-import { replicateByLeader, UploadDiversion } from './artifacts/upload.ts';
 import { histories } from './monitoring/histories.ts';
 import { ProcessNames } from './monitoring/process-names.ts';
 import { functionLogs } from './monitoring/function-logs.ts';
 
-const ARTIFACT_TIMEOUT_MS = 30_000;
 const CONFIRMED_ARTIFACTS = { digests: 10_000, keepMs: 10_000 } as const;
 
 export class ControlPlane implements ControlPlaneBackend {
@@ -96,7 +95,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly #ports: ControlPlanePorts;
   readonly #replica: Replica;
   readonly #artifacts: Artifacts;
-  readonly #uploads: UploadDiversion;
+  readonly #intake: ArtifactIntake;
   readonly #registrations: Registrations;
   readonly #cordons: Cordons;
   readonly #earlierEvents: EarlierEvents;
@@ -133,6 +132,8 @@ export class ControlPlane implements ControlPlaneBackend {
         term: () => replica.driver().status().term,
         members: () => this.replicas.holders(),
         ownFault: () => sickLeaderHint(replica.driver()),
+        isSilent: (id) => replica.missing().includes(id),
+        hasFailedDisk: () => ports.disk?.hasFailed === true,
         electorates: () => this.replicas.electorates(),
         isCurrent: () => {
           const { voter, leader } = replica.driver().status();
@@ -140,7 +141,13 @@ export class ControlPlane implements ControlPlaneBackend {
         },
       },
     );
-    this.#uploads = new UploadDiversion(ports.clock, () => this.#hungDisk());
+    this.#intake = new ArtifactIntake(config, ports, {
+      self,
+      replica,
+      artifacts: this.#artifacts,
+      leader: () => this.leader(),
+      noLeader: () => this.noLeader(),
+    });
     this.replicas = new Replicas(config, replica);
     const releases = new Releases(replica);
     this.runs = new Runs(replica, releases);
@@ -355,27 +362,8 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#artifacts.read(digest);
   }
 
-  async uploadArtifact(
-    content: AsyncIterable<Uint8Array>,
-    expected: Digest | undefined,
-  ): Promise<StoredArtifact> {
-    const { clock, peers } = this.#ports;
-    const stored = await this.#uploads.store(expected, () => this.#artifacts.put(content, expected));
-    // The leader fetches it, and then another replica does.
-    const timeoutMs = ARTIFACT_TIMEOUT_MS + 2 * transferMs(stored.bytes);
-    await replicateByLeader(clock, this.#config.commitTimeoutMs, {
-      leader: () => this.leader(),
-      noLeader: () => this.noLeader(),
-      replicate: () => this.replicateArtifact(stored.digest, this.self.http),
-      ask: ({ http }) => peers.askToReplicate(http, stored.digest, this.self.http, timeoutMs),
-    });
-    return stored;
-  }
-
-  /** A leader keeps its uploads, so one replica accepts them even if all disks are slow. */
-  #hungDisk(): string | undefined {
-    const isHung = this.#ports.disk?.isSlow === true && this.leader().kind === 'other';
-    return isHung ? describeSickness(this.#replica.driver(), this.self.id, 'disk') : undefined;
+  uploadArtifact(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact> {
+    return this.#intake.upload(content, expected);
   }
 
   /** Nobody leads: says which replicas are missing, as far as this one can tell. */
@@ -394,11 +382,8 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#artifacts.hold(digest, sourceHttp);
   }
 
-  async replicateArtifact(digest: Digest, sourceHttp: string): Promise<void> {
-    this.#replica.leading();
-    await this.#artifacts.replicate(digest, sourceHttp);
-    // A later leader may have changed the voters meanwhile, without this artifact.
-    await this.#replica.driver().readIndex();
+  replicateArtifact(digest: Digest, sourceHttp: string): Promise<void> {
+    return this.#intake.replicate(digest, sourceHttp);
   }
 
   metrics(prefix = ''): string {

@@ -1,14 +1,13 @@
 /** Measures a directory's file system, and tests it by writing to it. */
+import { randomUUID } from 'node:crypto';
 import { constants, statfsSync } from 'node:fs';
-import { lstat, open, readdir, statfs, type FileHandle } from 'node:fs/promises';
+import { lstat, open, readdir, statfs, unlink, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** O_TMPFILE of open(2): the file has no name, so nobody sees it and no crash leaves it behind. */
 const UNNAMED = 0o20_000_000 | constants.O_DIRECTORY | constants.O_WRONLY;
 const BLOCK: Uint8Array = new Uint8Array(4_096);
 const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
-/** Any other error is not the disk's: the directory does not exist yet, or its file system has no unnamed files. */
-const FAILED: ReadonlySet<string> = new Set(['EROFS', 'EIO', 'EACCES']);
 
 export interface DiskState {
   readonly freeBytes: number;
@@ -16,6 +15,9 @@ export interface DiskState {
   /** `full`, or the code of the error. Undefined: it can be written. */
   readonly failure: string | undefined;
 }
+
+/** For one call at a time. It never rejects, and gives undefined until the directory has been created. */
+export type DiskTest = () => Promise<DiskState | undefined>;
 
 export function diskSpace(directory: string): Omit<DiskState, 'failure'> {
   const { bavail, blocks, bsize } = statfsSync(directory);
@@ -34,32 +36,56 @@ export async function directoryBytes(directory: string): Promise<number> {
   return bytes;
 }
 
-/** Syncs nothing. Never rejects. @returns undefined if the directory does not exist */
-export async function testDisk(directory: string): Promise<DiskState | undefined> {
-  const sizes = await statfs(directory).catch(() => undefined);
-  if (sizes === undefined) return undefined;
-  const room = { freeBytes: sizes.bavail * sizes.bsize, totalBytes: sizes.blocks * sizes.bsize };
+/** NFS and macOS have no unnamed files. */
+async function openUnnamed(directory: string): Promise<FileHandle> {
   try {
-    const file = await open(directory, UNNAMED, 0o600);
-    await file.write(BLOCK).finally(() => file.close());
-    return { failure: undefined, ...room };
-  } catch (error) {
-    const { code = '' } = error as NodeJS.ErrnoException;
-    const isFull = FULL.has(code) || (room.freeBytes === 0 && room.totalBytes > 0);
-    return { failure: isFull ? 'full' : FAILED.has(code) ? code : undefined, ...room };
+    if (process.platform === 'linux') return await open(directory, UNNAMED, 0o600);
+  } catch {
+    // A fault of the disk shows again below.
   }
+  const path = join(directory, `.probe-${randomUUID()}`);
+  const file = await open(path, 'wx', 0o600);
+  await unlink(path).catch(() => undefined);
+  return file;
 }
 
-/**
- * @returns a function that overwrites and syncs one block, which needs no commit of a journal. It never rejects: {@link testDisk} reports
- *   errors. Without unnamed files, it does nothing
- */
-export function blockSync(directory: string): () => Promise<void> {
-  let file: FileHandle | undefined;
-  const sync = async (): Promise<void> => {
-    file ??= await open(directory, UNNAMED, 0o600);
+/** A test allocates a block, which fails on a full disk. It also overwrites and syncs another, which needs no commit of a journal. */
+export class DiskTester {
+  readonly #directory: string;
+  #kept: FileHandle | undefined;
+  #room: Omit<DiskState, 'failure'> | undefined;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  readonly test: DiskTest = async () => {
+    // Side by side once the directory is known to exist, because each step costs a busy process a turn.
+    const steps =
+      this.#room === undefined
+        ? [this.#allocate().then(() => this.#sync())]
+        : [this.#allocate(), this.#sync()];
+    const failed = (await Promise.allSettled(steps)).find((result) => result.status === 'rejected');
+    if (failed !== undefined) await this.close();
+    const code = failed && ((failed.reason as NodeJS.ErrnoException).code ?? 'EIO');
+    return this.#room && { failure: FULL.has(code ?? '') ? 'full' : code, ...this.#room };
+  };
+
+  async close(): Promise<void> {
+    await this.#kept?.close().catch(() => undefined);
+    this.#kept = undefined;
+  }
+
+  async #allocate(): Promise<void> {
+    const { bavail, blocks, bsize } = await statfs(this.#directory);
+    this.#room = { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+    const file = await openUnnamed(this.#directory);
+    await file.write(BLOCK).finally(() => file.close());
+  }
+
+  async #sync(): Promise<void> {
+    const file = (this.#kept ??= await openUnnamed(this.#directory));
     await file.write(BLOCK, 0, BLOCK.length, 0);
     await file.datasync();
-  };
-  return () => sync().catch(() => undefined);
+  }
 }

@@ -100,7 +100,7 @@ function bodyFrom(body: Body): RaftBody {
 }
 
 /** @param natsServer the NATS server that the sender is connected to */
-export function encodeRaftMessage(message: RaftMessage, natsServer = ''): Uint8Array {
+export function encodeRaftMessage(message: RaftMessage, natsServer = '', padding?: Uint8Array): Uint8Array {
   const { cluster, epoch, memberHash, from, to, term, incarnation, commandVersion, voter, body } = message;
   return pack(wire.RaftMessage, {
     cluster,
@@ -113,6 +113,7 @@ export function encodeRaftMessage(message: RaftMessage, natsServer = ''): Uint8A
     commandVersion,
     voter,
     natsServer,
+    padding,
     hasMembership: message.hasMembership === true,
     body: bodyTo(body),
   });

@@ -95,6 +95,21 @@ describe('a deployment', () => {
     expect(copies(SHARED)).toBeGreaterThanOrEqual(2);
   });
 
+  it('reaches a replica that was down as soon as it returns', async () => {
+    const away = world.replicas.find((replica) => replica !== world.leader());
+    assert(away !== undefined, 'there is a follower');
+    away.process?.kill();
+    store(
+      NEW,
+      world.replicas.filter((replica) => replica !== away),
+    );
+    await deploy('bank', keysOf(SHARED, NEW));
+    expect(copies(NEW)).toBe(2);
+    world.startReplica(away);
+    await pass(1_200);
+    expect(copies(NEW)).toBe(3);
+  });
+
   it('is refused if its parts are too large together', async () => {
     store(NEW, world.replicas, limits.artifactBytes);
     await expect(deploy('bank', keysOf(SHARED, NEW))).rejects.toMatchObject({ code: 'too-large' });

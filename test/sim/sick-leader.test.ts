@@ -1,6 +1,7 @@
 /** Leaders that are alive, with a disk or links that are much worse than a follower's. */
 import { describe, expect, it } from 'vitest';
 import { controlPlaneDefaults } from '../../src/control-plane/config.ts';
+import { digest } from '../../src/lib/ids.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { prng } from '../../src/lib/prng.ts';
 import { CallCluster } from './calls/cluster.ts';
@@ -12,6 +13,7 @@ const { electionTimeoutMs, heartbeatMs, tickMs } = controlPlaneDefaults;
 const SEED = 1;
 const HANDOVER_MS = 4_500;
 const HUNG_MS = 1e7;
+const NEW = digest('e'.repeat(64));
 
 interface Scene {
   readonly cluster: CallCluster;
@@ -76,6 +78,44 @@ describe('a leader hands over, and the event names it', () => {
     }),
   );
 
+  it('if its disk is full', () =>
+    play(async ({ cluster, a, termsAfter }) => {
+      await cluster.sleep(2 * HANDOVER_MS);
+      a.disk.drive.full = true;
+      expect(await termsAfter(HANDOVER_MS)).toBe(1);
+      expect(await handovers(cluster)).toEqual([expect.stringContaining(`the disk of ${a.id} on`)]);
+    }));
+
+  it('to the follower that has stored an artifact for which it has no room, also twice in a minute', () =>
+    play(async ({ cluster, a, b, c, termsAfter }) => {
+      for (const [full, sound] of [
+        [a, c],
+        [c, b],
+      ] as const) {
+        full.disk.artifacts.delete(NEW);
+        full.disk.artifactFault = 'no-room';
+        await expect(full.controlPlane?.uploadArtifact(content(), NEW)).rejects.toMatchObject({
+          code: 'io',
+          message: expect.stringMatching(`^${full.id} on .*the disk is full`),
+        });
+        sound.disk.artifacts.set(NEW, { digest: NEW, bytes: 1 });
+        const replicated = full.controlPlane?.replicateArtifact(NEW, sound.controlPlane?.self.http ?? '');
+        await expect(replicated).rejects.toMatchObject({ code: 'not-leader' });
+        await termsAfter(HANDOVER_MS);
+        expect(cluster.world.leader()?.id).toBe(sound.id);
+      }
+    }));
+
+  it('if no follower can fetch an artifact from it', () =>
+    play(async ({ cluster, a, termsAfter }) => {
+      a.disk.artifactFault = 'closed-port';
+      await expect(a.controlPlane?.uploadArtifact(content(), NEW)).rejects.toThrow(
+        new RegExp(`^${a.id} on .* cannot be sent`),
+      );
+      expect(await termsAfter(500)).toBe(1);
+      expect(await handovers(cluster)).toEqual([expect.stringMatching(`${a.id} on .* links`)]);
+    }));
+
   it.each([3, 5])('if its host loses packets, among %i replicas', (replicas) =>
     play(async ({ cluster, a, termsAfter }) => {
       losePackets(cluster, a);
@@ -92,6 +132,18 @@ describe('a leader hands over, and the event names it', () => {
       expect(await handovers(cluster)).toEqual([expect.stringMatching(`${a.id} on .* links`)]);
     }));
 });
+
+it('a leader whose large packets are lost is replaced before a deployment needs them', () =>
+  play(async ({ cluster, a, b, c, termsAfter }) => {
+    const { network } = cluster.world;
+    // TCP delivers nothing behind a packet that never arrives.
+    network.onMessage = (from, subject, { length }) => {
+      const to = [b, c].find(({ id }) => subject.endsWith(`.raft.${id}.${a.id}`));
+      if (to !== undefined && length > 9_000) network.cut(from, to.id);
+    };
+    await termsAfter(HANDOVER_MS);
+    expect([b.id, c.id]).toContain(cluster.world.leader()?.id);
+  }));
 
 it('a second handover waits for a minute, and the leader knows meanwhile that it is sick', () =>
   play(async ({ cluster, a, b, c, termsAfter }) => {
@@ -133,6 +185,10 @@ const HARMLESS: Record<string, (scene: Scene) => unknown> = {
   'all disks are slow': ({ a, b, c }) => syncIn(1_500, a, b, c),
   'the disk of a follower hangs': ({ b }) => syncIn(HUNG_MS, b),
   'no majority could store its votes': ({ a, b }) => syncIn(HUNG_MS, a, b),
+  'the followers have no room for an artifact': async ({ a, b, c }) => {
+    for (const { disk } of [b, c]) disk.artifactFault = 'no-room';
+    await a.controlPlane?.uploadArtifact(content(), NEW).catch(() => undefined);
+  },
   'a follower is dead': ({ b }) => b.process?.kill(),
   'a follower loses packets': ({ cluster, b }) => losePackets(cluster, b),
   'the link between the followers is broken': ({ cluster, b, c }) => cut(cluster, b, c),

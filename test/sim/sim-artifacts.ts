@@ -8,6 +8,12 @@ import type { Prng } from '../../src/lib/prng.ts';
 import type { SimProcess } from './process.ts';
 import type { SimDisk } from './sim-disk.ts';
 
+function store(disk: SimDisk, artifact: StoredArtifact): void {
+  const isFull = disk.drive.full || disk.artifactFault === 'no-room';
+  if (isFull && !disk.artifacts.has(artifact.digest)) throw new BatonError('io', 'the disk is full');
+  disk.artifacts.set(artifact.digest, artifact);
+}
+
 export class SimArtifactStore implements ArtifactStore {
   readonly #disk: SimDisk;
 
@@ -20,7 +26,7 @@ export class SimArtifactStore implements ArtifactStore {
     for await (const chunk of content) bytes += chunk.length;
     if (expected === undefined) throw new BatonError('invalid-argument', 'the simulator names its artifacts');
     const stored = { digest: expected, bytes };
-    this.#disk.artifacts.set(expected, stored);
+    store(this.#disk, stored);
     return stored;
   }
 
@@ -85,9 +91,11 @@ export class SimArtifactPeers implements ArtifactPeers {
     yield await Promise.resolve(new Uint8Array(1));
   }
 
-  async askToHold(replicaHttp: string, digest: Digest): Promise<void> {
+  async askToHold(replicaHttp: string, digest: Digest, sourceHttp = ''): Promise<void> {
     if (this.#delay !== undefined) await this.#delay();
-    this.#diskAt(replicaHttp).artifacts.set(digest, { digest, bytes: 1 });
+    if (this.#disks.get(sourceHttp)?.artifactFault === 'closed-port')
+      throw new BatonError('disconnected', 'no answer');
+    store(this.#diskAt(replicaHttp), { digest, bytes: 1 });
   }
 
   async askToReserve(replicaHttp: string, parts: readonly Digest[]): Promise<readonly Digest[]> {

@@ -47,6 +47,8 @@ export class SimDisk {
   log: DurableLog = BLANK;
   /** Asked for by the process before, and not known to be durable when it ended. */
   unsettled: SaveBatch[] = [];
+  /** Faults that no probe sees: there is room for the log only, or nobody can fetch from this replica. */
+  artifactFault: 'no-room' | 'closed-port' | undefined;
   /** Bytes have rotted since it was opened last. */
   isRotten = false;
   /** Hears of everything that becomes durable, and what was before. */
@@ -83,9 +85,10 @@ export class SimDisk {
 
 /** A sync of a sound drive takes a millisecond. */
 export function diskProbeOf({ drive }: SimDisk, process: SimProcess): TimedDiskProbe {
+  const state = () => ({ freeBytes: 0, totalBytes: 0, failure: drive.full ? 'full' : undefined });
   return new TimedDiskProbe(
     process.clock,
-    () => new Promise((end) => drive.after(process, drive.slowness, end)),
+    () => new Promise((end) => drive.after(process, drive.slowness, () => end(state()))),
   );
 }
 

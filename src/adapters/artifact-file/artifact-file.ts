@@ -61,13 +61,14 @@ export class FileArtifactStore implements ArtifactStore {
       this.#unsynced.delete(digest);
       return { digest, bytes };
     } catch (error) {
-      await rm(temporary, { force: true });
+      // On a read-only disk this fails too.
+      await rm(temporary, { force: true }).catch(() => undefined);
       if (error instanceof BatonError) throw error;
       // Another replica passes on the message alone.
-      const isFull = error instanceof Error && 'code' in error && error.code === 'ENOSPC';
-      throw new BatonError('io', `the artifact was not stored${isFull ? ': the disk is full' : ''}`, {
-        cause: error,
-      });
+      const { code, syscall } = error as NodeJS.ErrnoException;
+      const reason =
+        code === 'ENOSPC' ? ': the disk is full' : syscall ? `: ${syscall} failed with ${code}` : '';
+      throw new BatonError('io', `the artifact was not stored${reason}`, { cause: error });
     }
   }
 

@@ -1,5 +1,6 @@
-/** Times the syncs of a disk. The simulator runs it too, with its own clock and disk. */
+/** Times the tests of a disk. The simulator runs it too, with its own clock and disk. */
 import { limits } from '../../lib/limits.ts';
+import type { DiskState, DiskTest } from '../../os/disk.ts';
 import type { DiskProbe } from '../../ports/disk-probe.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 
@@ -9,26 +10,33 @@ const STEP_MS = 250;
 export class TimedDiskProbe implements DiskProbe {
   sinceMs: number = Number.POSITIVE_INFINITY;
   isSlow = false;
+  /** The result of the last test. */
+  state: DiskState | undefined;
   readonly #clock: Pick<Clock, 'now' | 'after'>;
-  readonly #sync: () => Promise<void>;
+  readonly #test: DiskTest;
+  #isRunning = false;
   #beganMs = Number.NEGATIVE_INFINITY;
   #waitedMs = 0;
   #timer: Timer | undefined;
 
-  /** @param sync never rejects */
-  constructor(clock: Pick<Clock, 'now' | 'after'>, sync: () => Promise<void>) {
+  constructor(clock: Pick<Clock, 'now' | 'after'>, test: DiskTest) {
     this.#clock = clock;
-    this.#sync = sync;
+    this.#test = test;
+  }
+
+  get hasFailed(): boolean {
+    return this.state?.failure !== undefined;
   }
 
   test(everyMs: number): void {
     const nowMs = this.#clock.now();
-    if (this.sinceMs <= nowMs || nowMs - this.#beganMs < everyMs) return;
-    this.sinceMs = nowMs;
+    if (this.#isRunning || nowMs - this.#beganMs < everyMs) return;
+    this.#isRunning = true;
+    this.sinceMs = Math.min(this.sinceMs, nowMs);
     this.#beganMs = nowMs;
     this.#waitedMs = 0;
     this.#wait();
-    void this.#sync().then(() => this.#end());
+    void this.#test().then((state) => this.#end(state));
   }
 
   #wait(): void {
@@ -39,9 +47,11 @@ export class TimedDiskProbe implements DiskProbe {
     });
   }
 
-  #end(): void {
+  #end(state: DiskState | undefined): void {
     this.#timer?.cancel();
-    this.sinceMs = Number.POSITIVE_INFINITY;
+    this.#isRunning = false;
+    this.state = state;
+    if (!this.hasFailed) this.sinceMs = Number.POSITIVE_INFINITY;
     this.isSlow = this.#waitedMs >= limits.slowDiskMs;
     // A recovery shows at once.
     if (this.isSlow) this.test(0);

@@ -5,7 +5,7 @@ import { earliest } from '../../core/model/process-info.ts';
 import { reaches } from '../../core/model/token.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { replicaId } from '../../lib/ids.ts';
-import { holdsWithin } from '../../lib/waiting.ts';
+import { holdsWithin, within } from '../../lib/waiting.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { certificateView, earliestInCluster } from '../resources/certificate-views.ts';
 import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluster-views.ts';
@@ -20,6 +20,7 @@ import type { MemberView } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody } from './http-input.ts';
 
+const SILENT_REPLICA_MS = 100;
 const RETRY_MS = 20;
 
 export const getStatus: Call<'getStatus'> = {
@@ -43,9 +44,11 @@ export const getStatus: Call<'getStatus'> = {
     const leads = backend.leader().kind === 'self';
     const [queue, replicas] = await Promise.all([
       leads ? backend.calls.status() : undefined,
-      Promise.all(backend.members.map((member) => replicaAt(member, context))).then((all) =>
-        context.replicaCertificates.complete(all),
-      ),
+      Promise.all(
+        backend.members.map((member) =>
+          replicaAt(member, context, request.brief === true && leads && !raft.reachable.includes(member.id)),
+        ),
+      ).then((all) => context.replicaCertificates.complete(all)),
     ]);
     const term = leads ? backend.term() : undefined;
     const others = leads
@@ -206,8 +209,11 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
 }
 
 /** A learner's own log may lack its addition or its promotion, so this replica's membership decides. */
-async function replicaAt(member: MemberView, context: CallContext): Promise<api.Replica> {
-  const reported = await reportOf(member, context);
+/** @param isSilent it does not respond to Raft. Deployments read the brief status, and must not wait for such a replica */
+async function replicaAt(member: MemberView, context: CallContext, isSilent: boolean): Promise<api.Replica> {
+  const report = reportOf(member, context);
+  const reported =
+    (await (isSilent ? within(context.clock, SILENT_REPLICA_MS, report) : report)) ?? unreachable(member);
   const learner = member.isLearner === true;
   const isPromoted = reported.learner && !context.backend.raft().nonVoters.includes(member.id);
   const voter = !learner && (reported.voter || isPromoted);
@@ -220,9 +226,12 @@ async function reportOf(member: MemberView, context: CallContext): Promise<api.R
     return await context.callReplica(member, 'getReplica', {});
   } catch (error) {
     if (!isBatonError(error)) throw error;
-    const { id, grpc, http } = member;
-    return { ...api.Replica.decode(new Uint8Array()), id, role: 'unreachable', voter: true, grpc, http };
+    return unreachable(member);
   }
+}
+
+function unreachable({ id, grpc, http }: MemberView): api.Replica {
+  return { ...api.Replica.decode(new Uint8Array()), id, role: 'unreachable', voter: true, grpc, http };
 }
 
 async function functionScales({ backend, by }: CallContext): Promise<api.FunctionScale[]> {

@@ -182,9 +182,19 @@ export class ApiClient {
   async upload(bytes: Uploaded, digest: string, onSent?: (bytes: number) => void): Promise<api.Artifact> {
     const timeoutMs = this.#timeoutMs + bytes.length / SLOWEST_BYTES_PER_MS;
     const sendingMs = bytes.length / SLOWEST_UPLINK_BYTES_PER_MS;
-    return this.#withRetries(timeoutMs, (channel, leftMs) =>
-      channel.upload(bytes, digest, leftMs + sendingMs, onSent),
-    );
+    for (let failures = 0; ; failures++) {
+      let used: GrpcChannel | undefined;
+      try {
+        return await this.#withRetries(timeoutMs, (channel, leftMs) => {
+          used = channel;
+          return channel.upload(bytes, digest, leftMs + sendingMs, onSent);
+        });
+      } catch (error) {
+        // That replica cannot store the artifact or pass it on, but the others may.
+        if (!isBatonError(error, 'io') || failures + 1 >= this.#channels.length) throw error;
+        if (used === this.#channel()) this.#preferred++;
+      }
+    }
   }
 
   /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong; `unsupported` if a replica is too old for it */

@@ -3,8 +3,7 @@ import { hostname } from 'node:os';
 import { backgroundClock, systemClock } from '../../adapters/system/clock.ts';
 import { TimedDiskProbe } from '../../adapters/system/disk-probe.ts';
 import { NO_DISK_USE, type Condition, type Fault, type StoredBytes } from '../../core/model/condition.ts';
-import { blockSync, testDisk, type DiskState } from '../../os/disk.ts';
-import type { DiskProbe } from '../../ports/disk-probe.ts';
+import { DiskTester } from '../../os/disk.ts';
 
 const TEST_MS = 3_000;
 const MEASURE_MS = 30_000;
@@ -13,37 +12,28 @@ const MIB = 1_048_576;
 /** A disk is almost full below both. */
 const LOW = { bytes: 256 * MIB, share: 0.05 } as const;
 
-function faultOf(place: string, { failure, freeBytes, totalBytes }: DiskState): Fault | undefined {
-  if (failure === 'full') return { kind: 'disk-full', subject: '', place, detail: '' };
-  if (failure !== undefined) return { kind: 'disk-failed', subject: '', place, detail: failure };
-  if (freeBytes >= Math.min(LOW.bytes, totalBytes * LOW.share)) return undefined;
-  return { kind: 'disk-low', subject: '', place, detail: `${Math.floor(freeBytes / MIB)} MiB free` };
-}
-
-/** Tests the speed of the disk until the process exits. */
-export function probeDisk(directory: string): DiskProbe {
-  const probe = new TimedDiskProbe({ ...systemClock, ...backgroundClock }, blockSync(directory));
+/** Tests the disk until the process exits. */
+export function probeDisk(directory: string): TimedDiskProbe {
+  const probe = new TimedDiskProbe({ ...systemClock, ...backgroundClock }, new DiskTester(directory).test);
+  probe.test(0);
   setInterval(() => probe.test(TEST_MS / 2), TEST_MS).unref();
   return probe;
 }
 
 /** A disk has one fault, the worst. */
-function worstFault(place: string, tested: Fault | undefined, probe: DiskProbe | undefined): Fault[] {
-  if (probe?.isSlow !== true || (tested !== undefined && tested.kind !== 'disk-low'))
-    return tested ? [tested] : [];
-  return [
-    systemClock.now() - probe.sinceMs >= HUNG_MS
-      ? hungDisk(place)
-      : { kind: 'slow-disk', subject: '', place, detail: '' },
-  ];
-}
-
-function hungDisk(place: string): Fault {
-  return { kind: 'disk-failed', subject: '', place, detail: 'no response' };
+function worstFault(place: string, { state, isSlow, sinceMs }: TimedDiskProbe): Fault[] {
+  const fault = (kind: Fault['kind'], detail = ''): Fault[] => [{ kind, subject: '', place, detail }];
+  if (state?.failure === 'full') return fault('disk-full');
+  if (state?.failure !== undefined) return fault('disk-failed', state.failure);
+  if (isSlow)
+    return systemClock.now() - sinceMs >= HUNG_MS ? fault('disk-failed', 'no response') : fault('slow-disk');
+  if (state === undefined || state.freeBytes >= Math.min(LOW.bytes, state.totalBytes * LOW.share)) return [];
+  return fault('disk-low', `${Math.floor(state.freeBytes / MIB)} MiB free`);
 }
 
 interface Sources {
-  readonly probe?: DiskProbe;
+  /** Of a process that also uses it for other purposes. */
+  readonly probe?: TimedDiskProbe;
   /** Of a worker. */
   readonly listener?: string | undefined;
   /** Its further faults. */
@@ -53,32 +43,25 @@ interface Sources {
 
 /** Tests the disk until the process exits. */
 export function watchCondition(directory: string, sources: Sources = {}): () => Condition {
-  const { listener = '', faults = () => [], stored, probe } = sources;
+  const { listener = '', faults = () => [], stored, probe = probeDisk(directory) } = sources;
   const host = hostname();
-  let fault: Fault | undefined;
-  let disk: DiskState | undefined;
   let bytes: Partial<StoredBytes> | undefined;
-  const test = async (): Promise<void> => {
-    const hung = backgroundClock.after(HUNG_MS, () => {
-      fault = hungDisk(directory);
-    });
-    disk = await testDisk(directory);
-    hung.cancel();
-    fault = disk && faultOf(directory, disk);
-    backgroundClock.after(TEST_MS, () => void test());
-  };
   const measure = async (): Promise<void> => {
     bytes = await stored?.().catch(() => undefined);
     backgroundClock.after(MEASURE_MS, () => void measure());
   };
-  void test();
   if (stored !== undefined) void measure();
   return () => ({
     host,
     wallMs: Date.now(),
     listener,
-    faults: [...worstFault(directory, fault, probe), ...faults()],
-    disk: disk &&
-      bytes && { totalBytes: disk.totalBytes, freeBytes: disk.freeBytes, ...NO_DISK_USE, ...bytes },
+    faults: [...worstFault(directory, probe), ...faults()],
+    disk: probe.state &&
+      bytes && {
+        totalBytes: probe.state.totalBytes,
+        freeBytes: probe.state.freeBytes,
+        ...NO_DISK_USE,
+        ...bytes,
+      },
   });
 }

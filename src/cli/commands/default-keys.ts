@@ -17,7 +17,9 @@ export async function withUsableDefaults(
   const current = await currentFunction(client, name);
   // The leader accepts a key that the function has already.
   const isStored = current?.spec?.bufferBodyMib !== undefined;
-  const obstacle = isStored ? undefined : obstacleTo('bufferedBodies', await client.call('getStatus', {}));
+  const obstacle = isStored
+    ? undefined
+    : obstacleTo('bufferedBodies', await client.call('getStatus', { brief: true }));
   if (obstacle === undefined) {
     if (current !== undefined && !isStored)
       tellNotices(context, name, [

@@ -17,6 +17,8 @@ import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { Timer } from '../../ports/system.ts';
 import { ArtifactConfirmations, type ConfirmationLimits } from './confirmations.ts';
+import { notStored, tooFew, type Failure } from './failures.ts';
+import { MissedArtifacts, type MissedView } from './missed.ts';
 import { ArtifactSweeper, type SweeperOptions, type SweeperPorts, type SweeperView } from './sweeper.ts';
 
 export interface Member {
@@ -33,9 +35,11 @@ export interface ArtifactsOptions extends SweeperOptions {
   readonly confirmations: ConfirmationLimits;
 }
 
-export interface ArtifactsView extends SweeperView {
+export interface ArtifactsView extends SweeperView, MissedView {
   readonly term: () => number;
   readonly members: () => readonly Member[];
+  /** Raft has had no message from it lately. */
+  readonly isSilent?: (id: ReplicaId) => boolean;
   /** A hint, if this replica is the likely cause of the others' silence. */
   readonly ownFault?: () => string | undefined;
   /** The sets of voters of which each needs a majority (AR4). */
@@ -51,19 +55,17 @@ const SLOWEST_BYTES_PER_MS = 1_000;
 /** Digests named in one log line. */
 const MAX_NAMED = 100;
 const WATCH_EVERY_MS = 2_000;
-
-interface Failure {
-  readonly member: Member;
-  readonly error: unknown;
-}
+const FETCH_EVERY_MS = 500;
+/** After a majority has responded. Another response may save the client an upload. */
+const STRAGGLER_MS = 100;
 
 export class Artifacts {
   readonly #options: ArtifactsOptions;
   readonly #ports: ArtifactsPorts;
   readonly #view: ArtifactsView;
   readonly #confirmations: ArtifactConfirmations;
-  /** One pull per digest at a time, shared by all who ask for it. */
-  readonly #pulls = new Map<Digest, Promise<void>>();
+  /** By digest and source, so that nobody waits for a pull from a replica that has gone silent. */
+  readonly #pulls = new Map<string, Promise<void>>();
   readonly #sweeper: ArtifactSweeper;
   readonly #timers = new Set<Timer>();
   #isStopped = false;
@@ -86,7 +88,9 @@ export class Artifacts {
 
   start(): void {
     this.#repeat(WATCH_EVERY_MS, () => this.#sweeper.watch());
-    // A majority holds each named artifact. This replica may not belong to it, or its copy was damaged.
+    const missed = new MissedArtifacts(this.#ports.clock, this.#view, (digests) => this.holdAll(digests));
+    this.#repeat(FETCH_EVERY_MS, () => missed.fetch());
+    // A copy may have been damaged or deleted.
     this.#repeat(this.#options.sweepEveryMs, async () => this.holdAll(await this.#sweeper.sweep()));
   }
 
@@ -148,7 +152,7 @@ export class Artifacts {
   }
 
   /**
-   * On the leader: reserves the parts with one request to each member. A member that fails, or does not know the request, holds none.
+   * On the leader: reserves the parts with one request to each member. A member that fails, is late or does not know the request, holds none.
    * @returns those that are not known to be on this replica and on a majority
    */
   async reserveOnMajority(parts: readonly Digest[]): Promise<readonly Digest[]> {
@@ -159,18 +163,28 @@ export class Artifacts {
     const held = new Map([[self.id, new Set(own)]]);
     const isSafe = (part: Digest): boolean => this.#isMajority((id) => held.get(id)?.has(part) === true);
     const others = this.#view.members().filter(({ id }) => id !== self.id);
+    const responded = new Set([self.id]);
+    let timer: Timer | undefined;
     await new Promise<void>((resolve) => {
       const proceed = (): void => {
         if (held.size > others.length || own.every(isSafe)) resolve();
+        else if (this.#isMajority((id) => responded.has(id)))
+          timer ??= this.#ports.clock.after(STRAGGLER_MS, resolve);
       };
       for (const { id, http } of others)
         void this.#ports.peers
           .askToReserve(http, parts)
-          .catch(() => [])
-          .then((theirs) => held.set(id, new Set(theirs)))
+          .then(
+            (theirs) => {
+              responded.add(id);
+              return held.set(id, new Set(theirs));
+            },
+            () => held.set(id, new Set()),
+          )
           .then(proceed);
       proceed();
     });
+    timer?.cancel();
     const safe = new Set(own.filter(isSafe));
     for (const part of safe) this.#confirmations.add(part, term, askedMs);
     return parts.filter((part) => !safe.has(part));
@@ -193,12 +207,13 @@ export class Artifacts {
   async hold(digest: Digest, sourceHttp: string, isLast = true): Promise<void> {
     this.#sweeper.onRequested(digest);
     if (this.#ports.store.has(digest)) return;
-    const running = this.#pulls.get(digest);
+    const key = `${digest} ${sourceHttp}`;
+    const running = this.#pulls.get(key);
     if (running !== undefined) return running;
     const pull = this.put(this.#ports.peers.fetch(sourceHttp, digest, isLast), digest)
       .then(() => undefined)
-      .finally(() => this.#pulls.delete(digest));
-    this.#pulls.set(digest, pull);
+      .finally(() => this.#pulls.delete(key));
+    this.#pulls.set(key, pull);
     return pull;
   }
 
@@ -210,12 +225,13 @@ export class Artifacts {
     const missing: Digest[] = [];
     const lost: Digest[] = [];
     for (const digest of digests) {
+      if (this.#ports.store.has(digest)) continue;
       const failed = await this.#holdFromAny(digest);
       if (this.#ports.store.has(digest)) continue;
       const isLost = failed.every(({ error }) => isBatonError(error, 'not-found'));
       (isLost ? lost : missing).push(digest);
     }
-    this.#reportLost(lost);
+    if (lost.length > 0) this.#reportLost(lost);
     return missing;
   }
 
@@ -236,7 +252,8 @@ export class Artifacts {
   /** Asks the members one after the other until one provides it. @returns the failures */
   async #holdFromAny(digest: Digest): Promise<readonly Failure[]> {
     const failed: Failure[] = [];
-    const rank = ({ id }: Member): number => Number(this.#failing.has(id));
+    const rank = ({ id }: Member): number =>
+      2 * Number(this.#failing.has(id)) + Number(this.#view.isSilent?.(id) === true);
     for (const member of this.#voters().toSorted((a, b) => rank(a) - rank(b))) {
       if (this.#ports.store.has(digest)) break;
       if (member.id === this.#options.self.id) continue;
@@ -349,39 +366,4 @@ export class Artifacts {
 /** What an artifact of this size takes at most between replicas, beside the time that any takes. */
 export function transferMs(bytes: number): number {
   return bytes / SLOWEST_BYTES_PER_MS;
-}
-
-function notStored(digest: Digest, failed: readonly Failure[], members: number): BatonError {
-  const unclear = failed.filter(({ error }) => !isBatonError(error, 'not-found'));
-  // This replica does not have it either; members that did not answer may.
-  if (2 * (members - unclear.length) <= members) return tooFew(unclear);
-  return unknownArtifact(digest);
-}
-
-export function unknownArtifact(digest: Digest): BatonError {
-  return new BatonError('not-found', `artifact ${digest} is not stored`, {
-    fields: { path: 'artifact' },
-    hint: 'upload it first, with the same token; unused artifacts are deleted after an hour',
-  });
-}
-
-function tooFew(failed: readonly Failure[], ownFault?: string): BatonError {
-  const isSilent = ({ error }: Failure): boolean =>
-    isBatonError(error, 'disconnected') || isBatonError(error, 'timeout');
-  const missing = failed.filter(isSilent).map(({ member }) => member.id);
-  const refused = failed.filter((failure) => !isSilent(failure));
-  const why = refused.map(({ member, error }) => `${member.id} returned "${explain(error)}"`);
-  if (missing.length > 0) why.push(`no response from ${missing.join(', ')}`);
-  return new BatonError(
-    'no-quorum',
-    `the artifact was not stored on a majority of replicas: ${why.join('; ')}`,
-    {
-      fields: { missing },
-      hint:
-        refused.length === 0
-          ? (ownFault ?? 'start the missing replicas (see baton status) and deploy again')
-          : "fix these errors (see the replicas' logs) and deploy again",
-      cause: failed[0]?.error,
-    },
-  );
 }

@@ -13,7 +13,8 @@ import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Replica } from '../replica.ts';
-import { unknownArtifact, type Artifacts } from './artifacts.ts';
+import type { Artifacts } from './artifacts.ts';
+import { unknownArtifact } from './failures.ts';
 
 /** For a new leader to learn the versions of its workers. A silent one must not delay deployments. */
 const WORKERS_KNOWN_MS = 500;

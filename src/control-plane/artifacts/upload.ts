@@ -44,7 +44,7 @@ export async function replicateByLeader(
   await until(clock, attempt, { everyMs: RETRY_MS, timeoutMs });
 }
 
-/** Sends uploads away from a hung disk: clients repeat them at their next replica after `not-leader`. */
+/** Sends uploads away from a hung or full disk: clients repeat them at their next replica after `not-leader`. */
 export class UploadDiversion {
   readonly #clock: Clock;
   readonly #sickness: () => string | undefined;

@@ -26,6 +26,7 @@ import type {
   RaftMessage,
   RaftStatus,
   Ready,
+  Sickness,
   Snapshot,
 } from '../../core/raft/types.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
@@ -46,6 +47,7 @@ import type { HintSource } from '../monitoring/failover-timeline.ts';
 import { LeaderDetector } from './leader-detector.ts';
 import { addressOf, Members } from '../membership/members.ts';
 import { openReplica } from './open-replica.ts';
+import { Padding } from './padding.ts';
 import { refusal } from './proposal-errors.ts';
 import { RaftWaiters } from './raft-waiters.ts';
 import { RaftWarnings } from './raft-warnings.ts';
@@ -80,6 +82,7 @@ export class RaftDriver {
   #state = new MetadataState();
   #lastAppliedTerm = 0;
   readonly #waiters = new RaftWaiters();
+  readonly #padding = new Padding();
   readonly #warnings: RaftWarnings;
   readonly #members: Members;
   /** Workers and data planes that have made this replica skip a term. */
@@ -207,15 +210,15 @@ export class RaftDriver {
   }
 
   #send(message: RaftMessage): void {
-    const { subject, payload } = this.#encode(message);
+    const { subject, payload } = this.#encode(message, this.#padding.of(message, this.#ports.clock.now()));
     this.#ports.raftBus.publish(subject, payload);
     this.#ports.keepAlive?.postpone();
   }
 
-  #encode(message: RaftMessage): KeepAliveMessage {
+  #encode(message: RaftMessage, padding?: Uint8Array): KeepAliveMessage {
     return {
       subject: this.#peers.get(message.to) ?? this.#subjects.raft(message.to, message.from),
-      payload: encodeRaftMessage(message, this.#ports.raftBus.status().server),
+      payload: encodeRaftMessage(message, this.#ports.raftBus.status().server, padding),
     };
   }
 
@@ -363,6 +366,13 @@ export class RaftDriver {
     const begun = this.#raft.transferLeadership(to);
     this.#loop.raft(() => undefined);
     return begun;
+  }
+
+  /** As {@link Raft.failedWork}. */
+  failedWork(cause: Sickness, better: readonly ReplicaId[]): boolean {
+    const isHandingOver = this.#raft.failedWork(cause, better);
+    this.#loop.raft(() => undefined);
+    return isHandingOver;
   }
 
   /** Once per sender and process: a log is only replaced between two processes, and a faulty sender must not keep deposing leaders. */

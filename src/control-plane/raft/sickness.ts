@@ -4,11 +4,16 @@ import { hostAndPort } from '../../lib/host-port.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { RaftDriver } from './raft-driver.ts';
 
-export function describeSickness({ members }: RaftDriver, replica: ReplicaId, cause: Sickness): string {
+/** As "r1 on 10.0.0.1". */
+export function placeOf({ members }: RaftDriver, replica: ReplicaId): string {
   const address = members.find(({ id }) => id === replica)?.grpc;
-  const place = address === undefined ? replica : `${replica} on ${hostAndPort(address).host}`;
+  return address === undefined ? replica : `${replica} on ${hostAndPort(address).host}`;
+}
+
+export function describeSickness(raft: RaftDriver, replica: ReplicaId, cause: Sickness): string {
+  const place = placeOf(raft, replica);
   return cause === 'disk'
-    ? `the disk of ${place} is slow or hangs`
+    ? `the disk of ${place} is slow, full or failing`
     : `${place} has slow or broken links to other replicas`;
 }
 

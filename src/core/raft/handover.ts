@@ -3,7 +3,8 @@
  *
  *   SL1  like is compared with like: the two disks, and the two links to a third replica. A fault that both have moves nothing;
  *   SL2  the follower is not much worse in any of these, and a majority has sound disks to store its votes;
- *   SL3  the cluster has at most one such handover in `limits.handoverPauseMs`.
+ *   SL3  the cluster has at most one such handover in `limits.handoverPauseMs`;
+ *   SL4  failed work needs no survey. SL3 does not delay the handover to a follower that has stored what the leader could not.
  */
 import type { ReplicaId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -80,11 +81,30 @@ export function onPong(s: RaftState, from: ReplicaId, pong: Pong): void {
   const cause = diagnose(s, from, pong, sentMs);
   if (cause === undefined) return;
   s.diagnosis = { cause, atMs: s.nowMs };
-  const isTooSoon = isPausing(s) || pong.isPausing || s.nowMs - (s.handover?.atMs ?? -Infinity) < RETRY_MS;
-  if (isTooSoon || !couldTakeOver(s, follower, pong)) return;
+  if (!isPausing(s) && !pong.isPausing && couldTakeOver(s, follower, pong)) handOver(s, from, cause);
+}
+
+/** SL4. @returns whether a transfer is in progress */
+export function onFailedWork(s: RaftState, cause: Sickness, better: readonly ReplicaId[]): boolean {
+  if (s.role !== 'leader' || s.otherVoters.length < s.quorum) return false;
+  const follower = s.otherVoters.find(
+    ({ id, voter, match, lastHeardMs }) =>
+      better.includes(id) &&
+      voter &&
+      match >= s.log.commit &&
+      s.nowMs - lastHeardMs < s.config.electionTimeoutMs,
+  );
+  if (follower === undefined) return false;
+  s.diagnosis = { cause, atMs: s.nowMs };
+  if (cause === 'disk' || !isPausing(s)) handOver(s, follower.id, cause);
+  return s.transfer !== undefined;
+}
+
+function handOver(s: RaftState, to: ReplicaId, cause: Sickness): void {
+  if (s.transfer !== undefined || s.nowMs - (s.handover?.atMs ?? -Infinity) < RETRY_MS) return;
   s.handover = { cause, from: s.id, term: s.term, atMs: s.nowMs };
   for (const { id } of s.otherVoters) s.send(id, { kind: 'handover', cause });
-  beginTransfer(s, from);
+  beginTransfer(s, to);
 }
 
 /** Of a leader that has not handed over yet. */
@@ -125,7 +145,6 @@ function couldTakeOver(s: RaftState, follower: Peer, pong: Pong): boolean {
   const ownDisk = survey.promptMs(DISK, nowMs) > WINDOW_MS / 2 ? 1 : 0;
   const otherDisks = s.otherVoters.filter(({ soundDiskMs }) => nowMs - soundDiskMs < FRESH_MS).length;
   return (
-    s.transfer === undefined &&
     follower.match >= s.log.commit &&
     ownDisk + otherDisks >= s.quorum &&
     isNoWorse(DISK) &&

@@ -17,7 +17,7 @@ import {
   tickElection,
 } from './election.ts';
 import { beginTransfer, flushLeader } from './feeding.ts';
-import { onPing, onPong, sicknessOf, tickSurvey, watchDisk } from './handover.ts';
+import { onFailedWork, onPing, onPong, sicknessOf, tickSurvey, watchDisk } from './handover.ts';
 import { keepAlives } from './keep-alive.ts';
 import type { Address, Membership, MembershipChange } from './membership.ts';
 import type { Peer } from './progress.ts';
@@ -47,6 +47,7 @@ import type {
   RaftRole,
   RaftStatus,
   Ready,
+  Sickness,
   Snapshot,
 } from './types.ts';
 
@@ -197,11 +198,16 @@ export class Raft {
 
   /**
    * Call it in each turn; without it, a sick leader stays.
-   * @param sinceMs when the running test of the disk began; Infinity: none is running
+   * @param sinceMs since when a test of the disk has been without success; Infinity: none is
    * @returns the wanted interval between tests
    */
   watchDisk(sinceMs: number, nowMs: number): number {
     return watchDisk(this.#s, sinceMs, nowMs);
+  }
+
+  /** The leader has failed at work that these replicas can do. @returns whether it is handing over */
+  failedWork(cause: Sickness, better: readonly ReplicaId[]): boolean {
+    return onFailedWork(this.#s, cause, better);
   }
 
   /** Another leader has used `term`, which the log does not show. A leader steps down, so that the next one has a higher term. */

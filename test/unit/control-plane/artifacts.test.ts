@@ -31,6 +31,8 @@ let directory: string;
 let clock: ManualClock;
 let replicas: Map<string, Replica>;
 let down: Set<string>;
+/** It neither responds nor refuses. */
+let silent: string | undefined;
 /** Members asked to hold something, in order. */
 let asked: string[];
 let named: Set<Digest>;
@@ -47,14 +49,17 @@ const logger: Logger = {
   error: (fields, message) => void logged.push({ fields, message }),
 };
 
+const never = (): Promise<never> => new Promise(() => undefined);
+
 const peers: ArtifactPeers = {
-  fetch: (from, id) => reach(from).artifacts.read(id),
+  fetch: (from, id) =>
+    from === silent ? { [Symbol.asyncIterator]: () => ({ next: never }) } : reach(from).artifacts.read(id),
   async askToHold(to, id, source) {
     asked.push(to);
     await Promise.resolve();
     await reach(to).artifacts.hold(id, source);
   },
-  askToReserve: async (to, parts) => reach(to).artifacts.reserve(parts),
+  askToReserve: async (to, parts) => (to === silent ? never() : reach(to).artifacts.reserve(parts)),
   list: async (of) => reach(of).artifacts.list(),
   askToReplicate: (to, id, source) => reach(to).artifacts.replicate(id, source),
 };
@@ -81,6 +86,7 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'baton-artifacts-'));
   clock = new ManualClock();
   down = new Set();
+  silent = undefined;
   asked = [];
   named = new Set();
   term = 1;
@@ -124,6 +130,24 @@ afterEach(() => {
 });
 
 const noQuorum = expect.objectContaining({ code: 'no-quorum' }) as Error;
+
+it('reports a part as missing without waiting for a silent third replica', async () => {
+  silent = 'http://r3';
+  await uploadTo('http://r1');
+  const missing = leader().artifacts.reserveOnMajority([ARTIFACT]);
+  await new Promise(setImmediate);
+  clock.advance(100);
+  expect(await missing).toEqual([ARTIFACT]);
+});
+
+it('copies an artifact to a replica that is still fetching it from a silent one', async () => {
+  silent = 'http://r3';
+  down.add(silent);
+  void reach('http://r2').artifacts.hold(ARTIFACT, silent);
+  await uploadTo('http://r1');
+  await leader().artifacts.replicate(ARTIFACT, 'http://r1');
+  expect(holders(ARTIFACT)).toEqual(['http://r1', 'http://r2']);
+});
 
 it('refuses what a failed upload left on the leader alone, and brings it to a majority once there is one', async () => {
   down = new Set(['http://r2', 'http://r3']);
@@ -337,7 +361,7 @@ it('tells a member that refuses from one that is silent, and logs the refusal wh
 async function pass(ms: number, stepMs = 10 * MINUTE_MS): Promise<void> {
   for (let left = ms; left > 0; left -= stepMs) {
     clock.advance(stepMs);
-    await expect.poll(() => clock.timers, { interval: 1 }).toBe(2 * members.length);
+    await expect.poll(() => clock.timers, { interval: 1 }).toBe(3 * members.length);
   }
 }
 

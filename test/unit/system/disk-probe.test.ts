@@ -1,7 +1,11 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmdirSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { TimedDiskProbe } from '../../../src/adapters/system/disk-probe.ts';
 import { InfoSchedule, type ProcessInfo } from '../../../src/core/model/process-info.ts';
 import { limits } from '../../../src/lib/limits.ts';
+import { DiskTester, type DiskState } from '../../../src/os/disk.ts';
 import { SimProcess } from '../../sim/process.ts';
 import { Scheduler } from '../../sim/scheduler.ts';
 
@@ -9,12 +13,12 @@ import { Scheduler } from '../../sim/scheduler.ts';
 function hungDisk(): {
   probe: TimedDiskProbe;
   process: SimProcess;
-  syncs: (() => void)[];
+  syncs: ((state?: DiskState) => void)[];
   wait: (ms: number) => Promise<unknown>;
 } {
   const scheduler = new Scheduler();
   const process = new SimProcess('w1', scheduler);
-  const syncs: (() => void)[] = [];
+  const syncs: ((state?: DiskState) => void)[] = [];
   const probe = new TimedDiskProbe(process.clock, () => new Promise((end) => void syncs.push(end)));
   probe.test(0);
   return { probe, process, syncs, wait: (ms) => scheduler.runUntil(scheduler.nowMs + ms, () => false) };
@@ -30,6 +34,29 @@ it('a hung disk has one test at a time, and is slow until a later one is quick',
     await wait(1);
     expect(probe.isSlow).toBe(isSlow);
   }
+});
+
+it('a test that fails at once counts as unfinished, until one succeeds', async () => {
+  const { probe, syncs, wait } = hungDisk();
+  const { sinceMs } = probe;
+  for (const failure of ['full', 'EROFS', undefined]) {
+    probe.test(0);
+    syncs.shift()?.({ failure, freeBytes: 0, totalBytes: 1 });
+    await wait(100);
+    expect([probe.hasFailed, probe.sinceMs]).toEqual(failure ? [true, sinceMs] : [false, Infinity]);
+  }
+});
+
+it('a directory fails its test once it is gone, but not before it was created', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'baton-disk-'));
+  const testDisk = new DiskTester(directory).test;
+  rmdirSync(directory);
+  expect(await testDisk()).toBeUndefined();
+  mkdirSync(directory);
+  expect(await testDisk()).toMatchObject({ failure: undefined });
+  expect(readdirSync(directory)).toEqual([]);
+  rmdirSync(directory);
+  expect(await testDisk()).toMatchObject({ failure: 'ENOENT' });
 });
 
 it('a pause of the process does not make its disk slow', async () => {

@@ -153,6 +153,8 @@ export interface RaftMessage {
   readonly natsServer: string;
   /** The sender's log has a membership entry. */
   readonly hasMembership: boolean;
+  /** Ignored. It makes some messages larger than a packet. */
+  readonly padding?: Uint8Array | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1449,6 +1451,7 @@ function createBaseRaftMessage(): RaftMessage {
     body: undefined,
     natsServer: "",
     hasMembership: false,
+    padding: undefined,
     _unknownFields: {},
   };
 }
@@ -1528,6 +1531,9 @@ export const RaftMessage: MessageFns<RaftMessage> = {
     }
     if (message.hasMembership !== false) {
       writer.uint32(2400).bool(message.hasMembership);
+    }
+    if (message.padding !== undefined) {
+      writer.uint32(194).bytes(message.padding);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1743,6 +1749,14 @@ export const RaftMessage: MessageFns<RaftMessage> = {
             }
 
             message.hasMembership = reader.bool();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.padding = reader.bytes();
             continue;
           }
         }

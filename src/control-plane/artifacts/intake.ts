@@ -1,0 +1,107 @@
+/**
+ * A replica's part in an upload. Two sound replicas complete it, whichever the third is:
+ *
+ *   UP1  a fault of the receiving replica is an `io` error that names it, and the client then tries its next replica;
+ *   UP2  a leader hands over if it cannot store an artifact that a follower has stored, or if no follower can fetch one from it.
+ */
+import type { LeaderView, MemberView } from '../../api/server/backend.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import type { Digest, ReplicaId } from '../../lib/ids.ts';
+import type { StoredArtifact } from '../../ports/artifact-store.ts';
+import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
+import { describeSickness, placeOf } from '../raft/sickness.ts';
+import type { Replica } from '../replica.ts';
+import { transferMs, type Artifacts } from './artifacts.ts';
+import { replicateByLeader, UploadDiversion } from './upload.ts';
+
+export const ARTIFACT_TIMEOUT_MS = 30_000;
+
+interface UploadParts {
+  readonly self: MemberView;
+  readonly replica: Replica;
+  readonly artifacts: Artifacts;
+  readonly leader: () => LeaderView;
+  readonly noLeader: () => BatonError;
+}
+
+export class ArtifactIntake {
+  readonly #config: ControlPlaneConfig;
+  readonly #ports: ControlPlanePorts;
+  readonly #parts: UploadParts;
+  readonly #diversion: UploadDiversion;
+
+  constructor(config: ControlPlaneConfig, ports: ControlPlanePorts, parts: UploadParts) {
+    this.#config = config;
+    this.#ports = ports;
+    this.#parts = parts;
+    this.#diversion = new UploadDiversion(ports.clock, () => this.#sickDisk());
+  }
+
+  async upload(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact> {
+    const { clock, peers } = this.#ports;
+    const { self, artifacts, leader, noLeader } = this.#parts;
+    const stored = await this.#diversion
+      .store(expected, () => artifacts.put(content, expected))
+      .catch((error: unknown) => {
+        throw isBatonError(error, 'io') ? this.#ownFault(error.message) : error;
+      });
+    // The leader fetches it, and then another replica does.
+    const timeoutMs = ARTIFACT_TIMEOUT_MS + 2 * transferMs(stored.bytes);
+    await replicateByLeader(clock, this.#config.commitTimeoutMs, {
+      leader,
+      noLeader,
+      replicate: () => this.replicate(stored.digest, self.http),
+      ask: ({ http }) => peers.askToReplicate(http, stored.digest, self.http, timeoutMs),
+    }).catch((error: unknown) => {
+      throw isBatonError(error, 'timeout')
+        ? this.#ownFault(`the artifact did not reach the leader: ${error.message}`)
+        : error;
+    });
+    return stored;
+  }
+
+  /** On the leader. */
+  async replicate(digest: Digest, sourceHttp: string): Promise<void> {
+    const { replica, artifacts } = this.#parts;
+    replica.leading();
+    await artifacts.replicate(digest, sourceHttp).catch((error: unknown) => {
+      if (isBatonError(error, 'io')) throw this.#afterFailedWrite(error, sourceHttp);
+      throw isBatonError(error, 'no-quorum') ? this.#afterFailedCopies(error) : error;
+    });
+    // A later leader may have changed the voters meanwhile, without this artifact.
+    await replica.driver().readIndex();
+  }
+
+  /** UP2. After `not-leader`, the source asks the next leader. */
+  #afterFailedWrite({ message }: BatonError, sourceHttp: string): BatonError {
+    const raft = this.#parts.replica.driver();
+    const source = raft.members.filter(({ http }) => http === sourceHttp).map(({ id }) => id);
+    const isReplaced = raft.status().role !== 'leader' || raft.failedWork('disk', source);
+    return this.#ownFault(message, isReplaced ? 'not-leader' : 'io');
+  }
+
+  /** UP2. The leader is the likely cause if transfers have failed to several replicas that respond to its heartbeats. */
+  #afterFailedCopies(error: BatonError): BatonError {
+    const raft = this.#parts.replica.driver();
+    const silent = error.fields['missing'] as readonly ReplicaId[];
+    const live = raft.status().reachable.filter((id) => silent.includes(id));
+    if (live.length < 2 || !raft.failedWork('links', live)) return error;
+    return this.#ownFault(`the artifact cannot be sent to ${live.join(' and ')}`);
+  }
+
+  /** UP1 */
+  #ownFault(message: string, code: 'io' | 'not-leader' = 'io'): BatonError {
+    const { replica, self } = this.#parts;
+    return new BatonError(code, `${placeOf(replica.driver(), self.id)}: ${message}`, {
+      hint: 'check that host, and see baton status',
+    });
+  }
+
+  /** A leader keeps its uploads, so one replica accepts them even if all disks are slow. */
+  #sickDisk(): string | undefined {
+    const { disk } = this.#ports;
+    const { replica, self, leader } = this.#parts;
+    const isSick = disk !== undefined && (disk.isSlow || disk.hasFailed) && leader().kind === 'other';
+    return isSick ? describeSickness(replica.driver(), self.id, 'disk') : undefined;
+  }
+}

@@ -1,0 +1,51 @@
+/** Fetches the artifacts of deployments that a replica has missed: it was down or cut off, or its disk was full. */
+import type { Digest } from '../../lib/ids.ts';
+import type { Clock } from '../../ports/system.ts';
+import type { SweeperView } from './sweeper.ts';
+
+/** After a failure. An artifact that does not fit would otherwise be transferred without end. */
+const PAUSE_MS = { first: 1_000, longest: 60_000 } as const;
+
+export interface MissedView extends Pick<SweeperView, 'named' | 'specIndex' | 'isCurrent'> {
+  readonly hasFailedDisk?: () => boolean;
+}
+
+/** @returns those that are still missing, and that another replica may have */
+type HoldAll = (digests: readonly Digest[]) => Promise<readonly Digest[]>;
+
+export class MissedArtifacts {
+  readonly #clock: Clock;
+  readonly #view: MissedView;
+  readonly #holdAll: HoldAll;
+  /** Named, and held or lost at the last look. Only the sweep looks for them on the disk again. */
+  #settled: ReadonlySet<Digest> = new Set();
+  /** Of the last look that left nothing missing. */
+  #specIndex = -1;
+  #pauseMs = 0;
+  #triedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, view: MissedView, holdAll: HoldAll) {
+    this.#clock = clock;
+    this.#view = view;
+    this.#holdAll = holdAll;
+  }
+
+  /** One call at a time. */
+  async fetch(): Promise<void> {
+    const view = this.#view;
+    if (!view.isCurrent() || view.hasFailedDisk?.() === true) {
+      this.#pauseMs = 0;
+      return;
+    }
+    const specIndex = view.specIndex();
+    if (specIndex === this.#specIndex || this.#clock.now() - this.#triedMs < this.#pauseMs) return;
+    const named = new Set(view.named());
+    const missing = await this.#holdAll([...named].filter((digest) => !this.#settled.has(digest)));
+    for (const digest of missing) named.delete(digest);
+    this.#settled = named;
+    this.#triedMs = this.#clock.now();
+    if (missing.length === 0) this.#specIndex = specIndex;
+    this.#pauseMs =
+      missing.length === 0 ? 0 : Math.min(2 * this.#pauseMs || PAUSE_MS.first, PAUSE_MS.longest);
+  }
+}
