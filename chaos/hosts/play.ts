@@ -8,6 +8,7 @@ import type { ScenarioOptions, ScenarioResult } from '../scenario.ts';
 import { judgeEffects } from '../verifiers/effects.ts';
 import { figuresOf, judgeSafety, stepOf, summaryOf, type Round } from '../verifiers/hosts.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
+import { judgeWatchdog } from '../verifiers/watchdog.ts';
 import { Functions, type Cast } from './functions.ts';
 import type { HostStage } from './stage.ts';
 import { Traffic } from './traffic.ts';
@@ -39,6 +40,8 @@ export class HostPlay {
   readonly random: Prng;
   readonly functions: Functions;
   readonly rounds: Round[] = [];
+  /** The processes that a watchdog must restart, as in {@link HostStage.readRestarts}. */
+  readonly hangs: string[] = [];
   readonly #firstTerm: number;
   readonly #misconduct: string[] = [];
 
@@ -132,6 +135,7 @@ export class HostPlay {
       verdicts: {
         ...verdicts,
         ...(rounds.length > 0 && { ...judgeSafety(rounds), effects: judgeEffects(effects) }),
+        watchdog: judgeWatchdog(stage.readRestarts(), this.hangs),
         observed: verdict(leaders.size === 0 ? ['no leader in the logs'] : violations, 'one leader per term'),
         conduct: verdict(
           this.#misconduct,

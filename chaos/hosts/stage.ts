@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { SWITCH_ADDRESS, type HostTestbed } from '../../cluster/testbed/hosts/host-testbed.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
+import { HANGS } from '../../cluster/watchdog/watchdog.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import type { ApiClient, ClusterStatus } from '../../src/api/client/client.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';
@@ -113,6 +114,15 @@ export class HostStage {
         response.on('error', fail).on('end', () => resolve({ failure, body }));
       });
       outgoing.on('error', fail).end(sent);
+    });
+  }
+
+  /** The restarts by watchdogs, such as `dp1 on a`, from the logs of the agents and their supervisors. */
+  readRestarts(): string[] {
+    const pattern = new RegExp(`(the agent|[\\w-]+) ${HANGS}`, 'g');
+    return this.testbed.hosts.flatMap((host) => {
+      const logged = readFileSync(host.logPath('host'), 'utf8') + host.installation.output;
+      return Array.from(logged.matchAll(pattern), ([, id]) => `${id} on ${host.name}`);
     });
   }
 

@@ -15,6 +15,8 @@ import { HostPlay, type Scene, type Span } from '../hosts/play.ts';
 import type { HostScenario } from '../scenario.ts';
 import { judgeLoss, judgeRecovery, RECOVERY_MS } from '../verifiers/hosts.ts';
 import type { Verdict } from '../verifiers/verdict.ts';
+import { fillDisks } from './host-full.ts';
+import { hangProcesses } from './host-hang.ts';
 import { shareParts } from './host-parts.ts';
 import { pauseHosts } from './host-pauses.ts';
 import { losePower } from './host-power.ts';
@@ -123,6 +125,8 @@ const OUTAGES: readonly Outage[] = [
 
 export const hostScenarios: readonly HostScenario[] = [
   ...OUTAGES.map(repeated),
+  onHosts('host-hang', 'a process of each role hangs', hangProcesses),
+  onHosts('host-full', 'the disk of a host is full', fillDisks),
   onHosts('host-power', 'one host or all lose power around a deployment', losePower),
   onHosts(
     'host-parts',

@@ -1,4 +1,6 @@
 /** Replicas with a tenth of a core and large tables: each handover and each kill gives one new leader, whatever work its term brings. */
+import { watchedMembers } from '../../cluster/local/watched.ts';
+import { killHungProcesses } from '../../cluster/watchdog/watchdog.ts';
 import { Obstacle } from '../../src/lib/waiting.ts';
 import { pick } from '../draw.ts';
 import { Extent } from '../extent.ts';
@@ -10,6 +12,7 @@ import { Play } from '../play.ts';
 import type { Scenario, ScenarioResult, ScenarioWorld } from '../scenario.ts';
 import { judgePromptness } from '../verifiers/promptness.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
+import { judgeWatchdog } from '../verifiers/watchdog.ts';
 import { WithdrawalWatch } from '../withdrawal-watch.ts';
 import { fillTables, FULL, readTables, untilCounted, type TableSizes } from '../workloads/tables.ts';
 
@@ -70,6 +73,13 @@ async function besiege(siege: Siege, limits: Map<string, CpuLimit>): Promise<Sce
   const extent = extentOf(world, play);
   const changesBefore = play.leaderChanges;
   const terms: Term[] = [];
+  const restarted: string[] = [];
+  const watching = new AbortController();
+  void killHungProcesses(
+    () => watchedMembers(stage.directory, stage.config),
+    (id) => restarted.push(id),
+    AbortSignal.any([stage.signal, watching.signal]),
+  );
   for (const [id, limit] of limits) limit.add(stage.runningPid(id));
   await play.act(async () => {
     for (let n = 0; extent.goesOn(n); n++) {
@@ -79,6 +89,7 @@ async function besiege(siege: Siege, limits: Map<string, CpuLimit>): Promise<Sce
       terms.push(await serveTerm(siege, !extent.goesOn(n + 1)));
     }
   });
+  watching.abort();
   const changes = play.leaderChanges - changesBefore;
   const throttled = [...limits].map(([id, limit]) => [id, limit.throttledPeriods] as const);
   for (const limit of limits.values()) limit.remove();
@@ -100,6 +111,7 @@ async function besiege(siege: Siege, limits: Map<string, CpuLimit>): Promise<Sce
         throttled.flatMap(([id, periods]) => (periods > 0 ? [] : [`${id} never reached its CPU limit`])),
         'every replica reached its CPU limit',
       ),
+      watchdog: judgeWatchdog(restarted),
       withdrawals: withdrawals.verdict(),
       prompt: judgePromptness(play.warm.latencies),
     }),

@@ -153,8 +153,12 @@ export function judgeLoss(rounds: readonly Round[]): Verdicts {
     post: noneFails(rounds, POSTS, 'no POST failed that was sent more than 1 s after the fault', 1_001),
     open: isWithin(rounds, ['open POST', 'stream'], 5_000),
     restart: isWithin(rounds, ['running call'], 10_000),
-    deploy: noneFails(rounds, ['deploy'], 'none failed'),
+    deploy: judgeDeployments(rounds),
   };
+}
+
+export function judgeDeployments(rounds: readonly Round[]): Verdict {
+  return noneFails(rounds, ['deploy'], 'none failed');
 }
 
 export function judgeUnharmed(rounds: readonly Round[]): Verdict {

@@ -14,10 +14,12 @@ import type { SyncHostReply, SyncHostRequest } from '../../src/api/client/client
 import { BatonError, explain, isBatonError, isTransient } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { sleep } from '../../src/lib/waiting.ts';
+import { feedSystemdWatchdog } from '../../src/os/systemd-watchdog.ts';
 import { certifyHost } from '../../src/tls/host-certificates.ts';
 import { tendLoneServer, type LoneServerOptions } from '../nats/lone-server.ts';
 import { repairStorage } from '../nats/storage-repair.ts';
 import { packageRoot } from '../package-root.ts';
+import { HANGS, killHungProcesses, type Watched } from '../watchdog/watchdog.ts';
 import { leadWhileAdopting } from './adopt.ts';
 import { Applier } from './applier.ts';
 import { expiryOf, validityProblem } from './certificates.ts';
@@ -38,6 +40,7 @@ import {
 import { natsServerIn } from './release.ts';
 import type { Services } from './services.ts';
 import { settingsToApply } from './settings.ts';
+import { watchedOnHost } from './watched.ts';
 
 /** Together they are below the 5 s after which a new leader counts a host as dead, so a silent replica does not cause that. */
 const WAIT_MS = 3_000;
@@ -69,6 +72,8 @@ export class Agent {
   #received: Received;
   #applied: Received | undefined;
   #status: AgentStatus;
+  /** The ids of hung processes whose restart no leader has acknowledged. */
+  readonly #hung = new Set<string>();
   #isDuplicated = false;
   #keeper: PortKeeper | undefined;
   #tending: Promise<void> | undefined;
@@ -97,6 +102,7 @@ export class Agent {
   async run(): Promise<void> {
     const { paths, record, logger, signal, version } = this.#options;
     this.#keepPorts();
+    this.#watchForHangs();
     this.#report({});
     logger.info({ version }, 'agent is up');
     const work = async (): Promise<void> => {
@@ -137,6 +143,21 @@ export class Agent {
     } catch (error) {
       logger.warn(fieldsOf(error), 'cannot keep the ports open while a data plane restarts');
     }
+  }
+
+  /** It does not wait for the configuration to be applied, which a hung process may prevent. */
+  #watchForHangs(): void {
+    const { logger, signal } = this.#options;
+    feedSystemdWatchdog((error) => logger.warn(fieldsOf(error), 'cannot notify the watchdog of systemd'));
+    const list = (): Watched[] => {
+      const { config } = this.#received;
+      return config === undefined ? [] : watchedOnHost(this.#options, config);
+    };
+    const onHang = (id: string): void => {
+      logger.warn({}, `${id} ${HANGS}`);
+      this.#hung.add(id);
+    };
+    void killHungProcesses(list, onHang, signal);
   }
 
   /** HA4 */
@@ -241,6 +262,7 @@ export class Agent {
   /** Undefined: a configuration was applied meanwhile, which the next call reports at once. */
   async #poll(waitMs: number, timeouts: number): Promise<SyncHostReply | undefined> {
     const { config, certificates } = this.#received;
+    const [hungProcess] = this.#hung;
     const request: SyncHostRequest = {
       hostSecret: this.#options.record.secret,
       knownVersion: config?.version ?? '',
@@ -249,13 +271,16 @@ export class Agent {
       certificateExpiresMs: expiryOf(certificates),
       certificateIssuer: certificates?.issuer ?? '',
       run: this.#status.run,
-      waitMs,
+      hungProcess,
+      waitMs: hungProcess === undefined ? waitMs : 0,
     };
     const timeoutMs = Math.min(LONGEST_CALL_MS, (WAIT_MS + REPLY_MS) * 2 ** Math.max(0, timeouts - 1));
     const ended = new AbortController();
     const applied = once(this.#events, 'applied', { signal: ended.signal }).then(() => undefined);
     try {
-      return await Promise.race([applied, this.#link.client.call('syncHost', request, timeoutMs)]);
+      const reply = await Promise.race([applied, this.#link.client.call('syncHost', request, timeoutMs)]);
+      if (hungProcess !== undefined && reply?.host?.live === true) this.#hung.delete(hungProcess);
+      return reply;
     } finally {
       ended.abort();
     }

@@ -45,14 +45,19 @@ type Check = () => Promise<Unmet | undefined> | Unmet | undefined;
 
 const nameOf = (service: Service): string => (service === 'host' ? 'the agent' : service);
 
-export async function isReady(paths: HostPaths, record: HostRecord, unit: HostProcess): Promise<boolean> {
-  if (unit === 'nats') return natsPid(paths) !== undefined && hasQueue(paths, record);
+/** The base URL of its health checks. */
+export function adminUrlOf(paths: HostPaths, record: HostRecord, unit: HostProcess): string {
   const isReplica = unit === 'control-plane';
   const keys = readDocument(configFile(paths, unit)) as Partial<Pick<DataPlaneFile, 'admin' | 'sharedPorts'>>;
   const admin = keys.sharedPorts?.ownAdmin ?? keys.admin;
   const host = admin === undefined || admin.host === record.listenHost ? nearHost(record) : admin.host;
-  const url = `${isReplica ? 'https' : 'http'}://${joinHostPort(host, admin?.port ?? PORTS.http)}/readyz`;
-  const identity = isReplica ? new Identity(filesIn(tlsDirectory(paths, unit))) : undefined;
+  return `${isReplica ? 'https' : 'http'}://${joinHostPort(host, admin?.port ?? PORTS.http)}`;
+}
+
+export async function isReady(paths: HostPaths, record: HostRecord, unit: HostProcess): Promise<boolean> {
+  if (unit === 'nats') return natsPid(paths) !== undefined && hasQueue(paths, record);
+  const url = `${adminUrlOf(paths, record, unit)}/readyz`;
+  const identity = unit === 'control-plane' ? new Identity(filesIn(tlsDirectory(paths, unit))) : undefined;
   return (await getText(url, { identity, timeoutMs: ASK_MS })) !== undefined;
 }
 

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../src/lib/waiting.ts';
+import { inProc, type StartedProcess } from '../../src/os/process-identity.ts';
 import { namesIn, remove, textOf } from './files.ts';
 import { configFile, stateDirectory, type HostPaths } from './paths.ts';
 import type { Services } from './services.ts';
@@ -37,6 +38,16 @@ function livePidIn(file: string): number | undefined {
 
 /** Undefined: no server runs with the current nats.conf. */
 export const natsPid = (paths: HostPaths): number | undefined => livePidIn(wantedPidFile(paths));
+
+/** The server itself, with any configuration. A pid file may be from before a reboot, and then name another program. */
+export function natsProcess(paths: HostPaths): StartedProcess | undefined {
+  const isServer = (pid: number): boolean =>
+    textOf(`/proc/${pid}/cmdline`)?.startsWith(`nats-server\0--config\0`) === true;
+  const pid = pidFiles(paths)
+    .flatMap((file) => livePidIn(file) ?? [])
+    .find(isServer);
+  return pid === undefined ? undefined : inProc(pid);
+}
 
 /** @throws BatonError `unavailable` if the server does not run with the current nats.conf within ten seconds */
 export async function reloadNats(paths: HostPaths, services: Services, signal: AbortSignal): Promise<void> {

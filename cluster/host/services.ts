@@ -1,4 +1,5 @@
 /** The manager of a host's processes: systemd, or the supervisor of `--no-systemd`. */
+import type { StartedProcess } from '../../src/os/process-identity.ts';
 import type { HostProcess } from './paths.ts';
 
 /** `host` is the agent. */
@@ -17,6 +18,8 @@ export interface Services {
   restart(service: Service): Promise<void>;
   /** Sends SIGHUP. */
   reloadNats(): Promise<void>;
+  /** Undefined: it does not run. */
+  processOf(service: Service): Promise<StartedProcess | undefined>;
   /** How often it has exited by itself. */
   exits(service: Service): Promise<number>;
   lastLines(service: Service): Promise<string>;

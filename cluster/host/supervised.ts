@@ -6,7 +6,8 @@ import { text } from 'node:stream/consumers';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
-import { logTail, stopProcess } from '../processes.ts';
+import type { StartedProcess } from '../../src/os/process-identity.ts';
+import { logTail, processOf, stopProcess } from '../processes.ts';
 import { LAST_LINES } from './machine.ts';
 import { hostCommand, logsDirectory, STOP_ORDER, type HostPaths } from './paths.ts';
 import type { Service, Services } from './services.ts';
@@ -84,6 +85,10 @@ export class Supervised implements Services {
 
   async reloadNats(): Promise<void> {
     await this.#demand('reload', 'nats');
+  }
+
+  processOf(service: Service): Promise<StartedProcess | undefined> {
+    return Promise.resolve(processOf(serviceDirectory(this.#paths, service)));
   }
 
   async exits(service: Service): Promise<number> {

@@ -15,6 +15,7 @@ import { limits } from '../../src/lib/limits.ts';
 import { isAlive, type StartedProcess } from '../../src/os/process-identity.ts';
 import { sendSignal, startDetached, stopProcess, type Command } from '../processes.ts';
 import { keepRunning, type Exited, type RestartPolicy } from '../restarts.ts';
+import { HANGS, killHungProcesses } from '../watchdog/watchdog.ts';
 import { makePrivateDirectory } from './files.ts';
 import { memoryEnvironment } from './memory.ts';
 import { configFile, DATA_PLANES, logsDirectory, STOP_ORDER, unitOf, type HostPaths } from './paths.ts';
@@ -78,6 +79,13 @@ export class Supervisor {
     this.#server.once('close', socket.close);
     await this.#operate('start', 'host');
     void keepRunning(() => this.#exited(), RESTARTS, this.#closing.signal);
+    // The agent watches the others.
+    const agent = { id: 'the agent', find: () => this.#services.get('host')?.process };
+    void killHungProcesses(
+      () => [agent],
+      (id) => this.#log(`${id} ${HANGS}`),
+      this.#closing.signal,
+    );
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,7 @@
 /** A host's processes as the units of deploy/systemd, with the paths of the installation. */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { inProc, type StartedProcess } from '../../src/os/process-identity.ts';
 import { packageRoot } from '../package-root.ts';
 import type { Host } from '../provision/host.ts';
 import { remove, removeIfEmpty, textOf, writeIfChanged } from './files.ts';
@@ -104,15 +105,17 @@ export class Systemd implements Services {
     await this.#systemctl('reload', unitName('nats'));
   }
 
-  async exits(service: Service): Promise<number> {
-    const { output } = await attempt(this.#machine, [
-      'systemctl',
-      'show',
-      '-p',
-      'NRestarts',
-      unitName(service),
-    ]);
-    return Number(/^NRestarts=(\d+)$/m.exec(output)?.[1] ?? 0);
+  async processOf(service: Service): Promise<StartedProcess | undefined> {
+    return inProc(await this.#numberOf(service, 'MainPID'));
+  }
+
+  exits(service: Service): Promise<number> {
+    return this.#numberOf(service, 'NRestarts');
+  }
+
+  async #numberOf(service: Service, property: string): Promise<number> {
+    const { output } = await attempt(this.#machine, ['systemctl', 'show', '-p', property, unitName(service)]);
+    return Number(new RegExp(`^${property}=(\\d+)$`, 'm').exec(output)?.[1] ?? 0);
   }
 
   async lastLines(service: Service): Promise<string> {

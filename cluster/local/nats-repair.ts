@@ -3,32 +3,44 @@ import { join } from 'node:path';
 import type { LocalCluster } from '../../src/config/cluster.ts';
 import { joinHostPort } from '../../src/lib/host-port.ts';
 import { filesIn } from '../../src/tls/files.ts';
+import type { ServerLogin } from '../nats/lone-server.ts';
 import { repairStorage } from '../nats/storage-repair.ts';
 import { endProcess, processOf, wasStarted } from '../processes.ts';
 import type { Progress } from '../provision/provision.ts';
 import { certificatesOf } from './certificates.ts';
 import { GRACE_MS } from './launch.ts';
 
+export function loginOf(
+  root: string,
+  { host, tls, passwords }: LocalCluster,
+  id: string,
+  port: number,
+): ServerLogin {
+  return {
+    listen: joinHostPort(host, port),
+    routes: undefined,
+    systemPassword: passwords['system'] ?? '',
+    tls: tls && filesIn(certificatesOf(root, id)),
+  };
+}
+
 /** Until the signal aborts. */
 export async function repairServers(
   root: string,
-  { cluster, nats, host, tls, passwords }: LocalCluster,
+  local: LocalCluster,
   signal: AbortSignal,
   progress: Progress,
 ): Promise<void> {
-  const repairs = nats.map(({ id, port }) => {
+  const repairs = local.nats.map(({ id, port }) => {
     const directory = join(root, id);
     return repairStorage({
       conf: () => ({
-        cluster,
+        cluster: local.cluster,
         // A single local server is not clustered, so its health includes the stream.
         replicas: [],
         serverName: id,
-        listen: joinHostPort(host, port),
-        routes: undefined,
         storeDir: join(directory, 'data'),
-        systemPassword: passwords['system'] ?? '',
-        tls: tls && filesIn(certificatesOf(root, id)),
+        ...loginOf(root, local, id, port),
       }),
       isWanted: () => wasStarted(directory),
       async restart(line) {

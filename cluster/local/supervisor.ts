@@ -6,10 +6,12 @@ import { until } from '../../src/lib/waiting.ts';
 import { PolledFiles } from '../../src/os/polled-files.ts';
 import { provision, type Progress } from '../provision/provision.ts';
 import { keepRunning, type Exited, type RestartPolicy } from '../restarts.ts';
+import { HANGS, killHungProcesses } from '../watchdog/watchdog.ts';
 import { membersOf, prepareMember } from './members.ts';
 import { repairServers } from './nats-repair.ts';
 import { processOf, startDetached, wasStarted } from '../processes.ts';
 import { openCluster } from './topology.ts';
+import { reportHang, watchedMembers } from './watched.ts';
 
 const STOPPED_POLL_MS = 250;
 const RESTARTS: RestartPolicy = { delayMs: 0, maxPauseMs: 10_000 };
@@ -51,7 +53,7 @@ export function startSupervisor(directory: string, self: readonly string[]): voi
   startDetached(own, { file, args: [...args, 'supervise', '--dir', directory] });
 }
 
-/** Restarts processes that end, with growing pauses, and NATS servers that have stopped storing, until the signal. */
+/** Restarts processes that end or hang, with growing pauses, and NATS servers that have stopped storing, until the signal. */
 export async function supervise(directory: string, signal: AbortSignal, progress: Progress): Promise<void> {
   const current = following(directory);
   const { path } = await provision('nats-server', progress);
@@ -66,7 +68,12 @@ export async function supervise(directory: string, signal: AbortSignal, progress
       yield { id: member.id, restart };
     }
   }
+  const onHang = (id: string): void => {
+    progress(`${id} ${HANGS}`);
+    reportHang(directory, current(), id, signal).catch(() => undefined);
+  };
   await Promise.all([
+    killHungProcesses(() => watchedMembers(directory, current()), onHang, signal),
     keepRunning(exited, RESTARTS, signal),
     repairServers(resolve(directory), current(), signal, progress),
   ]);

@@ -204,16 +204,19 @@ async function reportOf(connection: NatsConnection, server: string, timeout = RE
 
 export type ServerLogin = Pick<NatsConf, 'listen' | 'routes' | 'tls' | 'systemPassword'>;
 
+interface User {
+  readonly user: string;
+  readonly pass: string;
+}
+
 /** Connects with the server's own certificate, by default as the system user. */
-export async function withServer<T>(
+export async function connectToServer(
   { listen, routes, tls, systemPassword }: ServerLogin,
-  signal: AbortSignal,
-  work: (connection: NatsConnection) => Promise<T>,
-  { user, pass }: { readonly user: string; readonly pass: string } = { user: 'system', pass: systemPassword },
-): Promise<T> {
+  { user, pass }: User = { user: 'system', pass: systemPassword },
+): Promise<NatsConnection> {
   const { connect } = await import('nats');
   const { host } = hostAndPort(routes?.elastic?.self ?? listen);
-  const connection = await connect({
+  return connect({
     servers: joinHostPort(host, hostAndPort(listen).port),
     user,
     pass,
@@ -223,6 +226,15 @@ export async function withServer<T>(
     timeout: CONNECT_MS,
     ...(tls && { tls: new Identity(tls).clientOptions(host) as TlsOptions, resolve: false }),
   });
+}
+
+export async function withServer<T>(
+  server: ServerLogin,
+  signal: AbortSignal,
+  work: (connection: NatsConnection) => Promise<T>,
+  user?: User,
+): Promise<T> {
+  const connection = await connectToServer(server, user);
   const close = (): void => void connection.close();
   signal.addEventListener('abort', close);
   try {

@@ -78,7 +78,7 @@ spec:
         - name: nats
           image: baton:0.7.0
           restartPolicy: Always
-          # The monitoring port has no authentication, so it is open only on loopback, for the probe.
+          # The monitoring port has no authentication, so it is open only on loopback, for the probes.
           command:
             - sh
             - -c
@@ -93,6 +93,19 @@ spec:
           ports:
             - { name: nats, containerPort: 4222 }
             - { name: route, containerPort: 6222 }
+          # The index page, because /healthz fails without a JetStream leader, and waits for the disk.
+          livenessProbe:
+            exec:
+              command:
+                - bash
+                - -c
+                - |
+                  exec 3<>/dev/tcp/127.0.0.1/8222 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && read -r -t 5 _ <&3
+            initialDelaySeconds: 10
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 3
+            terminationGracePeriodSeconds: 1
           # Ready once its copy of the queue is current, so that a rollout never leaves the queue without a majority.
           readinessProbe:
             exec:
@@ -132,13 +145,19 @@ spec:
             httpGet: { path: '/readyz?joined', port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
-          # Lenient on purpose: a stalled leader steps down by itself, and a restart would only discard its in-memory state.
+          # The replay of a long log is no hang.
+          startupProbe:
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          # It needs neither a leader nor NATS. A hung process cannot handle SIGTERM, so it gets no grace period.
           livenessProbe:
             httpGet: { path: /healthz, port: http, scheme: HTTPS }
-            initialDelaySeconds: 10
-            periodSeconds: 10
+            periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 6
+            failureThreshold: 3
+            terminationGracePeriodSeconds: 1
           resources:
             requests: { cpu: 250m, memory: 384Mi }
             limits: { memory: 2Gi }

@@ -119,12 +119,18 @@ spec:
             httpGet: { path: '/readyz?joined', port: caller, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
+          startupProbe:
+            httpGet: { path: /healthz, port: caller, scheme: HTTPS }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          # It needs neither a leader nor NATS. A hung process cannot handle SIGTERM, so it gets no grace period.
           livenessProbe:
             httpGet: { path: /healthz, port: caller, scheme: HTTPS }
-            initialDelaySeconds: 10
-            periodSeconds: 10
+            periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 6
+            failureThreshold: 3
+            terminationGracePeriodSeconds: 1
           lifecycle:
             # Callers may still be routed to a pod for a moment after it starts terminating.
             preStop: { exec: { command: [sleep, '5'] } }

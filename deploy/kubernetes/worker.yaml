@@ -90,13 +90,18 @@ spec:
             httpGet: { path: /readyz, port: admin }
             periodSeconds: 2
             timeoutSeconds: 2
-          # Lenient, because a restart ends all sandboxes.
+          startupProbe:
+            httpGet: { path: /healthz, port: admin }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          # It needs neither a leader nor NATS. A hung process cannot handle SIGTERM, so it gets no grace period.
           livenessProbe:
             httpGet: { path: /healthz, port: admin }
-            initialDelaySeconds: 30
-            periodSeconds: 10
+            periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 12
+            failureThreshold: 3
+            terminationGracePeriodSeconds: 1
           # The worker offers its functions the requested memory, less its own need.
           resources:
             requests: { cpu: 500m, memory: 1280Mi }

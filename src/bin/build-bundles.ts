@@ -22,6 +22,7 @@ const ENTRIES = [
   'bin/processes/data-plane',
   'bin/processes/worker',
   'bin/processes/sweep',
+  'os/watchdog-thread',
   'sandbox/artifacts/part-thread',
   'sandbox/jail/kernel/keeper-thread',
   'sandbox/process/probe-thread',

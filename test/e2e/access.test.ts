@@ -165,6 +165,7 @@ describe('each role, trying what another may do', () => {
         }),
     ],
     ['Restore', 'operate', (c) => c.restore(Buffer.from('x'))],
+    ['NoteHang', 'operate', (c) => c.call('noteHang', { id: 'w1' })],
     ['NoteUpload', 'operate', (c) => c.call('noteUpload', { digest: code.artifact, prefix: 'none' })],
   ];
 

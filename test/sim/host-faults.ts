@@ -16,7 +16,13 @@ type Repair = () => void;
 const LOSS_PCT = 20;
 /** HOST: the calls are sent at this time after the fault. */
 const CALL_AFTER_MS = 5_000;
-const LOSSES: ReadonlySet<HostFaultKind> = new Set(['host-silent', 'host-frozen', 'host-cut']);
+const LOSSES: ReadonlySet<HostFaultKind> = new Set([
+  'host-silent',
+  'host-frozen',
+  'host-cut',
+  'host-hang',
+  'host-full',
+]);
 
 export class HostFaults {
   /** With them, HOST is checked. */
@@ -68,6 +74,10 @@ export class HostFaults {
         return this.#loseMessages(victim, random);
       case 'host-power':
         return this.#cutPower([victim, ...others], random);
+      case 'host-hang':
+        return this.#hang(victim, random);
+      case 'host-full':
+        return this.#fill(victim[0]);
       default:
         return kind satisfies never;
     }
@@ -83,6 +93,24 @@ export class HostFaults {
     };
   }
 
+  /** One process stops with its connections open. The repair is the watchdog's: a kill and a start. */
+  #hang(host: Host, random: Prng): Repair {
+    const hung = host[random.below(host.length)]?.process;
+    hung?.pause();
+    return () => {
+      hung?.kill();
+      this.#start(host);
+    };
+  }
+
+  #fill(replica: SimReplica): Repair {
+    replica.disk.drive.full = true;
+    return () => {
+      replica.disk.drive.full = false;
+      this.#world.startReplica(replica);
+    };
+  }
+
   /** The hosts boot within a second of each other. */
   #cutPower(hosts: readonly Host[], random: Prng): Repair {
     for (const { process } of hosts.flat()) process?.kill();
@@ -92,8 +120,12 @@ export class HostFaults {
   }
 
   #reboot(host: Host): void {
-    const [replica, worker, plane] = host;
     for (const { process } of host) process?.kill();
+    this.#start(host);
+  }
+
+  /** Those of its processes that do not run. */
+  #start([replica, worker, plane]: Host): void {
     this.#world.startReplica(replica);
     this.#world.startWorker(worker);
     this.#world.startPlane(plane);

@@ -129,6 +129,8 @@ export class Nemesis {
       case 'host-cut':
       case 'host-link':
       case 'host-lossy':
+      case 'host-hang':
+      case 'host-full':
       case 'host-power':
         return this.hosts.strike(kind, this.#random);
       default:

@@ -12,6 +12,8 @@ export const HOST_FAULTS = [
   'host-link',
   'host-lossy',
   'host-power',
+  'host-hang',
+  'host-full',
 ] as const;
 export const LONGEST_HOST_FAULT_MS = 8_000;
 

@@ -83,6 +83,20 @@ export const forgetProcesses: Call<'forgetProcesses'> = {
   handle: async ({ ids }, { backend }) => ({ ids: await backend.forget(ids) }),
 };
 
+export const noteHang: Call<'noteHang'> = {
+  role: 'operate',
+  action: 'report hung processes',
+  needsAllNames: true,
+  audit: false,
+  http: [],
+  handle(request, { backend, by }) {
+    // The ids of all processes have the same form.
+    const id = workerId(request.id, 'id');
+    backend.addEvent('process-hung', id, `${id} did not respond, and was restarted`, by);
+    return {};
+  },
+};
+
 /** The reasons for waiting name functions. */
 function shownTo(by: ApiToken, drain: api.Drain): api.Drain {
   return by.prefix === '' ? drain : { ...drain, waiting: [] };

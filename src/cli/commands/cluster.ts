@@ -43,7 +43,7 @@ export function addClusterCommands(program: UserCommand, self: readonly string[]
     .command('up')
     .description('start or resize a local cluster, or restart its stopped processes')
     .option('--detach', 'return once the cluster is ready; baton down stops it')
-    .option('--supervise', 'restart processes that exit')
+    .option('--supervise', 'restart processes that exit or hang')
     .option('--tls', 'create a cluster CA and use TLS for all connections')
     .option('--replicas <n>', 'control-plane replicas: 1, 3 or 5 (default: 3)', wholeNumber('--replicas'))
     .option('--data-planes <n>', 'number of data planes (default: 2)', wholeNumber('--data-planes'))

@@ -25,9 +25,10 @@ interface Due {
   readonly renewalMs: number;
 }
 
-/** The leader keeps these texts, and operators' terminals show one of them. */
+/** The leader keeps an agent's texts, and operators' terminals show some of them. */
+const plain = (text: string): string => text.slice(0, limits.agentReportChars).replaceAll(/[^ -~]/g, '?');
+
 function reportOf(request: api.SyncHostRequest): AgentReport {
-  const plain = (text: string): string => text.slice(0, limits.agentReportChars).replaceAll(/[^ -~]/g, '?');
   return {
     appliedVersion: plain(request.appliedVersion),
     programVersion: plain(request.programVersion),
@@ -70,6 +71,14 @@ export class HostSync {
     if (term === undefined) {
       if (!isChanged && waitMs > 0) await sleep(clock, waitMs);
       return this.#reply(this.#hostOf(secretHash, term), request, term);
+    }
+    if (request.hungProcess !== undefined) {
+      const id = plain(request.hungProcess);
+      term.leadership.event(
+        'process-hung',
+        id,
+        `${id} on ${host.address} did not respond, and was restarted`,
+      );
     }
     const ended = term.agents.called(
       host.number,

@@ -58,6 +58,7 @@ export const EVENT_KINDS = [
   'host-moved',
   'host-leaving',
   'host-removed',
+  'process-hung',
   'authority',
   'backup',
   'call-skipped',

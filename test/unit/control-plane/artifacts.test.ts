@@ -49,17 +49,18 @@ const logger: Logger = {
   error: (fields, message) => void logged.push({ fields, message }),
 };
 
-const never = (): Promise<never> => new Promise(() => undefined);
+const timeOut = (): Promise<never> =>
+  new Promise((_resolve, reject) => void clock.after(MINUTE_MS, () => reject(new Error('timed out'))));
 
 const peers: ArtifactPeers = {
   fetch: (from, id) =>
-    from === silent ? { [Symbol.asyncIterator]: () => ({ next: never }) } : reach(from).artifacts.read(id),
+    from === silent ? { [Symbol.asyncIterator]: () => ({ next: timeOut }) } : reach(from).artifacts.read(id),
   async askToHold(to, id, source) {
     asked.push(to);
     await Promise.resolve();
     await reach(to).artifacts.hold(id, source);
   },
-  askToReserve: async (to, parts) => (to === silent ? never() : reach(to).artifacts.reserve(parts)),
+  askToReserve: async (to, parts) => (to === silent ? timeOut() : reach(to).artifacts.reserve(parts)),
   list: async (of) => reach(of).artifacts.list(),
   askToReplicate: (to, id, source) => reach(to).artifacts.replicate(id, source),
 };
@@ -143,10 +144,12 @@ it('reports a part as missing without waiting for a silent third replica', async
 it('copies an artifact to a replica that is still fetching it from a silent one', async () => {
   silent = 'http://r3';
   down.add(silent);
-  void reach('http://r2').artifacts.hold(ARTIFACT, silent);
+  const stalled = reach('http://r2').artifacts.hold(ARTIFACT, silent);
   await uploadTo('http://r1');
   await leader().artifacts.replicate(ARTIFACT, 'http://r1');
   expect(holders(ARTIFACT)).toEqual(['http://r1', 'http://r2']);
+  clock.advance(MINUTE_MS);
+  await expect(stalled).rejects.toThrow('not stored');
 });
 
 it('refuses what a failed upload left on the leader alone, and brings it to a majority once there is one', async () => {

@@ -5,6 +5,7 @@ patches:
   - target: { kind: StatefulSet, name: control-plane|data-plane }
     patch: |
       - { op: replace, path: /spec/template/spec/containers/0/readinessProbe/httpGet/scheme, value: HTTP }
+      - { op: replace, path: /spec/template/spec/containers/0/startupProbe/httpGet/scheme, value: HTTP }
       - { op: replace, path: /spec/template/spec/containers/0/livenessProbe/httpGet/scheme, value: HTTP }
   - target: { kind: Service, name: functions }
     patch: |

@@ -1816,6 +1816,15 @@ export interface NoteUploadReply {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface NoteHangRequest {
+  readonly id: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface NoteHangReply {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface SecretInput {
   /** The name of the variable. */
   readonly key: string;
@@ -2834,7 +2843,11 @@ export interface SyncHostRequest {
   /** The longest wait for a change; at most 10 s. 0: respond at once. */
   readonly waitMs: number;
   /** Differs for each start of the agent. */
-  readonly run?: string | undefined;
+  readonly run?:
+    | string
+    | undefined;
+  /** The id of a process that the agent has restarted because it hung. */
+  readonly hungProcess?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -18249,6 +18262,119 @@ export const NoteUploadReply: MessageFns<NoteUploadReply> = {
   },
 };
 
+function createBaseNoteHangRequest(): NoteHangRequest {
+  return { id: "", _unknownFields: {} };
+}
+
+export const NoteHangRequest: MessageFns<NoteHangRequest> = {
+  encode(message: NoteHangRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NoteHangRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNoteHangRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNoteHangReply(): NoteHangReply {
+  return { _unknownFields: {} };
+}
+
+export const NoteHangReply: MessageFns<NoteHangReply> = {
+  encode(message: NoteHangReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NoteHangReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNoteHangReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseSecretInput(): SecretInput {
   return { key: "", value: new Uint8Array(0), asFile: undefined, _unknownFields: {} };
 }
@@ -27332,6 +27458,7 @@ function createBaseSyncHostRequest(): SyncHostRequest {
     certificateIssuer: "",
     waitMs: 0,
     run: undefined,
+    hungProcess: undefined,
     _unknownFields: {},
   };
 }
@@ -27361,6 +27488,9 @@ export const SyncHostRequest: MessageFns<SyncHostRequest> = {
     }
     if (message.run !== undefined) {
       writer.uint32(66).string(message.run);
+    }
+    if (message.hungProcess !== undefined) {
+      writer.uint32(74).string(message.hungProcess);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -27448,6 +27578,14 @@ export const SyncHostRequest: MessageFns<SyncHostRequest> = {
             }
 
             message.run = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.hungProcess = reader.string();
             continue;
           }
         }
@@ -30381,6 +30519,16 @@ export const BatonService = {
     responseSerialize: (value: NoteUploadReply): Buffer => Buffer.from(NoteUploadReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): NoteUploadReply => NoteUploadReply.decode(value),
   },
+  /** For the supervisor of a local cluster: adds the event of a process that it has restarted because it hung. */
+  noteHang: {
+    path: "/baton.api.v1.Baton/NoteHang" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: NoteHangRequest): Buffer => Buffer.from(NoteHangRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): NoteHangRequest => NoteHangRequest.decode(value),
+    responseSerialize: (value: NoteHangReply): Buffer => Buffer.from(NoteHangReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): NoteHangReply => NoteHangReply.decode(value),
+  },
   /** Roles and prefixes: docs/operate/tokens.md. */
   createToken: {
     path: "/baton.api.v1.Baton/CreateToken" as const,
@@ -30720,6 +30868,8 @@ export interface BatonServer extends UntypedServiceImplementation {
   findMissingParts: handleUnaryCall<FindMissingPartsRequest, MissingParts>;
   /** Between replicas: notifies the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload: handleUnaryCall<NoteUploadRequest, NoteUploadReply>;
+  /** For the supervisor of a local cluster: adds the event of a process that it has restarted because it hung. */
+  noteHang: handleUnaryCall<NoteHangRequest, NoteHangReply>;
   /** Roles and prefixes: docs/operate/tokens.md. */
   createToken: handleUnaryCall<CreateTokenRequest, CreateTokenReply>;
   listTokens: handleUnaryCall<ListTokensRequest, ListTokensReply>;
@@ -31740,6 +31890,22 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: NoteUploadReply) => void,
+  ): ClientUnaryCall;
+  /** For the supervisor of a local cluster: adds the event of a process that it has restarted because it hung. */
+  noteHang(
+    request: NoteHangRequest,
+    callback: (error: ServiceError | null, response: NoteHangReply) => void,
+  ): ClientUnaryCall;
+  noteHang(
+    request: NoteHangRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: NoteHangReply) => void,
+  ): ClientUnaryCall;
+  noteHang(
+    request: NoteHangRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: NoteHangReply) => void,
   ): ClientUnaryCall;
   /** Roles and prefixes: docs/operate/tokens.md. */
   createToken(
