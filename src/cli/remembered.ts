@@ -143,7 +143,7 @@ async function lookUp(
       const spec = (await currentFunction(client, String(described.document.name)))?.spec;
       // The leader accepts a key that the function has already.
       if (isPlan || spec?.defaults !== undefined) return { spec };
-      const status = await client.call('getStatus', { brief: true });
+      const status = await client.call('getStatus', { brief: true, quick: true });
       return {
         spec,
         obstacle: spec?.packaging === undefined ? obstacleTo('packagingKey', status) : undefined,

@@ -42,11 +42,12 @@ export const getStatus: Call<'getStatus'> = {
     await holdsWithin(clock, isSettled, { everyMs: RETRY_MS, timeoutMs: options.peerTimeoutMs });
     const raft = backend.raft();
     const leads = backend.leader().kind === 'self';
+    const isQuick = leads && request.quick === true;
     const [queue, replicas] = await Promise.all([
-      leads ? backend.calls.status() : undefined,
+      leads && !isQuick ? backend.calls.status() : undefined,
       Promise.all(
         backend.members.map((member) =>
-          replicaAt(member, context, request.brief === true && leads && !raft.reachable.includes(member.id)),
+          replicaAt(member, context, isQuick && !raft.reachable.includes(member.id)),
         ),
       ).then((all) => context.replicaCertificates.complete(all)),
     ]);
@@ -209,7 +210,7 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
 }
 
 /** A learner's own log may lack its addition or its promotion, so this replica's membership decides. */
-/** @param isSilent it does not respond to Raft. Deployments read the brief status, and must not wait for such a replica */
+/** @param isSilent it does not respond to Raft, and the caller must not wait for it */
 async function replicaAt(member: MemberView, context: CallContext, isSilent: boolean): Promise<api.Replica> {
   const report = reportOf(member, context);
   const reported =

@@ -231,7 +231,7 @@ export class ApiClient {
   #recentStatus(): Promise<api.ClusterStatus> {
     const nowMs = performance.now();
     if (this.#status === undefined || nowMs - this.#status.askedMs > STATUS_VALID_MS)
-      this.#status = { askedMs: nowMs, reply: this.call('getStatus', { brief: true }) };
+      this.#status = { askedMs: nowMs, reply: this.call('getStatus', { brief: true, quick: true }) };
     return this.#status.reply;
   }
 

@@ -19,7 +19,7 @@ export async function withUsableDefaults(
   const isStored = current?.spec?.bufferBodyMib !== undefined;
   const obstacle = isStored
     ? undefined
-    : obstacleTo('bufferedBodies', await client.call('getStatus', { brief: true }));
+    : obstacleTo('bufferedBodies', await client.call('getStatus', { brief: true, quick: true }));
   if (obstacle === undefined) {
     if (current !== undefined && !isStored)
       tellNotices(context, name, [

@@ -1,8 +1,8 @@
 /**
  * A replica's part in an upload. Two sound replicas complete it, whichever the third is:
  *
- *   UP1  a fault of the receiving replica is an `io` error that names it, and the client then tries its next replica;
- *   UP2  a leader hands over if it cannot store an artifact that a follower has stored, or if no follower can fetch one from it.
+ *   AI1  a fault of the receiving replica is an `io` error that names it, and the client then tries its next replica;
+ *   AI2  a leader hands over if it cannot store an artifact that a follower has stored, or if no follower can fetch one from it.
  */
 import type { LeaderView, MemberView } from '../../api/server/backend.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -72,7 +72,7 @@ export class ArtifactIntake {
     await replica.driver().readIndex();
   }
 
-  /** UP2. After `not-leader`, the source asks the next leader. */
+  /** AI2. After `not-leader`, the source asks the next leader. */
   #afterFailedWrite({ message }: BatonError, sourceHttp: string): BatonError {
     const raft = this.#parts.replica.driver();
     const source = raft.members.filter(({ http }) => http === sourceHttp).map(({ id }) => id);
@@ -80,7 +80,7 @@ export class ArtifactIntake {
     return this.#ownFault(message, isReplaced ? 'not-leader' : 'io');
   }
 
-  /** UP2. The leader is the likely cause if transfers have failed to several replicas that respond to its heartbeats. */
+  /** AI2. The leader is the likely cause if transfers have failed to several replicas that respond to its heartbeats. */
   #afterFailedCopies(error: BatonError): BatonError {
     const raft = this.#parts.replica.driver();
     const silent = error.fields['missing'] as readonly ReplicaId[];
@@ -89,7 +89,7 @@ export class ArtifactIntake {
     return this.#ownFault(`the artifact cannot be sent to ${live.join(' and ')}`);
   }
 
-  /** UP1 */
+  /** AI1 */
   #ownFault(message: string, code: 'io' | 'not-leader' = 'io'): BatonError {
     const { replica, self } = this.#parts;
     return new BatonError(code, `${placeOf(replica.driver(), self.id)}: ${message}`, {

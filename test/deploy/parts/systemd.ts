@@ -124,6 +124,13 @@ async function scenario(): Promise<void> {
     await c.boot();
     await untilWhole(operator, 4);
   });
+  for (const unit of ['baton-data-plane', 'baton-host'])
+    await step(`${unit} hangs, and is restarted`, async () => {
+      const mainPid = `$(systemctl show --value -p MainPID ${unit})`;
+      const hung = (await c.sh(`kill -STOP ${mainPid}; echo ${mainPid}`)).trim();
+      await eventually(() => c.sh(`[ ${mainPid} != ${hung} ] && [ ${mainPid} != 0 ]`), 40_000);
+      await untilWhole(operator, 4);
+    });
   await step('the removed host boots, and stops its processes', async () => {
     await a.boot();
     await eventually(() => a.sh('[ -z "$(systemctl list-units --no-legend --state=active \'baton-*\')" ]'));

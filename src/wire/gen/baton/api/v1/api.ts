@@ -34,7 +34,11 @@ export interface GetStatusRequest {
     | string
     | undefined;
   /** Leave out the functions. */
-  readonly brief?: boolean | undefined;
+  readonly brief?:
+    | boolean
+    | undefined;
+  /** For a client that needs only versions: leave out the queue, and do not wait for a replica that is silent to the leader. */
+  readonly quick?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3113,7 +3117,7 @@ export interface StopRunRequest {
 }
 
 function createBaseGetStatusRequest(): GetStatusRequest {
-  return { pageSize: undefined, pageToken: undefined, brief: undefined, _unknownFields: {} };
+  return { pageSize: undefined, pageToken: undefined, brief: undefined, quick: undefined, _unknownFields: {} };
 }
 
 export const GetStatusRequest: MessageFns<GetStatusRequest> = {
@@ -3126,6 +3130,9 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
     }
     if (message.brief !== undefined) {
       writer.uint32(2240).bool(message.brief);
+    }
+    if (message.quick !== undefined) {
+      writer.uint32(2248).bool(message.quick);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3173,6 +3180,14 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
             }
 
             message.brief = reader.bool();
+            continue;
+          }
+          case 281: {
+            if (tag !== 2248) {
+              break;
+            }
+
+            message.quick = reader.bool();
             continue;
           }
         }
