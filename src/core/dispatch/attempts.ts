@@ -20,7 +20,7 @@ import {
   type Sent,
 } from './retry-table.ts';
 
-export const MAX_SENDS = 16;
+const MAX_SENDS = 16;
 /** Before a retry after a repeated failure: time for a free descriptor, a new owner, or the exit of sandboxes that were killed together. */
 export const RETRY_PAUSE_MS = 100;
 

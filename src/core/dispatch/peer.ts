@@ -51,6 +51,7 @@ export class Peer {
   isUnknown = false;
   /** Why the latest probe failed. */
   error: string | undefined = undefined;
+  /** In a row, of the probes that the leader has asked for. */
   failedChecks = 0;
   /** From the latest answer that named one. */
   incarnation: string | undefined = undefined;

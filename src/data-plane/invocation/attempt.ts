@@ -32,7 +32,6 @@ export abstract class Attempt implements WatchedHandlers {
     this.isSafe = this.invocation.isSafe && this.invocation.body === undefined;
     this.#id = id;
     this.#send = send;
-    if (id > 0 && ticket.failedAt === undefined) this.invocation.context.metrics.retries.inc('unreachable');
   }
 
   protected start(peer: ConnectionCheck | undefined, route: Route, added?: HeaderList): void {

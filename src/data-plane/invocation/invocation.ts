@@ -97,6 +97,8 @@ export class Invocation implements OpenRequest {
     if (ticket === undefined) return;
     switch (effect.kind) {
       case 'send':
+        // The first send of a hedge.
+        if (id > 0 && id >= this.#sent.length) this.context.metrics.retries.inc('unreachable');
         this.#sent[id] =
           this.#owner === undefined
             ? new SandboxAttempt(id, ticket)
