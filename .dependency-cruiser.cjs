@@ -126,6 +126,7 @@ module.exports = {
       [
         ...apiClient,
         `${api}dashboard/proxy`,
+        `${adapters}s3/s3`,
         packaging,
         `${os}machine`,
         imageName,

@@ -5,6 +5,7 @@ import type { PlacementStrategy } from '../core/model/function.ts';
 import type { Acme } from '../ports/acme.ts';
 import type { ArtifactPeers } from '../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../ports/artifact-store.ts';
+import type { OpenBucket } from '../ports/bucket.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { CallStore } from '../ports/call-store.ts';
 import type { DiskProbe } from '../ports/disk-probe.ts';
@@ -15,6 +16,8 @@ import type { QueueServers, ServerHealth } from '../ports/queue-servers.ts';
 import type { SecretCipher } from '../ports/secret-crypto.ts';
 import type { MessageSources } from '../ports/message-sources.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
+import type { CallWebhook } from '../ports/webhook.ts';
+import type { ClusterStatus } from '../wire/gen/baton/api/v1/api.ts';
 import type { VoucherSigner } from '../wire/voucher.ts';
 
 export interface MemberAddress {
@@ -85,6 +88,12 @@ export interface ControlPlanePorts {
   readonly cipher?: SecretCipher;
   /** Loads the ACME client. Undefined: it orders no certificates. */
   readonly acme?: () => Promise<Acme>;
+  /** Loads the S3 client. Undefined: it makes no scheduled backups. */
+  readonly buckets?: (() => Promise<OpenBucket>) | undefined;
+  /** Undefined: it sends no alerts. */
+  readonly callWebhook?: CallWebhook | undefined;
+  /** For alerts: this replica's own status reply, without functions and most workers. */
+  readonly readStatus?: () => Promise<ClusterStatus>;
   /** Undefined: `baton host` does not manage this cluster. */
   readonly hostCrypto?: HostCrypto | undefined;
   readonly logger: Logger;

@@ -73,6 +73,9 @@ import { Triggers } from './triggers/triggers.ts';
 import { histories } from './monitoring/histories.ts';
 import { ProcessNames } from './monitoring/process-names.ts';
 import { functionLogs } from './monitoring/function-logs.ts';
+import { Alerts } from './upkeep/alerts.ts';
+import { LeaderWatch } from './upkeep/leader-watch.ts';
+import { ScheduledBackups } from './upkeep/scheduled-backups.ts';
 
 const CONFIRMED_ARTIFACTS = { digests: 10_000, keepMs: 10_000 } as const;
 
@@ -98,6 +101,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly #intake: ArtifactIntake;
   readonly #registrations: Registrations;
   readonly #cordons: Cordons;
+  readonly #leaderWatch: LeaderWatch;
   readonly #earlierEvents: EarlierEvents;
 
   constructor(config: ControlPlaneConfig, ports: ControlPlanePorts) {
@@ -108,7 +112,7 @@ export class ControlPlane implements ControlPlaneBackend {
     this.cluster = config.cluster;
     this.self = self;
     const replica: Replica = new Replica(config, ports, (term) =>
-      leaderServices(term, { replica, artifacts: this.#artifacts, hosts: this.hosts }),
+      leaderServices(term, { replica, artifacts: this.#artifacts, hosts: this.hosts, backups: this.backups }),
     );
     this.#replica = replica;
     this.#artifacts = new Artifacts(
@@ -169,6 +173,7 @@ export class ControlPlane implements ControlPlaneBackend {
     this.backups = new Backups(replica, this.#artifacts);
     this.calls = new CallOperations(replica, ports.clock);
     this.#earlierEvents = new EarlierEvents(replica.events, ports.clock);
+    this.#leaderWatch = new LeaderWatch(config, ports, replica);
     this.#cordons = new Cordons({
       leader: () => replica.leading().leader,
       now: () => ports.clock.now(),
@@ -187,6 +192,7 @@ export class ControlPlane implements ControlPlaneBackend {
   async start(): Promise<void> {
     await this.#replica.start();
     this.#artifacts.start();
+    this.#leaderWatch.start();
     void catchUp(this.self, this.#replica, this.#artifacts, this.#ports);
     if (this.#config.bootstrapIfNew === true) void foundIfNew(this.#replica, this.#ports);
   }
@@ -198,6 +204,7 @@ export class ControlPlane implements ControlPlaneBackend {
     if (replica.isReady && this.raft().role === 'leader' && votersOf(this.raft().membership).length > 1)
       await this.transferLeadership('').catch(() => undefined);
     this.#artifacts.stop();
+    this.#leaderWatch.stop();
     await replica.stop();
   }
 
@@ -278,12 +285,21 @@ export class ControlPlane implements ControlPlaneBackend {
   async forget(ids: readonly string[]): Promise<string[]> {
     const term = this.#replica.leading();
     const known = term.leader.forget(ids);
+    term.service(Alerts).observer.forget(ids);
     await term.service(ProcessNames).remove(ids);
     return known;
   }
 
   triggers(): TriggerBackend {
     return this.#replica.leading().service(Triggers);
+  }
+
+  alerts(): Alerts {
+    return this.#replica.leading().service(Alerts);
+  }
+
+  schedule(): ScheduledBackups {
+    return this.#replica.leading().service(ScheduledBackups);
   }
 
   backlogs(): ReturnType<ControlPlaneBackend['backlogs']> {

@@ -1,6 +1,7 @@
 /** All work that only the leader does. Each term gets new services: they start and see commands in this order, and stop in reverse. */
 import { AccessEvents } from './access/events.ts';
 import type { Artifacts } from './artifacts/artifacts.ts';
+import type { Backups } from './backups.ts';
 import { LeaderCalls } from './calls/leader-calls.ts';
 import { PreviewExpiry } from './functions/previews.ts';
 import { RouteSettler } from './functions/settler.ts';
@@ -17,19 +18,27 @@ import type { Replica } from './replica.ts';
 import { SecretDelivery } from './secrets/delivery.ts';
 import { TriggerHost } from './triggers/host.ts';
 import { Triggers } from './triggers/triggers.ts';
+import { Alerts } from './upkeep/alerts.ts';
+import { UpkeepEdits } from './upkeep/edits.ts';
+import { ScheduledBackups } from './upkeep/scheduled-backups.ts';
 
 /** The parts of the control plane that outlive a term. */
 interface Parts {
   readonly replica: Replica;
   readonly artifacts: Artifacts;
   readonly hosts: Hosts;
+  readonly backups: Backups;
 }
 
-export function leaderServices(term: Leadership, { replica, artifacts, hosts }: Parts): LeaderService[] {
+export function leaderServices(
+  term: Leadership,
+  { replica, artifacts, hosts, backups }: Parts,
+): LeaderService[] {
   const secrets = new SecretDelivery(term);
   const publisher = new Publisher(term, secrets);
   const calls = new LeaderCalls(term);
   const certificates = new CertificateFeed(term);
+  const edits = new UpkeepEdits(term, replica);
   return [
     // Before the publisher: a deployment that makes staged secrets live must start its sandboxes with them.
     secrets,
@@ -46,5 +55,7 @@ export function leaderServices(term: Leadership, { replica, artifacts, hosts }: 
     new CertificateOrders(term),
     new ReplicaChanges(term, replica, artifacts),
     hosts.newDriver(term),
+    new Alerts(term, edits),
+    new ScheduledBackups({ term, edits, backups }),
   ].filter((service) => service !== undefined);
 }

@@ -20,6 +20,7 @@ import {
   type FunctionMessage,
 } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { hasPebble, Pebble } from '../https/pebble.ts';
+import { Webhook } from '../upkeep/webhook.ts';
 import { ReplyChecker, type OpenApi } from '../unit/api/openapi.ts';
 import { tableRows } from '../unit/docs/tables.ts';
 import { http, TestCluster, until, VERSIONED } from './harness.ts';
@@ -410,6 +411,9 @@ describe('the responses of a cluster with real sandboxes', () => {
       values['{name}'] = role;
     }
     await send('POST /v1/tokens', { name: role, role: 'view' });
+    const receiver = await new Webhook().open();
+    await send('PUT /v1/alerts/{name}', { url: receiver.url });
+    await send('POST /v1/alerts/{name}/test').finally(() => receiver.close());
     values['{prefix}'] = role;
     await send('PUT /v1/quotas/{prefix}', { sandboxes: 100, unlimited: ['cpu'] });
     await send('POST /v1/functions/{function}/keys', { name: role });
@@ -427,6 +431,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       `logs/follow?function=${role}`,
       'tokens',
       'quotas',
+      'alerts',
       'functions/{function}/keys',
       'secrets',
       'functions/{name}/secrets',
@@ -449,6 +454,10 @@ describe('the responses of a cluster with real sandboxes', () => {
       'POST /v1/functions/{name}/invoke',
       'GET /v1/caller',
       'GET /v1/backup',
+      'GET /v1/backups',
+      'DELETE /v1/backups/schedule',
+      'POST /v1/alerts/resume',
+      'DELETE /v1/alerts/{name}',
       'GET /v1/secrets-key',
       'POST /v1/secrets-key/rotate',
       'DELETE /v1/functions/{name}/secrets/{key}',
@@ -476,7 +485,9 @@ describe('the responses of a cluster with real sandboxes', () => {
     await send('GET /v1/functions/{name}', undefined, 404);
     await send('PUT /v1/functions/{name}', { timeout: 3 }, 400);
     await send('POST /v1/artifacts/missing', { digests: ['a'.repeat(64)] });
-    expect(checker.routesWithoutSuccess()).toEqual(
+    // These need an S3 server, so scheduled-backups.long.test.ts checks them.
+    const ofBucket = ['PUT /v1/backups/schedule', 'POST /v1/backups', 'POST /v1/backups/resume'];
+    expect(checker.routesWithoutSuccess().filter((route) => !ofBucket.includes(route))).toEqual(
       hasPebble ? [] : ['PUT /v1/https', 'POST /v1/certificates/{name}/renew'],
     );
   });

@@ -82,6 +82,8 @@ const IN_PROCESS_COMMANDS: ReadonlySet<string> = new Set([
   'secret',
   'audit',
   'backup',
+  'backups',
+  'alerts',
   'https',
   'cert',
   'stop',

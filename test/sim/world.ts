@@ -12,6 +12,7 @@ import { BatonError, explain } from '../../src/lib/errors.ts';
 import { clusterId, dataPlaneId, replicaId, workerId, type ClusterId } from '../../src/lib/ids.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { prng, type Prng } from '../../src/lib/prng.ts';
+import type { CallWebhook } from '../../src/ports/webhook.ts';
 import type { HostCrypto } from '../../src/ports/host-crypto.ts';
 import type { KeepAlive } from '../../src/ports/keep-alive.ts';
 import type { SaveBatch } from '../../src/ports/log-store.ts';
@@ -74,6 +75,7 @@ export class World {
   /** For the processes that start from now on. */
   callStore: SimCallStore | undefined;
   hostCrypto: HostCrypto | undefined;
+  callWebhook: CallWebhook | undefined;
   maxBacklog: number = controlPlaneDefaults.maxBacklog;
   bootstrapIfNew = false;
   /** Of workers and data planes. */
@@ -288,6 +290,8 @@ export class World {
         artifacts: new SimArtifactStore(replica.disk),
         hostCrypto: this.hostCrypto,
         vouchers: VOUCHERS,
+        callWebhook: this.callWebhook,
+        readStatus: () => service.ownStatus(),
         peers: new SimArtifactPeers(
           this.#disks,
           (address) => this.#reaches(replica.id, address),
@@ -307,7 +311,7 @@ export class World {
     replica.process = process;
     replica.controlPlane = controlPlane;
     replica.bus = bus;
-    const service = new ApiService(
+    const service: ApiService = new ApiService(
       controlPlane,
       (member, method, request, timeoutMs) =>
         this.#forward(replica.id, process, member.id, method, request, timeoutMs),

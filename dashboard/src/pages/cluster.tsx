@@ -1,7 +1,7 @@
 /** The cluster as a live diagram, with the steps of the last election. */
 import type { ComponentChildren, VNode } from 'preact';
 import type { api } from '../lib/api.ts';
-import { count, counted, dateTime, duration, memory, sentence } from '../lib/format.ts';
+import { count, counted, dateTime, duration, memory, relative, sentence } from '../lib/format.ts';
 import { hrefWith, usePlace } from '../lib/router.ts';
 import { healthOf, isLive, problemsOf, type Status } from '../lib/status.ts';
 import { Certificates } from '../parts/certificates.tsx';
@@ -24,7 +24,7 @@ const byId = (a: { id: string }, b: { id: string }): number => collator.compare(
 
 export function ClusterPage({ status }: { status: Status }): VNode {
   const { tone, text } = healthOf(status);
-  const { leader, term, reconstruction, earliestCertificate } = status.data ?? {};
+  const { leader, term, reconstruction, earliestCertificate, backups } = status.data ?? {};
   return (
     <>
       <PageHead title="Cluster">
@@ -40,6 +40,7 @@ export function ClusterPage({ status }: { status: Status }): VNode {
           </p>
         )}
         {earliestCertificate && <Expiry of={earliestCertificate} />}
+        {backups && <LastBackup of={backups} />}
       </PageHead>
       {status.data &&
         problemsOf(status.data).map(({ severity, message, hint }) => (
@@ -61,6 +62,11 @@ export function ClusterPage({ status }: { status: Status }): VNode {
       <Audit />
     </>
   );
+}
+
+function LastBackup({ of: { lastMs, paused } }: { of: api.BackupState }): VNode {
+  const text = lastMs === undefined ? 'No backup yet' : `Last backup ${relative(lastMs)}`;
+  return <p class="muted">{paused ? `${text}; the schedule is paused` : text}</p>;
 }
 
 function Expiry({ of: { owner, kind, expiresMs, warnMs } }: { of: api.CertificateExpiry }): VNode {

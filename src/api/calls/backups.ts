@@ -18,6 +18,7 @@ import { demandNoLaterExpiry } from '../resources/rights.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../resources/spec.ts';
 import { demandTag } from '../resources/tags.ts';
 import { parseToken } from '../resources/token.ts';
+import { parseUpkeepEntry, upkeepChange } from '../resources/upkeep-change.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag } from './http-input.ts';
 
@@ -40,6 +41,8 @@ export const backup: Call<'backup'> = {
     const { index } = await call('beginBackup', {}, secret);
     const parts = backend.backups.read(index, withoutAudit !== true);
     for await (const data of untilRevoked(encodeBackup(parts))) yield { data };
+    // The backup is complete without this record, which a leader of an earlier release cannot make.
+    await call('endBackup', {}, secret).catch(() => undefined);
   },
 };
 
@@ -53,6 +56,18 @@ export const beginBackup: Call<'beginBackup'> = {
     const index = await backend.backups.currentIndex();
     backend.addEvent('backup', backend.cluster, `started at index ${index}`, by);
     return { index };
+  },
+};
+
+export const endBackup: Call<'endBackup'> = {
+  role: 'operate',
+  action: 'make a backup',
+  needsAllNames: true,
+  audit: false,
+  http: [],
+  async handle(_request, { backend }) {
+    await backend.schedule().noteManual();
+    return {};
   },
 };
 
@@ -76,6 +91,14 @@ export const restore: Call<'restore'> = {
     if (entry.kind === 'edit-https') {
       demandValidHttpsEntry(entry.edit);
       await backend.https.restore(entry, (chain, key) => readBundle(chain, key, 'any'), by);
+      return {};
+    }
+    if (entry.kind === 'edit-upkeep') {
+      const setting = parseUpkeepEntry(entry.edit);
+      const change = upkeepChange(request, context);
+      await ('cron' in setting
+        ? backend.schedule().restore(setting, change)
+        : backend.alerts().restore(setting, change));
       return {};
     }
     if (entry.kind === 'restore-secrets') {

@@ -62,6 +62,7 @@ export const getStatus: Call<'getStatus'> = {
       others,
       badlyLinked: raft.sickness === 'links' ? raft.id : undefined,
       ofHosts: leads ? backend.hosts.problems() : [],
+      ofUpkeep: leads ? [...backend.schedule().problems(), ...backend.alerts().problems()] : [],
       ofHttps: leads ? httpsProblems(context) : undefined,
       ofProcesses: (leads ? backend.leading().processes() : []).flatMap(
         (row) => (reaches(context.by, row.function) && processProblem(row)) || [],
@@ -70,6 +71,7 @@ export const getStatus: Call<'getStatus'> = {
       isQueueWell: queue?.state === 'ok',
       mayShow,
     });
+    const upkeep = leads ? upkeepOf(context) : {};
     // Last: on a slow machine, a pass over all functions can outlast the time for which the leader may act.
     const scales = leads && request.brief !== true ? await functionScales(context) : [];
     const { rows, nextPageToken } = pageOf(
@@ -92,6 +94,7 @@ export const getStatus: Call<'getStatus'> = {
       queue,
       earliestCertificate: earliestInCluster(replicas, others),
       ...problems,
+      ...upkeep,
       disks: disksOf(replicas, others),
       storedVersion: leads ? releaseOfVersion(backend.clusterVersion()) : undefined,
       reconstruction: term && reconstructionOf(term),
@@ -99,6 +102,12 @@ export const getStatus: Call<'getStatus'> = {
     };
   },
 };
+
+function upkeepOf({ backend }: CallContext): Pick<api.ClusterStatus, 'backups' | 'pausedReceivers'> {
+  const receivers = backend.alerts().list();
+  const pausedReceivers = receivers.filter(({ state }) => state === 'paused').length || undefined;
+  return { backups: backend.schedule().state(), pausedReceivers };
+}
 
 /** Undefined: the cluster neither has nor orders certificates. */
 function httpsProblems({ backend, by }: CallContext): api.Problem[] | undefined {

@@ -1,5 +1,6 @@
 /** The records of all API calls. Each resource is a module that exports one record per call, under the call's name. */
 import type { Method } from '../methods.ts';
+import * as alerts from './alerts.ts';
 import * as artifacts from './artifacts.ts';
 import * as asyncCalls from './async-calls.ts';
 import * as audit from './audit.ts';
@@ -22,6 +23,7 @@ import * as requests from './requests.ts';
 import * as revisionDiff from './revision-diff.ts';
 import * as routes from './routes.ts';
 import * as runs from './runs.ts';
+import * as scheduledBackups from './scheduled-backups.ts';
 import * as secrets from './secrets.ts';
 import * as tokens from './tokens.ts';
 import * as triggers from './triggers.ts';
@@ -52,7 +54,9 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...tokens,
   ...keys,
   ...quotas,
+  ...alerts,
   ...backups,
+  ...scheduledBackups,
   ...hosts,
 };
 
@@ -74,7 +78,8 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   Tokens: tokens,
   Keys: keys,
   Quotas: quotas,
-  Backups: backups,
+  Alerts: alerts,
+  Backups: { ...backups, ...scheduledBackups },
   Hosts: hosts,
 };
 

@@ -29,6 +29,8 @@ export async function restoreBackup(
     secrets,
     certificates,
     acme,
+    receivers,
+    schedules,
     quotas,
     audit,
   }: BackupContents,
@@ -92,7 +94,7 @@ export async function restoreBackup(
     );
     // Before the account and the routes, so that nothing is ordered again.
     await inParallel(certificates, (entry) => client.restore(entry.subarray()), KEYS_AT_ONCE);
-    for (const entry of acme) await client.restore(entry.subarray());
+    for (const entry of [...acme, ...receivers, ...schedules]) await client.restore(entry.subarray());
   }
   await inParallel(
     [...tokens].filter(([name]) => !clashing.has(name)),

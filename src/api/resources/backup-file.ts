@@ -62,14 +62,14 @@ function head(kind: number, length: number): Buffer {
 }
 
 /** @throws WireError */
-export function decodeEntry(bytes: Uint8Array): Exclude<BackupEntry, { kind: 'edit-upkeep' }> {
+export function decodeEntry(bytes: Uint8Array): BackupEntry {
   const entry = decodeMetadataCommand(bytes);
   // Only a leader adds a record to a command.
   if ('audit' in entry) throw new WireError('malformed', 'entry');
   if (entry.kind === 'add-audit' && entry.isRestored) return entry;
   if (entry.kind === 'restore-revision') return withStowedKeysBack(entry);
   if (entry.kind === 'create-token' || entry.kind === 'create-key') return entry;
-  if (entry.kind === 'put-quota') return entry;
+  if (entry.kind === 'put-quota' || entry.kind === 'edit-upkeep') return entry;
   if (entry.kind === 'put-data-keys' || entry.kind === 'restore-secrets' || entry.kind === 'edit-https')
     return entry;
   throw new WireError('malformed', 'entry');
@@ -123,6 +123,10 @@ export interface BackupContents {
   readonly certificates: Extent[];
   /** Entries of the ACME account and its budgets, in their order. */
   readonly acme: Extent[];
+  /** Entries of one receiver of alerts each. */
+  readonly receivers: Extent[];
+  /** The entry of the schedule of backups, if there is one. */
+  readonly schedules: Extent[];
   /** By digest. */
   readonly artifacts: Map<string, Extent>;
 }
@@ -152,6 +156,8 @@ export async function readBackup(
     secrets: new Map(),
     certificates: [],
     acme: [],
+    receivers: [],
+    schedules: [],
     artifacts: new Map(),
   };
   const end = whole.length - SHA_BYTES;
@@ -172,7 +178,7 @@ export async function readBackup(
 
 function addEntry(contents: BackupContents, content: Extent, path: string): void {
   const { tokens, functions, secrets } = contents;
-  let entry: ReturnType<typeof decodeEntry>;
+  let entry: BackupEntry;
   try {
     entry = decodeEntry(content.subarray());
   } catch (error) {
@@ -184,6 +190,8 @@ function addEntry(contents: BackupContents, content: Extent, path: string): void
   if (entry.kind === 'create-key') return void contents.keys.push(content);
   if (entry.kind === 'edit-https')
     return void contents[entry.edit.certificates ? 'certificates' : 'acme'].push(content);
+  if (entry.kind === 'edit-upkeep')
+    return void contents[entry.edit.schedule ? 'schedules' : 'receivers'].push(content);
   if (entry.kind === 'put-data-keys') {
     contents.dataKeys = { entry: content, needs: [...new Set(entry.keys.map(({ wrappedBy }) => wrappedBy))] };
     return;

@@ -1,7 +1,7 @@
-/** The versions of a cluster's processes, and its earliest certificate expiry. */
-import { ageText, keysText } from '../../lib/wording.ts';
+/** The versions of a cluster's processes, its earliest certificate expiry, and its last backup. */
+import { ageText, counted, keysText } from '../../lib/wording.ts';
 import { dateOf } from '../../tls/certificate.ts';
-import type { CertificateExpiry, ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
+import type { BackupState, CertificateExpiry, ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
 
 /** Undefined: all live processes run one version. */
 export function mixedVersionsText({ replicas, dataPlanes, workers }: ClusterStatus): string | undefined {
@@ -64,4 +64,21 @@ export function storedVersionText({ storedVersion }: ClusterStatus): string | un
 /** A failure of the queue that is repaired, but has lost calls. */
 export function queueNotice({ queue }: ClusterStatus): string | undefined {
   return queue?.state === 'ok' && queue.message !== '' ? queue.message : undefined;
+}
+
+/** `3h ago, next in 20h (0 3 * * *, UTC)`. Undefined: there is no leader, or one of an earlier release. */
+export function backupText(state: BackupState | undefined, nowMs: number): string | undefined {
+  if (state === undefined) return undefined;
+  const { lastMs, nextMs, schedule, timeZone, paused, progress } = state;
+  const last = lastMs === undefined ? 'none' : `${ageText(nowMs - lastMs)} ago`;
+  if (progress !== '') return `${last}, one is running (${progress})`;
+  if (paused) return `${last}, the schedule is paused until baton backups resume`;
+  if (nextMs === undefined) return `${last}, not scheduled`;
+  return `${last}, next in ${ageText(nextMs - nowMs)} (${schedule}, ${timeZone || 'UTC'})`;
+}
+
+export function pausedAlertsText({ pausedReceivers }: ClusterStatus): string | undefined {
+  return pausedReceivers
+    ? `${counted(pausedReceivers, 'receiver')} paused until baton alerts resume`
+    : undefined;
 }

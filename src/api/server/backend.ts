@@ -35,6 +35,7 @@ import type { ReleaseStart, RunsBackend } from './runs-backend.ts';
 import type { CallsBackend } from './calls-backend.ts';
 import type { HostAction, HostsBackend, InitialHost, InitialHosts } from './hosts-backend.ts';
 import type { HttpsBackend } from './https-backend.ts';
+import type { AlertsBackend, ScheduleBackend } from './upkeep-backend.ts';
 
 export type { HostAction, InitialHost, InitialHosts, RequestPage };
 
@@ -358,6 +359,8 @@ export interface ControlPlaneBackend {
   /** Marks workers and data planes as removed. @returns the known ids */
   forget(ids: readonly string[]): Promise<string[]>;
   triggers(): TriggerBackend;
+  alerts(): AlertsBackend;
+  schedule(): ScheduleBackend;
   /** The functions with open asynchronous calls. Empty while a new leader reads them. */
   backlogs(): ReadonlyMap<FunctionUid, CallQueue>;
   events(query: EventQuery): EventPage;

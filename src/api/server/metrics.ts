@@ -1,4 +1,4 @@
-/** The series of certificates and problems in a replica's `GET /metrics`. */
+/** The series of certificates, problems and backups in a replica's `GET /metrics`. */
 import { isBatonError } from '../../lib/errors.ts';
 import { byLabel, family } from '../../lib/exposition.ts';
 import type { ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
@@ -19,6 +19,8 @@ const KINDS = [
   'certificate',
   'process',
   'spread',
+  'receiver',
+  'backup',
 ];
 
 /** The status reads every worker. A large cluster reuses it, so that frequent scrapes do not take the leader's time. */
@@ -47,7 +49,7 @@ export class StatusSeries {
       if (term === last.term && ageMs - last.ageMs < knownWorkers * REUSE_MS_PER_WORKER) return last.text;
       const status = await this.#service.call('getStatus', { brief: true, pageSize: 1 }, true);
       this.#last = {
-        text: clusterExpirySeries(status.earliestCertificate) + problemSeries(status),
+        text: clusterExpirySeries(status.earliestCertificate) + problemSeries(status) + backupSeries(status),
         ageMs,
         term,
       };
@@ -58,6 +60,13 @@ export class StatusSeries {
       throw error;
     }
   }
+}
+
+/** Absent until the first backup. */
+export function backupSeries({ backups }: Pick<ClusterStatus, 'backups'>): string {
+  if (backups?.lastMs === undefined) return '';
+  const seconds = Math.max(0, Math.round((Date.now() - backups.lastMs) / 1_000));
+  return family('baton_backup_age_seconds', 'gauge', 'Age of the last backup, scheduled or manual', seconds);
 }
 
 export function problemSeries({ problems, queue, failingTriggers, replicas, leader }: ClusterStatus): string {

@@ -110,6 +110,11 @@ export class ApiService {
     };
   }
 
+  /** This replica's own status, without functions and most workers. @throws BatonError `not-leader` if another replica leads */
+  ownStatus(): Promise<ReplyOf<'getStatus'>> {
+    return this.call('getStatus', { brief: true, pageSize: 1 }, true);
+  }
+
   async upload(
     method: UploadMethod,
     first: unknown,

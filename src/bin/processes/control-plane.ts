@@ -15,6 +15,7 @@ import { KeyFileCipher, type KeySource } from '../../adapters/secret-crypto/secr
 import { systemClock } from '../../adapters/system/clock.ts';
 import { filesOnProbedDisk } from '../../adapters/system/node-files.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
+import { callWebhook } from '../../adapters/webhooks/webhooks.ts';
 import { loadControlPlaneFile, type ControlPlaneFile } from '../../config/control-plane.ts';
 import { readKeyFile } from '../../config/key-file.ts';
 import {
@@ -107,6 +108,8 @@ export async function runControlPlane(path: string, bootstrapIfNew = false): Pro
       peers: artifacts,
       cipher: cipherWith(file.secretsKeyFile),
       acme: async () => (await import('../../adapters/acme/acme.ts')).acme,
+      buckets: async () => (await import('../../adapters/s3/s3.ts')).openBucket,
+      callWebhook,
       hostCrypto,
       logger,
       nonce: systemNonce(),
@@ -191,10 +194,14 @@ export async function serveReplica(
 ): Promise<ServedReplica> {
   const { file, identity, facts = processFacts(), logger, ports } = parts;
   const vouchers = new VoucherSigner(config.cluster, file.tokens.worker, identity);
-  const controlPlane = new ControlPlane(config, { vouchers, ...ports });
+  const controlPlane = new ControlPlane(config, {
+    vouchers,
+    readStatus: () => service.ownStatus(),
+    ...ports,
+  });
   const forwarder = new Forwarder(file.tokens, identity);
   const { version } = facts;
-  const service = new ApiService(controlPlane, forwarder.forward, systemClock, {
+  const service: ApiService = new ApiService(controlPlane, forwarder.forward, systemClock, {
     pid: process.pid,
     version,
     facts,

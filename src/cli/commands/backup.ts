@@ -11,12 +11,19 @@ import {
 } from '../../api/client/client-restore.ts';
 import type { BackupRequest } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { downloadBackup, openTemporary, type OpenBackup } from '../backup-download.ts';
+import { addBucketFlags, refuseBucketFlags, withBucket, type BucketFlags } from '../bucket.ts';
 import type { Context } from '../context.ts';
 import { usage } from '../flags.ts';
 import { nowAndThen } from '../progress.ts';
 import type { UserCommand } from '../user-command.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+interface RestoreFlags extends BucketFlags {
+  readonly withoutSecrets?: boolean;
+  readonly check?: boolean;
+}
 
 export function addBackupCommands(program: UserCommand): void {
   program
@@ -33,20 +40,22 @@ export function addBackupCommands(program: UserCommand): void {
     .runs((context, path: string, flags: BackupRequest) =>
       backup(context, path, { withoutAudit: flags.withoutAudit }),
     );
-  program
-    .command('restore')
+  addBucketFlags(program.command('restore'))
     .description('restore a backup into a new cluster; safe to run again')
-    .argument('<file>', 'a file written by baton backup')
+    .argument(
+      '<file>',
+      'a file written by baton backup; s3://BUCKET/PREFIX for its newest backup, or the URL of one',
+    )
+    .option('--check', 'only verify the backup; needs no cluster')
     .option(
       '--without-secrets',
-      'restore everything except the secrets and certificates, which need the key of the old cluster',
+      'restore everything except the secrets, certificates, alerts and the schedule of backups, which need the key of the old cluster',
     )
-    .runs((context, path: string, flags: { withoutSecrets?: boolean }) =>
-      restore(context, path, flags.withoutSecrets !== true),
-    );
+    .runs(restore);
 }
 
 async function backup(context: Context, path: string, request: BackupRequest): Promise<void> {
+  if (isBucket(path)) throw usage('FILE', 'a bucket is not a file', `run baton backups enable ${path}`);
   demandFile(path);
   const target = existsSync(path) ? realpathSync(path) : path;
   if (!existsSync(dirname(target))) throw usage('FILE', `no directory ${dirname(target)}`, 'create it first');
@@ -62,10 +71,7 @@ async function backup(context: Context, path: string, request: BackupRequest): P
     const folder = await open(dirname(target));
     await folder.sync().finally(() => folder.close());
     report(context, path, contents, 'written to');
-    if (contents.dataKeys !== undefined)
-      context.progress(
-        `restoring the secrets needs key ${contents.dataKeys.needs.join(', ')}, which is not in the backup: keep a copy of the key file`,
-      );
+    nameKeys(context, contents);
   } catch (cause) {
     throw isBatonError(cause) ? cause : new BatonError('io', `cannot write ${path}`, { cause });
   } finally {
@@ -97,40 +103,76 @@ async function download(context: Context, path: string, request: BackupRequest):
   }
 }
 
-async function restore(context: Context, path: string, withSecrets: boolean): Promise<void> {
-  demandFile(path);
-  if (!existsSync(path)) throw usage('FILE', `no file ${path}`, 'pass a file written by baton backup');
-  const progress = nowAndThen(context);
-  const file = await open(path);
-  try {
-    const all = await readBackup(file.fd, path, (bytes) => progress(`${megabytes(bytes)} checked`));
-    const contents = withSecrets
-      ? all
-      : { ...all, dataKeys: undefined, secrets: new Map(), certificates: [] };
-    for (const warning of streamWarnings(contents)) context.progress(warning);
-    const renamed = await context.withClient((client) =>
-      restoreBackup(client, contents, (done, bytes, keys) =>
-        progress(
-          keys === undefined
-            ? `${done} of ${contents.functions.size} functions restored, ${megabytes(bytes)} uploaded`
-            : `${keys} of ${contents.keys.length} keys restored`,
-        ),
-      ),
+function nameKeys(context: Context, contents: BackupContents): void {
+  if (contents.dataKeys !== undefined)
+    context.progress(
+      `restoring the secrets needs key ${contents.dataKeys.needs.join(', ')}, which is not in the backup: keep a copy of the key file`,
     );
-    report(context, path, contents, 'restored from');
-    for (const [name, other] of renamed)
-      context.progress(
-        `this cluster has its own token ${name}, so the backup’s is named ${other}; both work`,
-      );
-    if (!withSecrets && all.certificates.length + all.acme.length > 0)
-      context.progress('certificates not restored; run baton https enable or baton cert set again');
-    for (const name of withSecrets ? [] : all.secrets.keys())
-      context.progress(
-        `${name}: secrets not restored: ${secretKeys(all, name).join(', ')}; baton secret set ${name} KEY sets one`,
-      );
+}
+
+const isBucket = (source: string): boolean => source.startsWith('s3://');
+
+async function restore(context: Context, source: string, flags: RestoreFlags): Promise<void> {
+  if (!isBucket(source)) {
+    refuseBucketFlags(flags);
+    demandFile(source);
+    if (!existsSync(source)) throw usage('FILE', `no file ${source}`, 'pass a file written by baton backup');
+  }
+  const progress = nowAndThen(context);
+  const file = await (isBucket(source) ? openTemporary() : open(source));
+  try {
+    const opened = isBucket(source)
+      ? await withBucket(source, flags, (bucket, place) => downloadBackup(context, bucket, place, file))
+      : {
+          name: source,
+          contents: await readBackup(file.fd, source, (bytes) => progress(`${megabytes(bytes)} checked`)),
+        };
+    if (flags.check !== true) return await restoreInto(context, opened, flags.withoutSecrets !== true);
+    report(context, opened.name, opened.contents, 'verified in');
+    nameKeys(context, opened.contents);
   } finally {
     await file.close();
   }
+}
+
+async function restoreInto(
+  context: Context,
+  { name: path, contents: all }: OpenBackup,
+  withSecrets: boolean,
+): Promise<void> {
+  const progress = nowAndThen(context);
+  const contents = withSecrets ? all : { ...all, dataKeys: undefined, secrets: new Map(), certificates: [] };
+  for (const warning of streamWarnings(contents)) context.progress(warning);
+  const renamed = await context.withClient((client) =>
+    restoreBackup(client, contents, (done, bytes, keys) =>
+      progress(
+        keys === undefined
+          ? `${done} of ${contents.functions.size} functions restored, ${megabytes(bytes)} uploaded`
+          : `${keys} of ${contents.keys.length} keys restored`,
+      ),
+    ),
+  );
+  report(context, path, contents, 'restored from');
+  for (const [name, other] of renamed)
+    context.progress(`this cluster has its own token ${name}, so the backup’s is named ${other}; both work`);
+  if (!withSecrets && all.certificates.length + all.acme.length > 0)
+    context.progress('certificates not restored; run baton https enable or baton cert set again');
+  for (const name of withSecrets ? [] : all.secrets.keys())
+    context.progress(
+      `${name}: secrets not restored: ${secretKeys(all, name).join(', ')}; baton secret set ${name} KEY sets one`,
+    );
+  if (all.receivers.length > 0)
+    context.progress(
+      withSecrets
+        ? 'the backup’s alerts are paused; unless this is a rehearsal, run baton alerts resume'
+        : 'alerts not restored; run baton alerts add again',
+    );
+  if (all.schedules.length > 0)
+    context.progress(
+      withSecrets
+        ? 'the backup’s schedule is paused; unless this is a rehearsal, run baton backups resume'
+        : 'the schedule of backups was not restored; run baton backups enable again',
+    );
 }
 
 function demandFile(path: string): void {

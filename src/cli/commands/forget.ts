@@ -1,5 +1,6 @@
 /** `baton forget`: for a worker or data plane that crashed and will not return, such as a pod that was then scaled away. */
 import { BatonError } from '../../lib/errors.ts';
+import type { Context } from '../context.ts';
 import type { UserCommand } from '../user-command.ts';
 
 export function addForgetCommand(program: UserCommand): void {
@@ -14,11 +15,17 @@ export function addForgetCommand(program: UserCommand): void {
         workers.some((one) => one.id === id && one.state === 'alive') ||
         planes.some((one) => one.id === id && one.live);
       if (isLive) throw new BatonError('conflict', `${id} is running`, { hint: 'stop it first' });
-      if (![...workers, ...planes].some((one) => one.id === id))
+      if (![...workers, ...planes].some((one) => one.id === id) && !(await hasAlert(context, id)))
         throw new BatonError('not-found', `no worker or data plane ${JSON.stringify(id)} is listed`, {
           hint: 'baton status lists them',
         });
       await context.call('forgetProcesses', { ids: [id] });
       context.value({ id }, () => `${id} forgotten\n`);
     });
+}
+
+/** A new leader does not list a process that died before its term, but keeps its alert open. */
+async function hasAlert(context: Context, id: string): Promise<boolean> {
+  const reply = await context.call('listReceivers', {}).catch(() => undefined);
+  return reply?.rows.some(({ open }) => open.some(({ subject }) => subject === id)) === true;
 }

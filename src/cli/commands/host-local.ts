@@ -355,6 +355,8 @@ To add a replica host (three survive the loss of one), run there:
 
 Each token admits ${limits.initTokenUses} hosts within an hour; baton host token prints a new one.
 
+Before production, set up alerts and backups: docs/operate/production.md
+
 To use the cluster from another machine, run there:
   baton login ${publicAddress ?? address} --token ${tokens.operatorToken} --fingerprint ${tokens.fingerprint}
 `;

@@ -1,6 +1,8 @@
 /** The commands for users. */
 import type { UserCommand } from '../user-command.ts';
+import { addAlertCommands } from './alerts.ts';
 import { addBackupCommands } from './backup.ts';
+import { addScheduledBackupCommands } from './backups.ts';
 import { addClusterCommands } from './cluster.ts';
 import { addCompletionCommands } from './completion.ts';
 import { addContextCommands } from './contexts.ts';
@@ -33,7 +35,9 @@ export function addPeoplesCommands(program: UserCommand, self: readonly string[]
   addTokenCommands(program);
   addQuotaCommands(program);
   addKeyCommands(program);
+  addAlertCommands(program);
   addBackupCommands(program);
+  addScheduledBackupCommands(program);
   addGenerateCommands(program);
   addCompletionCommands(program);
   addOtherWords(program);

@@ -15,9 +15,11 @@ import { ExitStatus } from '../exit-status.ts';
 import { renderTable, workerState } from '../output.ts';
 import { DISK_COLUMNS } from '../summary/disks.ts';
 import {
+  backupText,
   checkProblems,
   FAILURE_KINDS,
   healthOf,
+  pausedAlertsText,
   problemsOf,
   startProblems,
   expiryState,
@@ -105,6 +107,9 @@ export interface StatusView {
     expiresMs: number;
     state: ExpiryState;
   };
+  /** Undefined without a leader. */
+  readonly backups: ClusterStatus['backups'];
+  readonly pausedReceivers: ClusterStatus['pausedReceivers'];
   readonly disks: ClusterStatus['disks'];
   /** The store of asynchronous calls. Undefined without a leader. */
   readonly queue: ClusterStatus['queue'];
@@ -152,6 +157,8 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
     })),
     ...(failingTriggers.length > 0 && { failingTriggers }),
     ...(status.earliestCertificate && { earliestCertificate: shownCertificate(status.earliestCertificate) }),
+    backups: status.backups,
+    pausedReceivers: status.pausedReceivers,
     disks: status.disks,
     queue: status.queue,
     reconstruction: status.reconstruction && pick(status.reconstruction, RECONSTRUCTION_KEYS),
@@ -238,9 +245,14 @@ function upkeepLines(status: ClusterStatus, isLocal: boolean): string {
     const isValid = expiryState(first, Date.now()) === 'valid';
     lines.push(isValid ? `next expiry: ${text}` : `warning: ${text} — ${renewalHint(first, isLocal)}`);
   }
-  const [stored, notice] = [storedVersionText(status), queueNotice(status)];
-  if (stored !== undefined) lines.push(`stored version: ${stored}`);
-  if (notice !== undefined) lines.push(`notice: ${notice}`);
+  const labelled = {
+    'stored version': storedVersionText(status),
+    'last backup': backupText(status.backups, Date.now()),
+    alerts: pausedAlertsText(status),
+    notice: queueNotice(status),
+  };
+  for (const [label, text] of Object.entries(labelled))
+    if (text !== undefined) lines.push(`${label}: ${text}`);
   return lines.map((line) => `${printable(line)}\n`).join('');
 }
 

@@ -4,10 +4,12 @@ import { ageText, workerState, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
 import { DISK_COLUMNS, queueSizeText } from './disks.ts';
 import {
+  backupText,
   expiryText,
   healthOf,
   isShort,
   isUp,
+  pausedAlertsText,
   problemsOf,
   queueNotice,
   storedVersionText,
@@ -49,6 +51,8 @@ export function statusSummary(
       ['Leader', [leaderLine(status)]],
       ['Next expiry', [first && expiryText(first, recent.nowMs)]],
       ['Stored version', [storedVersionText(status)]],
+      ['Last backup', [backupText(status.backups, recent.nowMs)]],
+      ['Alerts', [pausedAlertsText(status)]],
       ['Queue', [queueSizeText(status)]],
       ['Notice', [queueNotice(status)]],
     ]),

@@ -1,4 +1,4 @@
-/** Encrypts the private keys of certificates and of the ACME account with the data keys of secrets. */
+/** Encrypts the private keys of certificates and of the ACME account, the URLs of receivers and the key for a bucket with the data keys of secrets. */
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { AcmeAccount, Certificate, Encrypted } from '../../core/model/https.ts';
 import { assert } from '../../lib/assert.ts';
@@ -8,7 +8,7 @@ import type { ControlPlanePorts } from '../config.ts';
 import { cipherOf } from '../secrets/delivery.ts';
 
 /** Binds a ciphertext to its use: a key of the account never reaches a data plane as that of a certificate. */
-type Purpose = 'certificate key' | 'account key' | 'account binding';
+type Purpose = 'certificate key' | 'account key' | 'account binding' | 'receiver URL' | `key for ${string}`;
 
 export class PrivateKeys {
   readonly #state: Pick<MetadataState, 'tables'>;

@@ -16,6 +16,7 @@ export type FunctionUse = { readonly [Kind in KeptKind | 'open']: Use };
 
 interface Kept extends Readonly<Record<KeptKind, KeptRecords>> {
   readonly name: FunctionName;
+  lastFailedMs: number;
 }
 
 export interface Eviction {
@@ -53,6 +54,11 @@ export class QueueUsage {
     return this.#kept.get(uid)?.[kind];
   }
 
+  /** When the function's newest dead letter ended. 0: it has had none. */
+  lastFailedMs(uid: FunctionUid): number {
+    return this.#kept.get(uid)?.lastFailedMs ?? 0;
+  }
+
   of(uid: FunctionUid): FunctionUse {
     const kept = (kind: KeptKind): Use => plus(NO_USE, this.keptOf(uid, kind) ?? NO_USE);
     return { open: this.openOf(uid), results: kept('results'), deadLetters: kept('deadLetters') };
@@ -76,8 +82,14 @@ export class QueueUsage {
     if (leftovers.length > (isOpen(head) ? 0 : 1))
       this.#change(uid, 'deadLetters', (records) => leftovers.forEach((left) => records.delete(left)));
     if (isOpen(head)) return;
-    if (!this.#kept.has(uid))
-      this.#kept.set(uid, { name, results: new KeptRecords(), deadLetters: new KeptRecords() });
+    const kept = this.#kept.get(uid) ?? {
+      name,
+      lastFailedMs: 0,
+      results: new KeptRecords(),
+      deadLetters: new KeptRecords(),
+    };
+    if (state === 'failed') kept.lastFailedMs = Math.max(kept.lastFailedMs, head.endedMs);
+    this.#kept.set(uid, kept);
     this.#change(uid, state === 'failed' ? 'deadLetters' : 'results', (records) =>
       records.add(seq, head.storedBytes ?? 0, head.endedMs + storedForMs(head)),
     );

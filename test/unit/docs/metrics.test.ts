@@ -1,13 +1,13 @@
 /** docs/reference/metrics.md against what processes export. */
 import { describe, expect, it } from 'vitest';
 import { nodeMetrics } from '../../../src/adapters/system/node-metrics.ts';
-import { problemSeries } from '../../../src/api/server/metrics.ts';
+import { backupSeries, problemSeries } from '../../../src/api/server/metrics.ts';
 import { replicaMetrics, type ReplicaFigures } from '../../../src/control-plane/monitoring/metrics.ts';
 import { foundedBy } from '../../../src/core/raft/membership.ts';
 import { DataPlaneMetrics } from '../../../src/data-plane/monitoring/metrics.ts';
 import { Counter, SecondsHistogram } from '../../../src/data-plane/monitoring/instruments.ts';
 import { processSeries } from '../../../src/lib/exposition.ts';
-import { ClusterStatus } from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { BackupState, ClusterStatus } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { tableRows } from './tables.ts';
 
@@ -93,7 +93,9 @@ function parse(text: string): Exported[] {
 
 describe('docs/reference/metrics.md', () => {
   it('lists what a replica that leads exports, with type and labels', () => {
-    const problems = problemSeries(ClusterStatus.decode(new Uint8Array()));
+    const problems =
+      backupSeries({ backups: { ...BackupState.decode(new Uint8Array()), lastMs: 1 } }) +
+      problemSeries(ClusterStatus.decode(new Uint8Array()));
     const exported = parse(replicaMetrics(FIGURES) + problems + processSeries(process));
     expect(inOrder(documented.filter(({ name }) => !name.startsWith('baton_data_plane_')))).toEqual(
       inOrder(exported),

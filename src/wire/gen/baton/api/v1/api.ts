@@ -30677,6 +30677,109 @@ export const BatonService = {
     responseSerialize: (value: RestoreReply): Buffer => Buffer.from(RestoreReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): RestoreReply => RestoreReply.decode(value),
   },
+  /** Between replicas: a client has received a whole backup, and the leader records the time. */
+  endBackup: {
+    path: "/baton.api.v1.Baton/EndBackup" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: BackupRequest): Buffer => Buffer.from(BackupRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): BackupRequest => BackupRequest.decode(value),
+    responseSerialize: (value: EndBackupReply): Buffer => Buffer.from(EndBackupReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EndBackupReply => EndBackupReply.decode(value),
+  },
+  /** Scheduled backups to a bucket. The first three return once a backup is verified. */
+  enableBackups: {
+    path: "/baton.api.v1.Baton/EnableBackups" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EnableBackupsRequest): Buffer => Buffer.from(EnableBackupsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EnableBackupsRequest => EnableBackupsRequest.decode(value),
+    responseSerialize: (value: RunBackupReply): Buffer => Buffer.from(RunBackupReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunBackupReply => RunBackupReply.decode(value),
+  },
+  runBackup: {
+    path: "/baton.api.v1.Baton/RunBackup" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeBackupsRequest): Buffer => Buffer.from(ChangeBackupsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeBackupsRequest => ChangeBackupsRequest.decode(value),
+    responseSerialize: (value: RunBackupReply): Buffer => Buffer.from(RunBackupReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunBackupReply => RunBackupReply.decode(value),
+  },
+  resumeBackups: {
+    path: "/baton.api.v1.Baton/ResumeBackups" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeBackupsRequest): Buffer => Buffer.from(ChangeBackupsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeBackupsRequest => ChangeBackupsRequest.decode(value),
+    responseSerialize: (value: RunBackupReply): Buffer => Buffer.from(RunBackupReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunBackupReply => RunBackupReply.decode(value),
+  },
+  disableBackups: {
+    path: "/baton.api.v1.Baton/DisableBackups" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeBackupsRequest): Buffer => Buffer.from(ChangeBackupsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeBackupsRequest => ChangeBackupsRequest.decode(value),
+    responseSerialize: (value: BackupState): Buffer => Buffer.from(BackupState.encode(value).finish()),
+    responseDeserialize: (value: Buffer): BackupState => BackupState.decode(value),
+  },
+  listBackups: {
+    path: "/baton.api.v1.Baton/ListBackups" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListBackupsRequest): Buffer => Buffer.from(ListBackupsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListBackupsRequest => ListBackupsRequest.decode(value),
+    responseSerialize: (value: ListBackupsReply): Buffer => Buffer.from(ListBackupsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListBackupsReply => ListBackupsReply.decode(value),
+  },
+  /** The receivers of alerts. */
+  addReceiver: {
+    path: "/baton.api.v1.Baton/AddReceiver" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AddReceiverRequest): Buffer => Buffer.from(AddReceiverRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AddReceiverRequest => AddReceiverRequest.decode(value),
+    responseSerialize: (value: AlertReceiver): Buffer => Buffer.from(AlertReceiver.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AlertReceiver => AlertReceiver.decode(value),
+  },
+  listReceivers: {
+    path: "/baton.api.v1.Baton/ListReceivers" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListReceiversRequest): Buffer => Buffer.from(ListReceiversRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListReceiversRequest => ListReceiversRequest.decode(value),
+    responseSerialize: (value: ListReceiversReply): Buffer => Buffer.from(ListReceiversReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListReceiversReply => ListReceiversReply.decode(value),
+  },
+  testReceiver: {
+    path: "/baton.api.v1.Baton/TestReceiver" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: TestReceiverRequest): Buffer => Buffer.from(TestReceiverRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): TestReceiverRequest => TestReceiverRequest.decode(value),
+    responseSerialize: (value: AlertReceiver): Buffer => Buffer.from(AlertReceiver.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AlertReceiver => AlertReceiver.decode(value),
+  },
+  removeReceiver: {
+    path: "/baton.api.v1.Baton/RemoveReceiver" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RemoveReceiverRequest): Buffer =>
+      Buffer.from(RemoveReceiverRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RemoveReceiverRequest => RemoveReceiverRequest.decode(value),
+    responseSerialize: (value: RemoveReceiverReply): Buffer => Buffer.from(RemoveReceiverReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RemoveReceiverReply => RemoveReceiverReply.decode(value),
+  },
+  resumeAlerts: {
+    path: "/baton.api.v1.Baton/ResumeAlerts" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ResumeAlertsRequest): Buffer => Buffer.from(ResumeAlertsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ResumeAlertsRequest => ResumeAlertsRequest.decode(value),
+    responseSerialize: (value: ListReceiversReply): Buffer => Buffer.from(ListReceiversReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListReceiversReply => ListReceiversReply.decode(value),
+  },
   /**
    * Hosts that `baton host` manages: docs/operate/hosts.md. Each of these calls can be repeated.
    * Creates the table of hosts. Needs tokens.api.
@@ -30906,6 +31009,20 @@ export interface BatonServer extends UntypedServiceImplementation {
   beginBackup: handleUnaryCall<BackupRequest, BeginBackupReply>;
   /** One entry of such a file. Its artifact was uploaded before. */
   restore: handleUnaryCall<RestoreRequest, RestoreReply>;
+  /** Between replicas: a client has received a whole backup, and the leader records the time. */
+  endBackup: handleUnaryCall<BackupRequest, EndBackupReply>;
+  /** Scheduled backups to a bucket. The first three return once a backup is verified. */
+  enableBackups: handleUnaryCall<EnableBackupsRequest, RunBackupReply>;
+  runBackup: handleUnaryCall<ChangeBackupsRequest, RunBackupReply>;
+  resumeBackups: handleUnaryCall<ChangeBackupsRequest, RunBackupReply>;
+  disableBackups: handleUnaryCall<ChangeBackupsRequest, BackupState>;
+  listBackups: handleUnaryCall<ListBackupsRequest, ListBackupsReply>;
+  /** The receivers of alerts. */
+  addReceiver: handleUnaryCall<AddReceiverRequest, AlertReceiver>;
+  listReceivers: handleUnaryCall<ListReceiversRequest, ListReceiversReply>;
+  testReceiver: handleUnaryCall<TestReceiverRequest, AlertReceiver>;
+  removeReceiver: handleUnaryCall<RemoveReceiverRequest, RemoveReceiverReply>;
+  resumeAlerts: handleUnaryCall<ResumeAlertsRequest, ListReceiversReply>;
   /**
    * Hosts that `baton host` manages: docs/operate/hosts.md. Each of these calls can be repeated.
    * Creates the table of hosts. Needs tokens.api.
@@ -32126,6 +32243,174 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RestoreReply) => void,
+  ): ClientUnaryCall;
+  /** Between replicas: a client has received a whole backup, and the leader records the time. */
+  endBackup(
+    request: BackupRequest,
+    callback: (error: ServiceError | null, response: EndBackupReply) => void,
+  ): ClientUnaryCall;
+  endBackup(
+    request: BackupRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: EndBackupReply) => void,
+  ): ClientUnaryCall;
+  endBackup(
+    request: BackupRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: EndBackupReply) => void,
+  ): ClientUnaryCall;
+  /** Scheduled backups to a bucket. The first three return once a backup is verified. */
+  enableBackups(
+    request: EnableBackupsRequest,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  enableBackups(
+    request: EnableBackupsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  enableBackups(
+    request: EnableBackupsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  runBackup(
+    request: ChangeBackupsRequest,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  runBackup(
+    request: ChangeBackupsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  runBackup(
+    request: ChangeBackupsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  resumeBackups(
+    request: ChangeBackupsRequest,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  resumeBackups(
+    request: ChangeBackupsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  resumeBackups(
+    request: ChangeBackupsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RunBackupReply) => void,
+  ): ClientUnaryCall;
+  disableBackups(
+    request: ChangeBackupsRequest,
+    callback: (error: ServiceError | null, response: BackupState) => void,
+  ): ClientUnaryCall;
+  disableBackups(
+    request: ChangeBackupsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: BackupState) => void,
+  ): ClientUnaryCall;
+  disableBackups(
+    request: ChangeBackupsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: BackupState) => void,
+  ): ClientUnaryCall;
+  listBackups(
+    request: ListBackupsRequest,
+    callback: (error: ServiceError | null, response: ListBackupsReply) => void,
+  ): ClientUnaryCall;
+  listBackups(
+    request: ListBackupsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListBackupsReply) => void,
+  ): ClientUnaryCall;
+  listBackups(
+    request: ListBackupsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListBackupsReply) => void,
+  ): ClientUnaryCall;
+  /** The receivers of alerts. */
+  addReceiver(
+    request: AddReceiverRequest,
+    callback: (error: ServiceError | null, response: AlertReceiver) => void,
+  ): ClientUnaryCall;
+  addReceiver(
+    request: AddReceiverRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AlertReceiver) => void,
+  ): ClientUnaryCall;
+  addReceiver(
+    request: AddReceiverRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AlertReceiver) => void,
+  ): ClientUnaryCall;
+  listReceivers(
+    request: ListReceiversRequest,
+    callback: (error: ServiceError | null, response: ListReceiversReply) => void,
+  ): ClientUnaryCall;
+  listReceivers(
+    request: ListReceiversRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListReceiversReply) => void,
+  ): ClientUnaryCall;
+  listReceivers(
+    request: ListReceiversRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListReceiversReply) => void,
+  ): ClientUnaryCall;
+  testReceiver(
+    request: TestReceiverRequest,
+    callback: (error: ServiceError | null, response: AlertReceiver) => void,
+  ): ClientUnaryCall;
+  testReceiver(
+    request: TestReceiverRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AlertReceiver) => void,
+  ): ClientUnaryCall;
+  testReceiver(
+    request: TestReceiverRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AlertReceiver) => void,
+  ): ClientUnaryCall;
+  removeReceiver(
+    request: RemoveReceiverRequest,
+    callback: (error: ServiceError | null, response: RemoveReceiverReply) => void,
+  ): ClientUnaryCall;
+  removeReceiver(
+    request: RemoveReceiverRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RemoveReceiverReply) => void,
+  ): ClientUnaryCall;
+  removeReceiver(
+    request: RemoveReceiverRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RemoveReceiverReply) => void,
+  ): ClientUnaryCall;
+  resumeAlerts(
+    request: ResumeAlertsRequest,
+    callback: (error: ServiceError | null, response: ListReceiversReply) => void,
+  ): ClientUnaryCall;
+  resumeAlerts(
+    request: ResumeAlertsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListReceiversReply) => void,
+  ): ClientUnaryCall;
+  resumeAlerts(
+    request: ResumeAlertsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListReceiversReply) => void,
   ): ClientUnaryCall;
   /**
    * Hosts that `baton host` manages: docs/operate/hosts.md. Each of these calls can be repeated.

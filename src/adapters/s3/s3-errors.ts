@@ -1,0 +1,65 @@
+/** Turns the errors of the S3 library into one line that names the wrong setting. */
+import type { BucketPlace } from '../../core/model/upkeep.ts';
+import { BatonError } from '../../lib/errors.ts';
+
+const MAX_DETAIL_CHARS = 160;
+
+interface LibraryError extends NodeJS.ErrnoException {
+  readonly $metadata?: { readonly httpStatusCode?: number };
+}
+
+export const statusOf = (error: unknown): number | undefined =>
+  (error as LibraryError).$metadata?.httpStatusCode;
+
+/** @param action completes "cannot …" */
+export function storeError(error: unknown, action: string, place: BucketPlace): BatonError {
+  const [message, hint] = wordsFor(error as LibraryError, action, place);
+  return new BatonError('io', message, { hint });
+}
+
+function wordsFor(
+  error: LibraryError,
+  action: string,
+  { endpoint, bucket, region }: BucketPlace,
+): [string, string] {
+  const { name, code, message } = error;
+  switch (name) {
+    case 'NoSuchBucket':
+      return [`bucket ${bucket} does not exist at ${endpoint}`, 'create it, or correct its name'];
+    case 'InvalidAccessKeyId':
+      return [`AWS_ACCESS_KEY_ID: ${endpoint} does not know this key`, 'use a key of that store'];
+    case 'SignatureDoesNotMatch':
+      return [
+        `AWS_SECRET_ACCESS_KEY: ${endpoint} rejects the signature`,
+        'check the secret key and --region',
+      ];
+    case 'ExpiredToken':
+    case 'InvalidToken':
+      return [`AWS_SESSION_TOKEN: ${endpoint} rejects it`, 'use a permanent key'];
+    case 'AuthorizationHeaderMalformed':
+    case 'PermanentRedirect':
+      return [
+        `bucket ${bucket} is not in region ${region} at ${endpoint}`,
+        'pass its --endpoint and --region',
+      ];
+    case 'AccessDenied':
+      return [
+        `AWS_ACCESS_KEY_ID: this key may not ${action} bucket ${bucket}`,
+        'check the name of the bucket, and let the key list, read, write and delete there',
+      ];
+    default:
+  }
+  const failed = `cannot ${action} bucket ${bucket} at endpoint ${endpoint}`;
+  const status = statusOf(error);
+  const detail = (message.split('\n')[0] ?? '').replaceAll(/\p{C}/gu, ' ').slice(0, MAX_DETAIL_CHARS);
+  if (status !== undefined)
+    return [
+      `${failed}: status ${status}, ${detail}`,
+      'check that the endpoint is an S3 API, and that the store has room',
+    ];
+  const isSilent = name === 'TimeoutError' || name === 'AbortError';
+  return [
+    `${failed}: ${code ?? (isSilent ? 'no response in time' : detail)}`,
+    'check the store, and the network between',
+  ];
+}

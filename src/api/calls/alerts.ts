@@ -1,0 +1,73 @@
+/** API calls for the receivers of alerts (docs/operate/alerts.md). */
+import { z } from 'zod';
+import { ALERT_FORMATS } from '../../core/model/upkeep.ts';
+import { parseReceiver, receiverName } from '../resources/receiver.ts';
+import { upkeepChange } from '../resources/upkeep-change.ts';
+import type { Call } from './call.ts';
+import { jsonBody } from './http-input.ts';
+
+const RIGHT = { role: 'operate', action: 'manage alerts', needsAllNames: true } as const;
+
+export const listReceivers: Call<'listReceivers'> = {
+  ...RIGHT,
+  http: [{ route: 'GET /v1/alerts', summary: 'Lists the receivers of alerts, with their open problems' }],
+  async handle(_request, { backend }) {
+    await backend.read();
+    return { rows: backend.alerts().list() };
+  },
+};
+
+export const addReceiver: Call<'addReceiver'> = {
+  ...RIGHT,
+  mutates: true,
+  audit: (request) => {
+    const { format, origin } = parseReceiver(request);
+    return { action: 'add-alerts', detail: `${format} to ${origin}` };
+  },
+  http: [
+    {
+      route: 'PUT /v1/alerts/{name}',
+      summary: 'Adds or replaces a receiver',
+      body: jsonBody('required', 'send {"url": "https://…", "format": "slack"}', () => ({
+        url: z.string(),
+        format: z.enum(ALERT_FORMATS).optional(),
+        afterMs: z.number().optional().describe('how long a problem must last; default: a minute'),
+        heartbeatMs: z
+          .number()
+          .optional()
+          .describe('call the URL at this interval, instead of sending problems'),
+      })),
+    },
+  ],
+  handle: (request, context) =>
+    context.backend.alerts().add(parseReceiver(request), upkeepChange(request, context)),
+};
+
+export const removeReceiver: Call<'removeReceiver'> = {
+  ...RIGHT,
+  mutates: true,
+  audit: () => ({ action: 'remove-alerts' }),
+  http: [{ route: 'DELETE /v1/alerts/{name}', summary: 'Removes a receiver' }],
+  async handle(request, context) {
+    await context.backend.alerts().remove(receiverName(request.name), upkeepChange(request, context));
+    return { name: request.name };
+  },
+};
+
+export const testReceiver: Call<'testReceiver'> = {
+  ...RIGHT,
+  audit: () => ({ action: 'test-alerts' }),
+  http: [{ route: 'POST /v1/alerts/{name}/test', summary: 'Sends a test message from the leader' }],
+  handle: ({ name }, { backend }) => backend.alerts().test(receiverName(name)),
+};
+
+export const resumeAlerts: Call<'resumeAlerts'> = {
+  ...RIGHT,
+  mutates: true,
+  http: [{ route: 'POST /v1/alerts/resume', summary: 'Resumes the receivers that came from a backup' }],
+  async handle(request, context) {
+    const alerts = context.backend.alerts();
+    await alerts.resume(upkeepChange(request, context));
+    return { rows: alerts.list() };
+  },
+};

@@ -1,0 +1,93 @@
+/** API calls for scheduled backups (docs/operate/scheduled-backups.md). */
+import { z } from 'zod';
+import { urlOf } from '../../core/backups/objects.ts';
+import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { parseCredentials, parseSchedule } from '../resources/backup-schedule.ts';
+import { bytesOf, pageOf } from '../resources/pages.ts';
+import { upkeepChange } from '../resources/upkeep-change.ts';
+import type { Call } from './call.ts';
+import { jsonBody } from './http-input.ts';
+
+const RIGHT = { role: 'operate', action: 'manage backups', needsAllNames: true } as const;
+/** These calls return when a backup is verified. The leader ends one that makes no progress. */
+const MAKES_BACKUP = { ...RIGHT, mutates: true, timeoutMs: 12 * 3_600_000 } as const;
+
+export const listBackups: Call<'listBackups'> = {
+  ...RIGHT,
+  paged: ['rows'],
+  timeoutMs: 120_000,
+  http: [{ route: 'GET /v1/backups', summary: 'Returns the schedule, and lists the backups in its bucket' }],
+  async handle(request, { backend }) {
+    await backend.read();
+    const all = await backend.schedule().list();
+    const page = pageOf(
+      all.rows,
+      request,
+      ({ createdMs, owner }) => `${createdMs}.${owner}`,
+      (row) => bytesOf(api.StoredBackup, row),
+    );
+    return { ...all, ...page };
+  },
+};
+
+export const enableBackups: Call<'enableBackups'> = {
+  ...MAKES_BACKUP,
+  audit: (request) => {
+    const schedule = parseSchedule(request);
+    return {
+      object: urlOf(schedule),
+      detail: `${schedule.cron}, keep ${schedule.keep}, at ${schedule.endpoint}`,
+    };
+  },
+  http: [
+    {
+      route: 'PUT /v1/backups/schedule',
+      summary: 'Makes a first backup, and then stores the schedule',
+      body: jsonBody('required', 'send location, endpoint, accessKeyId and secretAccessKey', () => ({
+        location: z.string().describe('s3://BUCKET/PREFIX'),
+        endpoint: z.string(),
+        region: z.string().default(''),
+        schedule: z.string().optional().describe('a cron expression'),
+        timeZone: z.string().optional(),
+        keep: z.int().min(1).optional(),
+        accessKeyId: z.string(),
+        secretAccessKey: z.string(),
+        sessionToken: z.string().default(''),
+      })),
+    },
+  ],
+  handle: (request, context) =>
+    context.backend
+      .schedule()
+      .enable(parseSchedule(request), parseCredentials(request), upkeepChange(request, context)),
+};
+
+export const runBackup: Call<'runBackup'> = {
+  ...MAKES_BACKUP,
+  http: [{ route: 'POST /v1/backups', summary: 'Makes a backup to the bucket now' }],
+  handle: (request, context) => context.backend.schedule().run(upkeepChange(request, context)),
+};
+
+export const resumeBackups: Call<'resumeBackups'> = {
+  ...MAKES_BACKUP,
+  http: [
+    { route: 'POST /v1/backups/resume', summary: 'Makes a backup, and resumes a schedule that was restored' },
+  ],
+  handle: (request, context) => context.backend.schedule().resume(upkeepChange(request, context)),
+};
+
+export const disableBackups: Call<'disableBackups'> = {
+  ...RIGHT,
+  mutates: true,
+  http: [
+    {
+      route: 'DELETE /v1/backups/schedule',
+      summary: 'Removes the schedule and its credentials; the backups stay',
+    },
+  ],
+  async handle(request, context) {
+    const schedule = context.backend.schedule();
+    await schedule.disable(upkeepChange(request, context));
+    return schedule.state();
+  },
+};

@@ -1,0 +1,99 @@
+/** Validates the bucket, the credentials and the schedule of backups. */
+import { urlOf, type BackupObject } from '../../core/backups/objects.ts';
+import type { BucketPlace } from '../../core/model/upkeep.ts';
+import { limits } from '../../lib/limits.ts';
+import type { BucketCredentials } from '../../ports/bucket.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import type { NewSchedule } from '../server/upkeep-backend.ts';
+import { invalidField } from './invalid.ts';
+import { triggers } from './triggers.ts';
+
+export const SCHEDULE_DEFAULTS = { cron: '0 3 * * *', keep: 14 } as const;
+const MAX_URL_CHARS = 700;
+const MAX_CREDENTIAL_CHARS = 8_192;
+
+type PlaceRequest = Pick<api.EnableBackupsRequest, 'location' | 'endpoint' | 'region'>;
+type ScheduleRequest = PlaceRequest & Pick<api.EnableBackupsRequest, 'schedule' | 'timeZone' | 'keep'>;
+
+/** @throws BatonError `invalid-argument` */
+export function parsePlace({ location, endpoint, region }: PlaceRequest): BucketPlace {
+  const [, bucket, path = ''] = /^s3:\/\/(\w[\w.-]*)(\/[^\p{C}\\]*)?$/u.exec(location) ?? [];
+  const folders = path.split('/').filter((folder) => folder !== '');
+  if (
+    bucket === undefined ||
+    location.length > MAX_URL_CHARS ||
+    folders.some((folder) => /^\.\.?$/.test(folder))
+  )
+    throw invalidField('location', 'not a bucket with a prefix', 'write s3://BUCKET/PREFIX');
+  const url = parseEndpoint(endpoint);
+  if (!/^[\w-]{0,64}$/.test(region))
+    throw invalidField('region', 'not the name of a region', 'write it like eu-central-1');
+  return {
+    endpoint: url.origin + url.pathname.replace(/\/$/, ''),
+    region: region || (/^s3\.([a-z]{2}-[a-z\d-]+)\.[^.]+\./.exec(url.hostname)?.[1] ?? 'us-east-1'),
+    bucket,
+    prefix: folders.join('/'),
+  };
+}
+
+/** There is no default, so a forgotten endpoint sends nothing to another store. */
+function parseEndpoint(text: string): URL {
+  if (/^https?:\/\/[^\s@?#]+$/i.test(text) && text.length <= MAX_URL_CHARS && URL.canParse(text))
+    return new URL(text);
+  throw invalidField(
+    'endpoint',
+    text === '' ? 'missing' : 'not an HTTP URL without a user and a query',
+    'pass the URL of the store, such as https://s3.eu-central-1.amazonaws.com',
+  );
+}
+
+/** @throws BatonError `invalid-argument` */
+export function parseCredentials({
+  accessKeyId,
+  secretAccessKey,
+  sessionToken,
+}: BucketCredentials): BucketCredentials {
+  const credentials = { accessKeyId, secretAccessKey, sessionToken };
+  for (const [field, value] of Object.entries(credentials)) {
+    if (value === '' && field !== 'sessionToken')
+      throw invalidField(field, 'not set', 'set it to the key for the bucket');
+    if (/[^ -~]/.test(value) || value.length > MAX_CREDENTIAL_CHARS)
+      throw invalidField(field, 'not one line of ASCII', 'remove line breaks from it');
+  }
+  return credentials;
+}
+
+/** @throws BatonError `invalid-argument` */
+export function parseSchedule(request: ScheduleRequest): NewSchedule {
+  const { schedule = SCHEDULE_DEFAULTS.cron, timeZone, keep = SCHEDULE_DEFAULTS.keep } = request;
+  const place = parsePlace(request);
+  if (!Number.isInteger(keep) || keep < 1 || keep > limits.keptBackups)
+    throw invalidField('keep', 'out of range', `use 1 to ${limits.keptBackups}`);
+  const { data: [trigger] = [], error } = triggers.safeParse({
+    cron: schedule,
+    ...(timeZone !== undefined && { timeZone }),
+  });
+  if (trigger !== undefined && 'cron' in trigger)
+    return {
+      ...place,
+      keep,
+      cron: trigger.cron,
+      ...(trigger.timeZone !== undefined && { timeZone: trigger.timeZone }),
+    };
+  const issue = error?.issues[0];
+  const [message = 'not a cron expression', ...hints] = issue?.message.split('; ') ?? [];
+  throw invalidField(
+    issue?.path.includes('timeZone') ? 'timeZone' : 'schedule',
+    message,
+    hints.join('; ') || "write it like '0 3 * * *'",
+  );
+}
+
+/** @param own the id of this cluster as an owner */
+export function storedBackupView(
+  { key, cluster, owner, createdMs, bytes }: BackupObject,
+  place: BucketPlace,
+  own: string,
+): api.StoredBackup {
+  return { url: urlOf(place, key), cluster, owner, createdMs, bytes, own: owner === own };
+}

@@ -1,0 +1,65 @@
+/** Validates a receiver of alerts. No error quotes a value that could be its URL. */
+import { ALERT_FORMATS, type Receiver } from '../../core/model/upkeep.ts';
+import { isLabel } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import type { NewReceiver } from '../server/upkeep-backend.ts';
+import { invalidField } from './invalid.ts';
+
+const DEFAULT_AFTER_MS = 60_000;
+const RANGE_MS = { least: 1_000, most: 86_400_000 } as const;
+const ALERTMANAGER_PATH = '/api/v2/alerts';
+
+type Request = Omit<api.AddReceiverRequest, 'requestId'>;
+
+export function receiverName(name: string): string {
+  if (isLabel(name)) return name;
+  throw invalidField(
+    'name',
+    'not a valid name for a receiver',
+    'use lowercase letters, digits and "-", such as team-chat',
+  );
+}
+
+/** @throws BatonError `invalid-argument` */
+export function parseReceiver(request: Request): NewReceiver {
+  const name = receiverName(request.name);
+  const url = parseUrl(request.url.trim());
+  const format = formatOf(request, url);
+  const afterMs = request.heartbeatMs ?? request.afterMs ?? DEFAULT_AFTER_MS;
+  if (!(afterMs >= RANGE_MS.least && afterMs <= RANGE_MS.most))
+    throw invalidField(format === 'heartbeat' ? 'heartbeatMs' : 'afterMs', 'out of range', 'use 1s to 24h');
+  const path = url.pathname.replace(/\/$/, '');
+  if (format === 'alertmanager')
+    url.pathname = path.endsWith(ALERTMANAGER_PATH) ? path : path + ALERTMANAGER_PATH;
+  return { name, url: url.href, origin: url.origin, format, afterMs: Math.round(afterMs) };
+}
+
+function parseUrl(text: string): URL {
+  if (text.length > limits.alertUrlChars)
+    throw invalidField('url', `longer than ${limits.alertUrlChars} characters`, 'pass only the URL');
+  if (/^https?:\/\/\S+$/i.test(text) && URL.canParse(text)) return new URL(text);
+  throw invalidField(
+    'url',
+    text === '' ? 'missing' : 'not an HTTP URL',
+    'pass one URL that begins with https:// or http://',
+  );
+}
+
+function formatOf({ format, afterMs, heartbeatMs }: Request, { hostname }: URL): Receiver['format'] {
+  if (heartbeatMs !== undefined) {
+    if (format === undefined && afterMs === undefined) return 'heartbeat';
+    throw invalidField(
+      format === undefined ? 'afterMs' : 'format',
+      'has no effect on a heartbeat',
+      'omit it, or add a second receiver',
+    );
+  }
+  if (format === undefined) {
+    if (hostname === 'hooks.slack.com') return 'slack';
+    return /(^|\.)discord(app)?\.com$/.test(hostname) ? 'discord' : 'json';
+  }
+  const known = ALERT_FORMATS.find((one) => one === format);
+  if (known === undefined) throw invalidField('format', 'unknown', `use one of ${ALERT_FORMATS.join(', ')}`);
+  return known;
+}

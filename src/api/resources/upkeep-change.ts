@@ -1,0 +1,65 @@
+/** Changes of alerts and scheduled backups: their origin, and their entries in a backup, which come from a client. */
+import { z } from 'zod';
+import { urlOf } from '../../core/backups/objects.ts';
+import {
+  ALERT_FORMATS,
+  type BackupSchedule,
+  type Receiver,
+  type UpkeepEdit,
+} from '../../core/model/upkeep.ts';
+import type { CallContext } from '../calls/call.ts';
+import type { UpkeepChange } from '../server/upkeep-backend.ts';
+import { parseSchedule } from './backup-schedule.ts';
+import { invalidField } from './invalid.ts';
+import { parseReceiver } from './receiver.ts';
+import { keysOfReplicas } from './replica-keys.ts';
+import { parseRequestId } from './request-id.ts';
+
+export function upkeepChange(request: { readonly requestId: string }, context: CallContext): UpkeepChange {
+  const { backend, by } = context;
+  const requestId = parseRequestId(request.requestId, by);
+  return {
+    requestId,
+    by,
+    ensureKey: () => backend.secrets.keys.ensure(requestId, () => keysOfReplicas(context), by),
+  };
+}
+
+/** @throws BatonError `invalid-argument` */
+export function parseUpkeepEntry(edit: UpkeepEdit): Receiver | BackupSchedule {
+  const text = z.string();
+  const encrypted = z.strictObject({ dataKey: text, ciphertext: z.base64() });
+  const isPaused = z.literal(true);
+  const receiver = z.strictObject({
+    name: text,
+    url: encrypted,
+    origin: text,
+    format: z.enum([...ALERT_FORMATS, 'heartbeat']),
+    afterMs: z.int(),
+    isPaused,
+  });
+  const schedule = z.strictObject({
+    endpoint: text,
+    region: text,
+    bucket: text,
+    prefix: text,
+    credentials: encrypted,
+    cron: text,
+    timeZone: text.optional(),
+    keep: z.int(),
+    isPaused,
+  });
+  const { data } = z
+    .union([z.strictObject({ receivers: z.tuple([receiver]) }), z.strictObject({ schedule })])
+    .safeParse(edit);
+  if (data === undefined)
+    throw invalidField('entry', 'not a valid receiver or schedule', 'send one entry of a backup');
+  if ('schedule' in data) {
+    const given = data.schedule;
+    const parsed = parseSchedule({ ...given, location: urlOf(given), schedule: given.cron });
+    return { ...parsed, credentials: given.credentials, isPaused: true };
+  }
+  const [given] = data.receivers;
+  const { origin } = parseReceiver({ name: given.name, url: given.origin, afterMs: given.afterMs });
+  return { ...given, origin };
+}

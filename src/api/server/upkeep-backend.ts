@@ -1,0 +1,48 @@
+/** The parts of the backend for alerts and scheduled backups. All of it is for the leader only. */
+import type { RequestId } from '../../core/model/metadata.ts';
+import type { ApiToken } from '../../core/model/token.ts';
+import type { BackupSchedule, Receiver } from '../../core/model/upkeep.ts';
+import type { BucketCredentials } from '../../ports/bucket.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+
+export interface UpkeepChange {
+  readonly requestId: RequestId;
+  readonly by: ApiToken;
+  /** Creates the first data key if there is none. */
+  readonly ensureKey: () => Promise<void>;
+}
+
+export type NewReceiver = Omit<Receiver, 'url' | 'isPaused'> & { readonly url: string };
+export type NewSchedule = Omit<BackupSchedule, 'credentials' | 'isPaused'>;
+
+export interface AlertsBackend {
+  list(): api.AlertReceiver[];
+  problems(): api.Problem[];
+  /** Replaces a receiver of the same name. */
+  add(receiver: NewReceiver, change: UpkeepChange): Promise<api.AlertReceiver>;
+  remove(name: string, change: UpkeepChange): Promise<void>;
+  /** @throws BatonError `io` if the receiver does not accept the message */
+  test(name: string): Promise<api.AlertReceiver>;
+  resume(change: UpkeepChange): Promise<void>;
+  /** A receiver of the same name is left as it is. */
+  restore(receiver: Receiver, change: UpkeepChange): Promise<void>;
+}
+
+export interface ScheduleBackend {
+  state(): api.BackupState;
+  problems(): api.Problem[];
+  list(): Promise<api.ListBackupsReply>;
+  /** Stores the schedule once its first backup is verified. */
+  enable(
+    schedule: NewSchedule,
+    credentials: BucketCredentials,
+    change: UpkeepChange,
+  ): Promise<api.RunBackupReply>;
+  run(change: UpkeepChange): Promise<api.RunBackupReply>;
+  resume(change: UpkeepChange): Promise<api.RunBackupReply>;
+  disable(change: UpkeepChange): Promise<void>;
+  /** A client has received a whole backup. */
+  noteManual(): Promise<void>;
+  /** A present schedule is left as it is. */
+  restore(schedule: BackupSchedule, change: UpkeepChange): Promise<void>;
+}

@@ -1,0 +1,170 @@
+/** `baton backups enable|list|run|resume|disable`: scheduled backups to S3 (docs/operate/scheduled-backups.md). */
+import { backgroundClock } from '../../adapters/system/clock.ts';
+import {
+  backupsAmong,
+  folderOf,
+  parseCredentials,
+  parseSchedule,
+  SCHEDULE_DEFAULTS,
+  storedBackupView,
+} from '../../api/client/buckets.ts';
+import type { ApiClient, RunBackupReply, StoredBackup } from '../../api/client/client.ts';
+import { backupText } from '../../api/client/health.ts';
+import { sizeText } from '../../lib/quantities.ts';
+import { within } from '../../lib/waiting.ts';
+import {
+  addBucketFlags,
+  BUCKET_FIELDS,
+  bucketRequest,
+  refuseBucketFlags,
+  withBucket,
+  type BucketFlags,
+} from '../bucket.ts';
+import type { Context } from '../context.ts';
+import { withFlagNames } from '../field-names.ts';
+import { wholeNumber } from '../flags.ts';
+import { onInterrupt } from '../interrupt.ts';
+import { ageText, type Column } from '../output.ts';
+import { printable } from '../terminal.ts';
+import type { UserCommand } from '../user-command.ts';
+
+const HELP = `
+The key for the bucket comes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The cluster stores it encrypted.
+
+Examples:
+  baton backups enable s3://backups/shop --endpoint https://s3.example.com --keep 30
+  baton backups list
+  baton restore s3://backups/shop --endpoint https://s3.example.com --check
+`;
+
+const PROGRESS_MS = 3_000;
+const FIELDS = { ...BUCKET_FIELDS, schedule: '--schedule', timeZone: '--time-zone', keep: '--keep' };
+
+interface EnableFlags extends BucketFlags {
+  readonly schedule?: string;
+  readonly timeZone?: string;
+  readonly keep?: number;
+}
+
+const COLUMNS: readonly Column<StoredBackup>[] = [
+  { title: 'BACKUP', value: ({ url }) => url },
+  { title: 'AGE', value: ({ createdMs }) => ageText(Date.now() - createdMs) },
+  { title: 'SIZE', value: ({ bytes }) => sizeText(bytes) },
+];
+
+export function addScheduledBackupCommands(program: UserCommand): void {
+  const backups = program
+    .command('backups')
+    .description('schedule backups to an S3 bucket')
+    .addHelpText('afterAll', HELP);
+  addBucketFlags(backups.command('enable'))
+    .description('make a backup now, and then on a schedule; replaces an earlier schedule')
+    .argument('<location>', 's3://BUCKET/PREFIX')
+    .option('--schedule <cron>', `when to make a backup (default: '${SCHEDULE_DEFAULTS.cron}')`)
+    .option('--time-zone <name>', 'time zone of the schedule, such as Europe/Berlin (default: UTC)')
+    .option(
+      '--keep <n>',
+      `how many backups to keep (default: ${SCHEDULE_DEFAULTS.keep})`,
+      wholeNumber('--keep', 'use a number of backups'),
+    )
+    .runs(enable);
+  addBucketFlags(backups.command('list'))
+    .alias('ls')
+    .description('show the schedule, and list the backups in its bucket')
+    .argument('[location]', 'list s3://BUCKET/PREFIX instead, without a cluster')
+    .runs(list);
+  backups
+    .command('run')
+    .description('make a backup to the bucket now')
+    .runs((context) => backUp(context, (client) => client.mutate('runBackup', {})));
+  backups
+    .command('resume')
+    .description('after a restore: make a backup now, and resume the schedule')
+    .runs((context) => backUp(context, (client) => client.mutate('resumeBackups', {})));
+  backups
+    .command('disable')
+    .description('remove the schedule and its key, and cancel a running backup')
+    .runs(async (context) => {
+      const state = await context.withClient((client) => client.mutate('disableBackups', {}));
+      context.value({ state }, () => 'backups are not scheduled; those in the bucket stay\n');
+    });
+}
+
+async function enable(
+  context: Context,
+  location: string,
+  { schedule, timeZone, keep, ...flags }: EnableFlags,
+): Promise<void> {
+  const request = { schedule, timeZone, keep, ...bucketRequest(location, flags) };
+  await withFlagNames(FIELDS, () => [parseSchedule(request), parseCredentials(request)]);
+  if (request.sessionToken !== '')
+    context.progress(
+      'warning: AWS_SESSION_TOKEN is set, so backups fail once it expires; use a permanent key',
+    );
+  await backUp(context, (client) => client.mutate('enableBackups', request));
+}
+
+async function backUp(
+  context: Context,
+  start: (client: ApiClient) => Promise<RunBackupReply>,
+): Promise<void> {
+  const stopListening = onInterrupt((signal) => {
+    context.progress('the leader continues the backup; baton backups disable cancels it');
+    process.kill(process.pid, signal);
+  });
+  const reply = await context
+    .withClient((client) => withProgress(context, client, start(client)))
+    .finally(stopListening);
+  const { backup, state, warnings, secretsKeys } = reply;
+  const made = backup === undefined ? 'backup' : `${backup.url} (${sizeText(backup.bytes)})`;
+  context.value(reply, () => `${made} written and verified\nlast backup: ${backupText(state, Date.now())}\n`);
+  for (const warning of warnings) context.progress(printable(`warning: ${warning}`));
+  context.progress(
+    `the key for secrets (${secretsKeys.join(', ')}) is in no backup, and a restore needs it: keep a copy of secrets.key elsewhere, outside the cluster and the bucket (docs/operate/secrets-key.md)`,
+  );
+}
+
+async function withProgress(
+  context: Context,
+  client: ApiClient,
+  work: Promise<RunBackupReply>,
+): Promise<RunBackupReply> {
+  for (;;) {
+    const reply = await within(backgroundClock, PROGRESS_MS, work);
+    if (reply !== undefined) return reply;
+    const status = await client
+      .page('getStatus', { brief: true, pageSize: 1 }, PROGRESS_MS)
+      .catch(() => undefined);
+    context.progress(
+      status?.backups === undefined
+        ? 'waiting for the leader'
+        : status.backups.progress || 'waiting for the store',
+    );
+  }
+}
+
+async function list(context: Context, location: string | undefined, flags: BucketFlags): Promise<void> {
+  if (location !== undefined) {
+    const rows = await withBucket(location, flags, async (bucket, place) =>
+      backupsAmong(await bucket.list(folderOf(place)), place).map((one) => storedBackupView(one, place, '')),
+    );
+    return context.rows(rows, COLUMNS, `no backups at ${location}`, { rows });
+  }
+  refuseBucketFlags(flags);
+  const reply = await context.call('listBackups', {});
+  const isScheduled = reply.location !== '';
+  if (isScheduled && !context.isStructured)
+    context.progress(
+      `${reply.location} at ${reply.endpoint}, keeping ${reply.keep}; last backup: ${backupText(reply.state, Date.now())}`,
+    );
+  const columns = [
+    ...COLUMNS,
+    { title: 'CLUSTER', value: ({ own }: StoredBackup) => (own ? 'this' : 'another') },
+  ];
+  context.rows(
+    reply.rows,
+    columns,
+    isScheduled ? 'no backups' : 'backups are not scheduled; run baton backups enable',
+    reply,
+  );
+}

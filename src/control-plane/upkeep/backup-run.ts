@@ -1,0 +1,143 @@
+/**
+ * One backup to a bucket (docs/internals/adr/0070-scheduled-backups.md).
+ *
+ *   SB1  its key is committed as unverified before the first byte is sent, so any leader can remove an interrupted upload;
+ *   SB2  it counts once it was read back unchanged and that is committed. Only then are older backups deleted;
+ *   SB3  only objects whose names have this cluster's id are deleted.
+ */
+import { createHash, type Hash } from 'node:crypto';
+import { encodeBackup } from '../../api/resources/backup-file.ts';
+import type { BackupBackend } from '../../api/server/backend.ts';
+import type { UpkeepChange } from '../../api/server/upkeep-backend.ts';
+import {
+  backupsAmong,
+  folderOf,
+  nextBackup,
+  surplusOf,
+  urlOf,
+  type BackupObject,
+} from '../../core/backups/objects.ts';
+import type { BackupProgress, BackupSchedule } from '../../core/model/upkeep.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { sizeText } from '../../lib/quantities.ts';
+import type { Bucket } from '../../ports/bucket.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import type { UpkeepEdits } from './edits.ts';
+
+/** More collect only if the store refuses deletions, and then no older backup is deleted either. */
+const MAX_UNVERIFIED = 100;
+
+export interface RunParts {
+  readonly term: Leadership;
+  readonly edits: UpkeepEdits;
+  readonly backups: Pick<BackupBackend, 'currentIndex' | 'read'>;
+}
+
+export class BackupRun {
+  readonly #parts: RunParts;
+  readonly #schedule: BackupSchedule;
+  readonly #bucket: Bucket;
+  #step = 'uploaded';
+  #bytes = 0;
+
+  constructor(parts: RunParts, schedule: BackupSchedule, bucket: Bucket) {
+    this.#parts = parts;
+    this.#schedule = schedule;
+    this.#bucket = bucket;
+  }
+
+  get progressText(): string {
+    return this.#bytes === 0 ? 'waiting for the store' : `${sizeText(this.#bytes)} ${this.#step}`;
+  }
+
+  get #progress(): BackupProgress {
+    return this.#parts.edits.table.progress;
+  }
+
+  /** Commits the schedule together with the verified backup. After a failure, call {@link cleanUp}. */
+  async make(change: UpkeepChange | undefined): Promise<BackupObject> {
+    const { term, edits } = this.#parts;
+    const schedule = this.#schedule;
+    const present = backupsAmong(await this.#bucket.list(folderOf(schedule)), schedule);
+    const leftover = await this.cleanUp();
+    const { unverified } = this.#progress;
+    const owner = this.#progress.owner || this.#newOwner();
+    const beganMs = Math.floor(term.ports.clock.wall());
+    const next = nextBackup(schedule, { cluster: term.config.cluster, owner, unverified }, present, beganMs);
+    await this.#note({
+      owner,
+      running: schedule,
+      unverified: [...unverified, next.key].slice(-MAX_UNVERIFIED),
+    });
+    const backup = { ...next, bytes: await this.#transfer(next.key) };
+    const { pruneFailure } = this.#progress;
+    await edits.commit(
+      { schedule, progress: { owner, unverified, pruneFailure, coveredMs: beganMs }, lastBackupMs: beganMs },
+      change,
+    );
+    const message = `${urlOf(schedule, backup.key)} verified, ${sizeText(backup.bytes)}`;
+    term.event('backup', term.config.cluster, message, '', change?.by.name);
+    const failure = await this.#prune(backup).then(() => leftover, explain);
+    if (failure !== pruneFailure) await this.#note({ pruneFailure: failure });
+    return backup;
+  }
+
+  /** SB1. @returns why an upload could not be removed */
+  async cleanUp(): Promise<string | undefined> {
+    if (this.#progress.unverified.length === 0) return undefined;
+    // A commit that timed out may still verify a key.
+    await this.#parts.edits.settle();
+    for (const key of this.#progress.unverified) {
+      // The key for the bucket may have no rights below an earlier prefix.
+      const isHere = key.startsWith(folderOf(this.#schedule));
+      const failure = await this.#bucket.discard(key).then(() => undefined, explain);
+      if (failure !== undefined && isHere) return failure;
+      await this.#note({ unverified: this.#progress.unverified.filter((other) => other !== key) });
+    }
+    return undefined;
+  }
+
+  #newOwner(): string {
+    const { random } = this.#parts.term.ports;
+    return [random.uint32(), random.uint32()].map((bits) => bits.toString(16).padStart(8, '0')).join('');
+  }
+
+  #note(changes: Partial<BackupProgress>): Promise<void> {
+    return this.#parts.edits.commit({ progress: { ...this.#progress, ...changes } });
+  }
+
+  /** @returns the size */
+  async #transfer(key: string): Promise<number> {
+    const { backups } = this.#parts;
+    const sent = createHash('sha256');
+    const content = encodeBackup(backups.read(await backups.currentIndex(), true));
+    await this.#bucket.write(key, this.#counted(content, 'uploaded', sent));
+    const bytes = this.#bytes;
+    const received = createHash('sha256');
+    for await (const _ of this.#counted(this.#bucket.read(key), 'verified', received))
+      if (this.#bytes > bytes) break;
+    if (sent.digest().equals(received.digest())) return bytes;
+    throw new BatonError('damaged', `the store returns damaged bytes for ${urlOf(this.#schedule, key)}`, {
+      hint: 'check its disks, and any proxy in front of it',
+    });
+  }
+
+  async *#counted(pieces: AsyncIterable<Uint8Array>, step: string, hash: Hash): AsyncGenerator<Uint8Array> {
+    this.#step = step;
+    this.#bytes = 0;
+    for await (const piece of pieces) {
+      hash.update(piece);
+      this.#bytes += piece.length;
+      yield piece;
+    }
+  }
+
+  /** SB2, SB3. If this leader was paused, later objects are its successor's, and may be unverified. */
+  async #prune(newest: BackupObject): Promise<void> {
+    const schedule = this.#schedule;
+    const listed = backupsAmong(await this.#bucket.list(folderOf(schedule)), schedule);
+    const older = listed.filter(({ createdMs }) => createdMs < newest.createdMs);
+    for (const { key } of surplusOf([...older, newest], this.#progress, schedule.keep))
+      await this.#bucket.remove(key);
+  }
+}

@@ -1,0 +1,94 @@
+/** Delivers the messages of one receiver, one at a time. A receiver that hangs delays only its own. */
+import { payloadOf } from '../../core/alerts/formats.ts';
+import { AlertTracker, type Message, type Observation } from '../../core/alerts/tracker.ts';
+import type { Ledger, Receiver } from '../../core/model/upkeep.ts';
+import { explain, isBatonError } from '../../lib/errors.ts';
+import type { DeliveryFailure } from '../../ports/webhook.ts';
+import type { ControlPlanePorts } from '../config.ts';
+import type { PrivateKeys } from '../https/keys.ts';
+
+export interface Sender {
+  readonly cluster: string;
+  readonly ports: Pick<ControlPlanePorts, 'clock' | 'logger' | 'callWebhook'>;
+  readonly keys: () => PrivateKeys;
+  /** As in `Envelope`. */
+  readonly validMs: number;
+}
+
+/** One attempt. @returns undefined if the receiver has accepted the message */
+export async function deliver(
+  { cluster, ports, keys, validMs }: Sender,
+  { url, format }: Receiver,
+  message: Message,
+): Promise<DeliveryFailure | undefined> {
+  const envelope = { cluster, validMs, wallMs: ports.clock.wall() };
+  const payload = format === 'heartbeat' ? undefined : payloadOf(format, message, envelope);
+  if (ports.callWebhook === undefined) return { reason: 'this replica cannot send alerts', retryAfterMs: 0 };
+  try {
+    return await ports.callWebhook(keys().decrypt('receiver URL', url), payload);
+  } catch (error) {
+    if (!isBatonError(error)) throw error;
+    return { reason: `its URL cannot be decrypted: ${explain(error)}`, retryAfterMs: 0 };
+  }
+}
+
+export class Channel {
+  readonly receiver: Receiver;
+  readonly tracker: AlertTracker;
+  readonly #sender: Sender;
+  readonly #store: (ledger: Ledger) => Promise<void>;
+  /** Its time begins at the wall clock, and does not follow later jumps. */
+  readonly #offsetMs: number;
+  #isBusy = false;
+  #observed: Observation | undefined;
+
+  /** @param store throws a BatonError if this replica may not send */
+  constructor(sender: Sender, receiver: Receiver, ledger: Ledger, store: (ledger: Ledger) => Promise<void>) {
+    const { clock } = sender.ports;
+    this.receiver = receiver;
+    this.#sender = sender;
+    this.#store = store;
+    this.#offsetMs = clock.wall() - clock.now();
+    this.tracker = new AlertTracker(receiver, ledger, this.#nowMs());
+  }
+
+  /** Takes the latest observation, and sends a message if one is due. The next step repeats one that was interrupted. */
+  async step(observation: Observation | undefined): Promise<void> {
+    if (this.#isBusy) return;
+    const { tracker, receiver } = this;
+    this.#isBusy = true;
+    try {
+      if (observation !== undefined && observation !== this.#observed && receiver.format !== 'heartbeat')
+        tracker.observe(observation, this.#nowMs());
+      this.#observed = observation;
+      const message = tracker.next(this.#nowMs());
+      await this.#store(tracker.ledger);
+      if (message === undefined) return;
+      await this.#send(message);
+      await this.#store(tracker.ledger);
+    } catch (error) {
+      const level = isBatonError(error) ? 'debug' : 'error';
+      this.#sender.ports.logger[level](
+        { receiver: receiver.name, error: explain(error) },
+        'cannot update alerts',
+      );
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  async #send(message: Message): Promise<void> {
+    const { receiver, tracker } = this;
+    const failure = await deliver(this.#sender, receiver, message);
+    if (failure === undefined) return tracker.delivered(message, this.#nowMs());
+    this.#sender.ports.logger.warn(
+      { receiver: receiver.name, reason: failure.reason },
+      'cannot deliver an alert; retrying',
+    );
+    tracker.failed(failure.reason, failure.retryAfterMs, this.#nowMs());
+  }
+
+  #nowMs(): number {
+    return Math.round(this.#sender.ports.clock.now() + this.#offsetMs);
+  }
+}

@@ -1,0 +1,50 @@
+/** Commits edits of the table of alerts and scheduled backups, for one term. */
+import type { UpkeepChange } from '../../api/server/upkeep-backend.ts';
+import type { ReadonlyTables } from '../../core/metadata/tables.ts';
+import { ROOT } from '../../core/model/token.ts';
+import type { UpkeepEdit } from '../../core/model/upkeep.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { PrivateKeys } from '../https/keys.ts';
+import { notLeader, type Leadership } from '../leader/leadership.ts';
+import { refusal } from '../raft/refusals.ts';
+import type { Replica } from '../replica.ts';
+
+export const unknownReceiver = (name: string): BatonError =>
+  new BatonError('not-found', `no receiver ${name}`, { hint: 'run baton alerts list to list the receivers' });
+
+export class UpkeepEdits {
+  readonly #term: Leadership;
+  readonly #replica: Pick<Replica, 'commit'>;
+  #commits = 0;
+
+  constructor(term: Leadership, replica: Pick<Replica, 'commit'>) {
+    this.#term = term;
+    this.#replica = replica;
+  }
+
+  get table(): ReadonlyTables['upkeep'] {
+    return this.#term.raft.state.tables.upkeep;
+  }
+
+  get keys(): PrivateKeys {
+    return new PrivateKeys(this.#term.raft.state, this.#term.ports);
+  }
+
+  /** Afterwards the table shows the outcome of every earlier commit, also of one that timed out. */
+  settle(): Promise<void> {
+    return this.commit({});
+  }
+
+  /** @param change undefined: the leader records its own progress */
+  async commit(edit: UpkeepEdit, change?: UpkeepChange): Promise<void> {
+    const { raft, fence, isOver } = this.#term;
+    if (isOver) throw notLeader();
+    const requestId = change?.requestId ?? {
+      base: raft.state.appliedIndex,
+      nonce: `upkeep-${fence.term}-${++this.#commits}`,
+    };
+    const outcome = await this.#replica.commit({ kind: 'edit-upkeep', requestId, edit }, change?.by ?? ROOT);
+    if (outcome.kind === 'not-found') throw unknownReceiver(edit.removed ?? edit.ledger?.receiver ?? '');
+    if (outcome.kind !== 'done') throw refusal(outcome, '');
+  }
+}

@@ -1,0 +1,159 @@
+/** Turns the problems of `baton status` into the findings of alerts: one for a host, and with patience for planned work. */
+import { clipped } from '../../api/resources/audit.ts';
+import { problemsOf, type Problem, type Recent } from '../../api/resources/health.ts';
+import { MAX_PROBLEMS } from '../../api/resources/problems.ts';
+import { keyOf } from '../../core/alerts/admission.ts';
+import type { Observation } from '../../core/alerts/tracker.ts';
+import type { Finding } from '../../core/model/upkeep.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+
+const MINUTE_MS = 60_000;
+const MAX_BYTES = { message: 500, hint: 300 } as const;
+/** For the checks that processes repeat, and for agents, which count as silent after 30 s. */
+const RELEARN_MS = 45_000;
+/** Of a host that joins, restarts for an upgrade, or leaves. */
+const PLANNED_MS = 10 * MINUTE_MS;
+/** The leader notices the processes of a dead host one after the other. */
+const HOST_MS = 10_000;
+/** Of the status reply. */
+const MAX_FAILING_TRIGGERS = 20;
+
+/** A crash loop shows again only after a few failed starts, and with their backoff. */
+const CRASHES = { relearnMs: 2 * MINUTE_MS, gapMs: 15_000 };
+
+/** The differences from `relearnMs: RELEARN_MS`. */
+const TIMING: Readonly<Record<string, Partial<Finding>>> = {
+  replica: { relearnMs: 0 },
+  worker: { relearnMs: 0 },
+  'data-plane': { relearnMs: 0 },
+  cordon: { relearnMs: 0 },
+  capacity: { relearnMs: 0 },
+  receiver: { relearnMs: 0 },
+  backup: { relearnMs: 0 },
+  leader: { relearnMs: 0, patienceMs: 10_000 },
+  reconstruction: { relearnMs: 0, patienceMs: MINUTE_MS },
+  // It shows only while the replicas are at the same index.
+  divergence: { gapMs: MINUTE_MS },
+  queue: { patienceMs: 15_000 },
+  // Sandboxes return to a host only after it has been up for a minute.
+  spread: { patienceMs: 5 * MINUTE_MS },
+  versions: { patienceMs: 60 * MINUTE_MS },
+  function: CRASHES,
+  process: CRASHES,
+};
+
+const PROCESS_KINDS = new Set(['replica', 'worker', 'data-plane']);
+/** A leader knows these before it has rebuilt its state. */
+const EARLY_KINDS = new Set(['replica', 'reconstruction', 'receiver', 'backup']);
+/** The status reply has all of these, also if its list of problems is cut. */
+const UNCUT_KINDS = new Set([...PROCESS_KINDS, 'cordon', 'capacity', 'reconstruction', 'function']);
+
+export interface ClusterFacts {
+  /** A leader's. */
+  readonly status: api.ClusterStatus;
+  readonly recent: Recent;
+  readonly hosts: readonly Pick<api.Host, 'address' | 'state' | 'processes'>[];
+  /** Workers and data planes that should run, and have never reported to this leader. */
+  readonly unheard: readonly Pick<Finding, 'kind' | 'subject'>[];
+  /** Findings that the status lacks. */
+  readonly others: readonly Finding[];
+}
+
+export function findingOf({ kind, subject = '', tone, text, hint }: Problem): Finding {
+  const severity = tone === 'bad' ? 'critical' : 'warning';
+  return { kind, subject, severity, message: text, hint, relearnMs: RELEARN_MS, ...TIMING[kind] };
+}
+
+export function observationOf({ status, recent, hosts, unheard, others }: ClusterFacts): Observation {
+  const { phase, ageMs = 0 } = status.reconstruction ?? {};
+  const isReconciled = phase === 'reconciled';
+  const problems = problemsOf(status, undefined, recent).flatMap((problem) => problem.each?.() ?? problem);
+  const all = [...[...problems, ...unheard.map(unheardProblem)].map(findingOf), ...others].filter(
+    ({ kind }) => isReconciled || EARLY_KINDS.has(kind),
+  );
+  const down = new Set(all.filter(({ kind }) => PROCESS_KINDS.has(kind)).map(({ subject }) => subject));
+  const isConsequence = ({ kind, subject }: Finding): boolean =>
+    down.size > 0 &&
+    (kind === 'spread' || (kind === 'queue' && subject === '' && status.queue?.state === 'degraded'));
+  // A process that is down reports neither its disk nor its cordon.
+  const isHidden = ({ subject }: Finding): boolean => down.has(subject);
+  const isCut = ({ kind }: Finding): boolean =>
+    kind === 'trigger'
+      ? status.failingTriggers.length >= MAX_FAILING_TRIGGERS
+      : status.problems.length >= MAX_PROBLEMS && !UNCUT_KINDS.has(kind);
+  return {
+    findings: merged(
+      byHost(
+        all.filter((one) => !isConsequence(one)),
+        hosts,
+      ),
+    ),
+    mayMiss: (alert) =>
+      ageMs < alert.relearnMs ||
+      !(isReconciled || EARLY_KINDS.has(alert.kind)) ||
+      isConsequence(alert) ||
+      isHidden(alert) ||
+      isCut(alert),
+  };
+}
+
+function unheardProblem({ kind, subject }: Pick<Finding, 'kind' | 'subject'>): Problem {
+  const text = `${kind.replace('-', ' ')} ${subject} is not reporting to the leader`;
+  const hint = `check the process and its connection to NATS; if it is gone for good: baton forget ${subject}`;
+  return { kind, subject, tone: 'warning', text, hint };
+}
+
+/** The processes and the agent of a host share one finding. */
+function byHost(findings: readonly Finding[], hosts: ClusterFacts['hosts']): Finding[] {
+  const hostOf = new Map(hosts.flatMap((host) => [host.address, ...host.processes].map((id) => [id, host])));
+  const isPlanned = ({ state }: ClusterFacts['hosts'][number]): boolean =>
+    state !== 'active' && state !== 'unclaimed';
+  const parts = new Map<ClusterFacts['hosts'][number], Finding[]>();
+  const rest: Finding[] = [];
+  for (const finding of findings) {
+    const { kind, subject } = finding;
+    const host = hostOf.get(subject);
+    const isExpected =
+      kind === 'capacity'
+        ? hosts.some(isPlanned)
+        : kind === 'cordon' && host !== undefined && isPlanned(host);
+    if (host !== undefined && (kind === 'host' || PROCESS_KINDS.has(kind)))
+      parts.set(host, [...(parts.get(host) ?? []), finding]);
+    else rest.push(isExpected ? { ...finding, patienceMs: PLANNED_MS } : finding);
+  }
+  return [...[...parts].map(([host, own]) => hostFinding(host.address, own, isPlanned(host))), ...rest];
+}
+
+function hostFinding(address: string, parts: readonly Finding[], isPlanned: boolean): Finding {
+  const level = new Set(parts.map(({ kind }) => kind).filter((kind) => PROCESS_KINDS.has(kind))).size;
+  const ofWholeHost = `check that the host runs and is reachable; if it is lost, run baton host remove ${address}`;
+  return {
+    kind: 'host',
+    subject: address,
+    severity: parts.some(({ severity }) => severity === 'critical') ? 'critical' : 'warning',
+    message: `host ${address}: ${parts.map(({ message }) => message).join('; ')}`,
+    hint: level > 1 ? ofWholeHost : (parts[0]?.hint ?? ofWholeHost),
+    relearnMs: Math.max(...parts.map(({ relearnMs }) => relearnMs)),
+    patienceMs: isPlanned ? PLANNED_MS : HOST_MS,
+    level,
+  };
+}
+
+/** Joins the findings with the same key, of which the most severe is the first, and bounds their text. */
+function merged(findings: readonly Finding[]): Finding[] {
+  const byKey = new Map<string, Finding>();
+  for (const finding of findings) {
+    const earlier = byKey.get(keyOf(finding));
+    const first = earlier ?? finding;
+    const message = earlier === undefined ? finding.message : `${earlier.message}; ${finding.message}`;
+    byKey.set(keyOf(finding), {
+      ...first,
+      message: lineOf(message, MAX_BYTES.message),
+      hint: lineOf(first.hint, MAX_BYTES.hint),
+    });
+  }
+  return [...byKey.values()];
+}
+
+const lineOf = (text: string, bytes: number): string =>
+  clipped(text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]+/gu, ' '), bytes);

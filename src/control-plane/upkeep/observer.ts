@@ -1,0 +1,100 @@
+/** Collects a leader's facts for findings.ts. */
+import { workerView } from '../../api/resources/cluster-views.ts';
+import { allScales, sumOf } from '../../api/resources/function-views.ts';
+import { OTHERS } from '../../core/alerts/admission.ts';
+import type { Observation } from '../../core/alerts/tracker.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { dataPlanesOf, workerOf } from '../../core/model/host.ts';
+import type { Finding } from '../../core/model/upkeep.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { LeaderCalls } from '../calls/leader-calls.ts';
+import { hostView } from '../hosts/views.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import { observationOf, type ClusterFacts } from './findings.ts';
+import { canaryFinding, deadLettersFinding, errorsFinding } from './function-findings.ts';
+
+const FAILURES = {
+  after: { term: 0, seq: 0 },
+  kinds: ['start-failed', 'sandbox-gone'],
+  function: '',
+  limit: 200,
+} as const;
+
+export class Observer {
+  readonly #term: Leadership;
+  readonly #forgotten = new Set<string>();
+
+  constructor(term: Leadership) {
+    this.#term = term;
+  }
+
+  /** Undefined: this replica could not act as the leader. It never resolves if the term ends meanwhile. */
+  async observe(): Promise<Observation | undefined> {
+    const { ports, leader, raft, events } = this.#term;
+    const { functions, others } = await this.#visitFunctions();
+    const brief = await ports.readStatus?.();
+    if (brief?.reconstruction === undefined) return undefined;
+    const wallMs = ports.clock.wall();
+    return observationOf({
+      status: { ...brief, functions, workers: leader.workers().map(workerView) },
+      recent: { events: events.list(FAILURES).rows, nowMs: wallMs },
+      hosts: raft.state.tables.hosts.list().map((host) => hostView(host, wallMs, undefined)),
+      unheard: this.#unheard(),
+      others,
+    });
+  }
+
+  /** The operator has declared these processes gone. */
+  forget(ids: readonly string[]): void {
+    for (const { subject } of this.#unheard()) if (ids.includes(subject)) this.#forgotten.add(subject);
+  }
+
+  /** @returns in `functions` those below their desired scale */
+  #visitFunctions(): Promise<{ functions: api.FunctionScale[]; others: Finding[] }> {
+    const term = this.#term;
+    const { clock } = term.ports;
+    const scaleOf = allScales(term.leader);
+    const activity = term.leader.functionActivity(clock.now());
+    const usage = term.service(LeaderCalls).index?.scheduler.usage;
+    const functions: api.FunctionScale[] = [];
+    const others: Finding[] = [];
+    const visit = (record: FunctionRecord): void => {
+      const { name, uid, generation } = record;
+      const { ready, desired, starting } = sumOf(record, scaleOf);
+      if (ready < desired) functions.push({ name, ready, desired, starting, generation, processes: [] });
+      const found = [
+        errorsFinding(record, activity.get(uid)),
+        deadLettersFinding(record, usage, clock.wall()),
+        canaryFinding(record),
+      ];
+      others.push(...found.filter((one) => one !== undefined));
+    };
+    return new Promise((resolve) =>
+      term.forEach(term.raft.state.records(), visit, () => resolve({ functions, others })),
+    );
+  }
+
+  /** A new leader does not list a process that died before its term. The replicated tables still name it. */
+  #unheard(): ClusterFacts['unheard'] {
+    const { hosts, processes, upkeep } = this.#term.raft.state.tables;
+    const ofHosts = hosts
+      .list()
+      .flatMap((host) => [
+        { kind: 'worker', subject: workerOf(host) },
+        ...dataPlanesOf(host).map((subject) => ({ kind: 'data-plane', subject })),
+      ]);
+    // The table of processes cannot tell a data plane that has left from a lost one.
+    const named = processes.list().filter(({ isDataPlane, lostMs }) => !isDataPlane && lostMs === 0);
+    const alerted = [...upkeep.receivers.keys()]
+      .flatMap((name) => upkeep.ledgerOf(name).alerts)
+      .filter(({ kind, subject }) => (kind === 'worker' || kind === 'data-plane') && subject !== OTHERS);
+    const expected = ofHosts.length > 0 ? ofHosts : named.map(({ id }) => ({ kind: 'worker', subject: id }));
+    const unheard = new Map<string, ClusterFacts['unheard'][number]>(
+      [...alerted, ...expected].map((one) => [one.subject, one]),
+    );
+    for (const { id } of this.#term.leader.heardProcesses()) unheard.delete(id);
+    for (const { id, isRemoved } of processes.list()) if (isRemoved) unheard.delete(id);
+    for (const id of this.#forgotten) unheard.delete(id);
+    return [...unheard.values()];
+  }
+}

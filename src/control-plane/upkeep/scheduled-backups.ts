@@ -1,0 +1,300 @@
+/** The leader's backups to a bucket, one at a time: on their schedule and on request (docs/operate/scheduled-backups.md). */
+import { clipped } from '../../api/resources/audit.ts';
+import { storedBackupView } from '../../api/resources/backup-schedule.ts';
+import { timetableOf } from '../../api/resources/timetable.ts';
+import type { NewSchedule, ScheduleBackend, UpkeepChange } from '../../api/server/upkeep-backend.ts';
+import { backupsAmong, folderOf, urlOf, type BackupObject } from '../../core/backups/objects.ts';
+import { afterFailure, dueMs, isOverdue } from '../../core/backups/timing.ts';
+import { CAPABILITIES } from '../../core/model/capabilities.ts';
+import type { BackupSchedule, BucketPlace } from '../../core/model/upkeep.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { ageText, counted } from '../../lib/wording.ts';
+import type { Bucket, BucketCredentials } from '../../ports/bucket.ts';
+import type { Timer } from '../../ports/system.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { notLeader, type Leadership } from '../leader/leadership.ts';
+import type { LeaderService } from '../leader/service.ts';
+import { BackupRun, type RunParts } from './backup-run.ts';
+import type { UpkeepEdits } from './edits.ts';
+
+/** Also the time that a new leader has for more urgent work. */
+const TICK_MS = 2_000;
+const CLEAN_UP_MS = 10_000;
+const MAX_REASON_BYTES = 400;
+
+export class ScheduledBackups implements LeaderService, ScheduleBackend {
+  readonly #parts: RunParts;
+  readonly #term: Leadership;
+  readonly #edits: UpkeepEdits;
+  #timer: Timer | undefined;
+  #job: { readonly controller: AbortController; readonly ended: Promise<unknown> } | undefined;
+  #run: BackupRun | undefined;
+  /** A manual backup that could not be recorded yet. */
+  #manualMs: number | undefined;
+
+  constructor(parts: RunParts) {
+    this.#parts = parts;
+    this.#term = parts.term;
+    this.#edits = parts.edits;
+  }
+
+  start(): void {
+    this.applied();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#job?.controller.abort(notLeader());
+  }
+
+  applied(): void {
+    if (this.#active !== undefined || this.#edits.table.progress.running !== undefined)
+      this.#timer ??= this.#term.ports.clock.after(TICK_MS, () => this.#tick());
+  }
+
+  get #active(): BackupSchedule | undefined {
+    const { schedule } = this.#edits.table;
+    return schedule?.isPaused === false ? schedule : undefined;
+  }
+
+  #tick(): void {
+    const { clock, logger } = this.#term.ports;
+    this.#timer = undefined;
+    this.applied();
+    if (this.#job !== undefined) return;
+    const interrupted = this.#edits.table.progress.running;
+    const schedule = (this.state().nextMs ?? Infinity) <= clock.wall() ? this.#active : undefined;
+    this.#alone(async (signal) => {
+      if (interrupted !== undefined) await this.#cleanUp(interrupted);
+      if (schedule !== undefined) await this.#backUp(schedule, undefined, signal);
+      else if (interrupted !== undefined) await this.#noteEnd(undefined);
+    }).catch((error: unknown) => logger.warn({ error: explain(error) }, 'the scheduled backup failed'));
+  }
+
+  /** Waits for the running job first. */
+  async #alone<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    while (this.#job !== undefined) await this.#job.ended;
+    if (this.#term.isOver) throw notLeader();
+    const controller = new AbortController();
+    const result = work(controller.signal).finally(() => {
+      controller.abort();
+      this.#job = undefined;
+    });
+    this.#job = { controller, ended: result.catch(() => undefined) };
+    return result;
+  }
+
+  #cancel(): void {
+    this.#job?.controller.abort(
+      new BatonError('conflict', 'the backup was canceled by a change of the schedule'),
+    );
+  }
+
+  async #backUp(
+    schedule: BackupSchedule,
+    change: UpkeepChange | undefined,
+    signal: AbortSignal,
+  ): Promise<BackupObject | undefined> {
+    if (change !== undefined && this.#term.raft.state.hasDecided(change.requestId)) return undefined;
+    const isActive = schedule === this.#active;
+    try {
+      this.#run = new BackupRun(
+        this.#parts,
+        schedule,
+        await this.#open(schedule, this.#credentialsOf(schedule), signal),
+      );
+      return await this.#run.make(change);
+    } catch (error) {
+      this.#run = undefined;
+      const hasBegun = this.#edits.table.progress.running !== undefined;
+      // Before the removal, which may wait for a store that hangs.
+      await this.#noteEnd(isActive && !signal.aborted ? error : undefined);
+      if (hasBegun) await this.#cleanUp(schedule);
+      throw error;
+    } finally {
+      this.#run = undefined;
+    }
+  }
+
+  /** Records that no upload runs. @param error undefined: the stored schedule has not failed */
+  async #noteEnd(error: unknown): Promise<void> {
+    if (this.#edits.table.progress.running === undefined && error === undefined) return;
+    await this.#edits.settle();
+    const { schedule, progress } = this.#edits.table;
+    const failure =
+      error === undefined || schedule === undefined
+        ? progress.failure
+        : afterFailure(
+            timetableOf(schedule),
+            progress.failure,
+            clipped(explain(error), MAX_REASON_BYTES),
+            this.#term.ports.clock.wall(),
+          );
+    await this.#edits.commit({ progress: { ...progress, running: undefined, failure } });
+  }
+
+  /** It does not wait long for a store that hangs: the next backup tries again. */
+  async #cleanUp(schedule: BackupSchedule): Promise<void> {
+    const { clock, logger } = this.#term.ports;
+    const controller = new AbortController();
+    const timer = clock.after(CLEAN_UP_MS, () => controller.abort());
+    try {
+      const bucket = await this.#open(schedule, this.#credentialsOf(schedule), controller.signal);
+      await new BackupRun(this.#parts, schedule, bucket).cleanUp();
+    } catch (error) {
+      logger.warn({ error: explain(error) }, 'cannot remove an incomplete backup');
+    } finally {
+      timer.cancel();
+      controller.abort();
+    }
+  }
+
+  #credentialsOf({ credentials, endpoint }: BackupSchedule): BucketCredentials {
+    return JSON.parse(this.#edits.keys.decrypt(`key for ${endpoint}`, credentials)) as BucketCredentials;
+  }
+
+  async #open(place: BucketPlace, credentials: BucketCredentials, signal: AbortSignal): Promise<Bucket> {
+    const open = await this.#term.ports.buckets?.();
+    if (open === undefined) throw new BatonError('unsupported', 'this replica cannot use buckets');
+    return open(place, credentials, signal);
+  }
+
+  async #backupsAt(place: BucketPlace, credentials: BucketCredentials): Promise<BackupObject[]> {
+    const controller = new AbortController();
+    const bucket = await this.#open(place, credentials, controller.signal);
+    return backupsAmong(await bucket.list(folderOf(place)).finally(() => controller.abort()), place);
+  }
+
+  state(): api.BackupState {
+    const { schedule, progress, lastBackupMs } = this.#edits.table;
+    const active = this.#active;
+    return {
+      lastMs: lastBackupMs ?? this.#manualMs,
+      schedule: schedule?.cron ?? '',
+      timeZone: schedule?.timeZone ?? '',
+      paused: schedule?.isPaused ?? false,
+      nextMs: active && dueMs(timetableOf(active), progress, this.#term.ports.clock.wall()),
+      progress: this.#run?.progressText ?? '',
+    };
+  }
+
+  problems(): api.Problem[] {
+    const schedule = this.#active;
+    if (schedule === undefined) return [];
+    const { progress } = this.#edits.table;
+    const wallMs = this.#term.ports.clock.wall();
+    const warning = (message: string, hint: string): api.Problem[] => [
+      { kind: 'backup', severity: 'warning', message, hint },
+    ];
+    const retry = `the last one in the bucket is ${ageText(wallMs - progress.coveredMs)} old; repair the cause, and run baton backups run`;
+    if (progress.failure !== undefined)
+      return warning(`the backup failed: ${progress.failure.reason}`, retry);
+    if (isOverdue(timetableOf(schedule), progress, wallMs))
+      return warning('the scheduled backup is overdue', retry);
+    if (progress.pruneFailure === undefined) return [];
+    return warning(
+      `old or incomplete backups cannot be deleted: ${progress.pruneFailure}`,
+      'let the key delete objects, and list and abort uploads; then run baton backups run',
+    );
+  }
+
+  async list(): Promise<api.ListBackupsReply> {
+    const { schedule, progress: before } = this.#edits.table;
+    if (schedule === undefined) return { rows: [], state: this.state(), location: '', endpoint: '', keep: 0 };
+    const all = await this.#backupsAt(schedule, this.#credentialsOf(schedule));
+    const { owner, unverified } = this.#edits.table.progress;
+    const rows = all
+      .filter(({ key }) => !unverified.includes(key) && !before.unverified.includes(key))
+      .map((one) => storedBackupView(one, schedule, owner));
+    return {
+      rows,
+      state: this.state(),
+      location: urlOf(schedule),
+      endpoint: schedule.endpoint,
+      keep: schedule.keep,
+    };
+  }
+
+  async enable(
+    settings: NewSchedule,
+    credentials: BucketCredentials,
+    change: UpkeepChange,
+  ): Promise<api.RunBackupReply> {
+    // A wrong bucket or key ends here, before anything is stored or canceled.
+    const present = await this.#backupsAt(settings, credentials);
+    await change.ensureKey();
+    const encrypted = this.#edits.keys.encrypt(`key for ${settings.endpoint}`, JSON.stringify(credentials));
+    this.#cancel();
+    const reply = await this.#onRequest(change, () => ({
+      ...settings,
+      credentials: encrypted,
+      isPaused: false,
+    }));
+    const foreign = present.filter(({ owner }) => owner !== this.#edits.table.progress.owner).length;
+    const warnings =
+      foreign === 0
+        ? []
+        : [
+            `${urlOf(settings)} also has ${counted(foreign, 'backup')} of other clusters, which this one never deletes`,
+          ];
+    return { ...reply, warnings: [...reply.warnings, ...warnings] };
+  }
+
+  run(change: UpkeepChange): Promise<api.RunBackupReply> {
+    return this.#onRequest(change, () => {
+      const schedule = this.#stored();
+      if (!schedule.isPaused) return schedule;
+      throw new BatonError('conflict', 'the schedule came from a backup, and is paused', {
+        hint: 'unless this is a rehearsal, run baton backups resume',
+      });
+    });
+  }
+
+  resume(change: UpkeepChange): Promise<api.RunBackupReply> {
+    return this.#onRequest(change, () => this.#active ?? { ...this.#stored(), isPaused: false });
+  }
+
+  #stored(): BackupSchedule {
+    const { schedule } = this.#edits.table;
+    if (schedule !== undefined) return schedule;
+    throw new BatonError('not-found', 'backups are not scheduled', {
+      hint: 'run baton backups enable, or baton backup FILE for a single one',
+    });
+  }
+
+  /** @param scheduleOf is called when the running job has ended, which may change the schedule */
+  #onRequest(change: UpkeepChange, scheduleOf: () => BackupSchedule): Promise<api.RunBackupReply> {
+    return this.#alone(async (signal) => {
+      const schedule = scheduleOf();
+      const backup = await this.#backUp(schedule, change, signal);
+      const { secrets, upkeep } = this.#term.raft.state.tables;
+      return {
+        backup: backup && storedBackupView(backup, schedule, upkeep.progress.owner),
+        state: this.state(),
+        secretsKeys: [...new Set(secrets.dataKeys.map(({ wrappedBy }) => wrappedBy))],
+        warnings: this.problems().map(({ message }) => message),
+      };
+    });
+  }
+
+  disable(change: UpkeepChange): Promise<void> {
+    this.#cancel();
+    return this.#alone(async () => {
+      if (this.#edits.table.schedule !== undefined) await this.#edits.commit({ schedule: null }, change);
+    });
+  }
+
+  /** Until the cluster's version is recorded, the command would end the chance to downgrade (CV2). */
+  async noteManual(): Promise<void> {
+    const { raft, ports } = this.#term;
+    this.#manualMs = Math.floor(ports.clock.wall());
+    if (raft.state.clusterVersion >= CAPABILITIES.upkeep.replica)
+      await this.#edits.commit({ lastBackupMs: this.#manualMs });
+  }
+
+  async restore(schedule: BackupSchedule, change: UpkeepChange): Promise<void> {
+    if (this.#edits.table.schedule !== undefined) return;
+    this.#credentialsOf(schedule);
+    await this.#edits.commit({ schedule }, change);
+  }
+}

@@ -1,0 +1,88 @@
+/** The backups in a bucket: their names, the ones to delete, and the one to restore (docs/internals/adr/0070-scheduled-backups.md). */
+import { BatonError } from '../../lib/errors.ts';
+import type { BackupProgress, BucketPlace } from '../model/upkeep.ts';
+
+export interface StoredObject {
+  readonly key: string;
+  readonly bytes: number;
+}
+
+export interface BackupObject extends StoredObject {
+  readonly cluster: string;
+  readonly owner: string;
+  readonly createdMs: number;
+}
+
+type Place = Pick<BucketPlace, 'bucket' | 'prefix'>;
+type Ownership = Pick<BackupProgress, 'owner' | 'unverified'>;
+
+const NAME = /^([\w-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-([\da-f]{16})\.backup$/;
+
+export const folderOf = ({ prefix }: Place): string => (prefix === '' ? '' : `${prefix}/`);
+export const urlOf = ({ bucket, prefix }: Place, key: string = prefix): string => `s3://${bucket}/${key}`;
+
+/** Ignores other objects, and those in deeper folders. @returns the oldest first */
+export function backupsAmong(objects: readonly StoredObject[], place: Place): BackupObject[] {
+  const folder = folderOf(place);
+  const backups = objects.flatMap(({ key, bytes }) => {
+    const name = key.startsWith(folder) ? key.slice(folder.length) : '';
+    const [, cluster = '', year, month, day, hour, minute, second, owner] = NAME.exec(name) ?? [];
+    const createdMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+    return owner === undefined || Number.isNaN(createdMs) ? [] : [{ key, bytes, cluster, owner, createdMs }];
+  });
+  return backups.sort((a, b) => a.createdMs - b.createdMs);
+}
+
+/** It sorts after the owner's other backups even if a clock was wrong, so it replaces none, and is deleted last. */
+export function nextBackup(
+  place: Place,
+  { cluster, owner, unverified }: Ownership & { readonly cluster: string },
+  present: readonly BackupObject[],
+  wallMs: number,
+): Omit<BackupObject, 'bytes'> {
+  const begun = backupsAmong(
+    unverified.map((key) => ({ key, bytes: 0 })),
+    place,
+  );
+  const createdMs = [...present, ...begun]
+    .filter((one) => one.owner === owner)
+    .reduce((latest, one) => Math.max(latest, one.createdMs + 1_000), wallMs - (wallMs % 1_000));
+  const stamp = new Date(createdMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
+  return { key: `${folderOf(place)}${cluster}-${stamp}-${owner}.backup`, cluster, owner, createdMs };
+}
+
+/** The owner's verified backups, except the newest `keep`. */
+export function surplusOf(
+  backups: readonly BackupObject[],
+  { owner, unverified }: Ownership,
+  keep: number,
+): BackupObject[] {
+  return backups.filter((one) => one.owner === owner && !unverified.includes(one.key)).slice(0, -keep);
+}
+
+export interface Choice {
+  readonly newest: BackupObject;
+  /** The one before it. */
+  readonly previous: BackupObject | undefined;
+  /** The newest of another cluster with the same name. */
+  readonly ofOther: BackupObject | undefined;
+}
+
+/** @throws BatonError `not-found`; `conflict` if clusters of several names have backups there */
+export function chooseBackup(backups: readonly BackupObject[], place: Place): Choice {
+  const newest = backups.at(-1);
+  if (newest === undefined)
+    throw new BatonError('not-found', `no backup at ${urlOf(place)}`, {
+      hint: 'pass the bucket and the prefix of baton backups enable, or the full URL of one backup',
+    });
+  const foreign = backups.findLast(({ cluster }) => cluster !== newest.cluster);
+  if (foreign !== undefined)
+    throw new BatonError('conflict', `${urlOf(place)} has backups of several clusters`, {
+      hint: `name one, such as ${urlOf(place, newest.key)} or ${urlOf(place, foreign.key)}`,
+    });
+  return {
+    newest,
+    previous: backups.at(-2),
+    ofOther: backups.findLast(({ owner }) => owner !== newest.owner),
+  };
+}

@@ -1,0 +1,30 @@
+/** When a scheduled backup is due, repeated or overdue. */
+import type { BackupProgress, Failure } from '../model/upkeep.ts';
+import type { Timetable } from '../triggers/ticks.ts';
+
+const HOUR_MS = 3_600_000;
+const RETRY_MS = { first: 30_000, most: HOUR_MS } as const;
+
+/** Missed ticks give one backup. A stored time that is far ahead came from a wrong clock, and delays nothing. */
+export function dueMs(
+  timetable: Timetable,
+  { coveredMs, failure, running }: BackupProgress,
+  wallMs: number,
+): number {
+  if (running !== undefined || (failure?.retryMs ?? coveredMs) > wallMs + 2 * HOUR_MS) return wallMs;
+  return failure?.retryMs ?? timetable.after(coveredMs);
+}
+
+export function afterFailure(
+  timetable: Timetable,
+  before: Failure | undefined,
+  reason: string,
+  wallMs: number,
+): Failure {
+  const count = (before?.count ?? 0) + 1;
+  const backoffMs = Math.min(RETRY_MS.first * 2 ** (count - 1), RETRY_MS.most);
+  return { count, reason, retryMs: Math.min(wallMs + backoffMs, timetable.after(wallMs)) };
+}
+
+export const isOverdue = (timetable: Timetable, { coveredMs }: BackupProgress, wallMs: number): boolean =>
+  wallMs > timetable.after(coveredMs) + HOUR_MS;

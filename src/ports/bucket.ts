@@ -1,0 +1,25 @@
+/** A bucket of an S3 store. Every method is bounded in time, and throws a BatonError that names the cause and the fix. */
+import type { StoredObject } from '../core/backups/objects.ts';
+import type { BucketPlace } from '../core/model/upkeep.ts';
+
+export interface BucketCredentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  /** Empty: there is none. */
+  readonly sessionToken: string;
+}
+
+export interface Bucket {
+  /** The objects whose keys begin with `prefix`, and have no slash after it. It reads all pages. */
+  list(prefix: string): Promise<StoredObject[]>;
+  /** After a failure, call {@link discard}. */
+  write(key: string, content: AsyncIterable<Uint8Array>): Promise<void>;
+  read(key: string): AsyncIterable<Uint8Array>;
+  /** A missing object is no error. */
+  remove(key: string): Promise<void>;
+  /** Removes the object and its incomplete uploads. */
+  discard(key: string): Promise<void>;
+}
+
+/** @param signal ends all requests; abort it to close the connections */
+export type OpenBucket = (place: BucketPlace, credentials: BucketCredentials, signal: AbortSignal) => Bucket;

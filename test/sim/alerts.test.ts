@@ -1,0 +1,86 @@
+/** Alerts of the production roles, in virtual time. */
+import { expect, it } from 'vitest';
+import { gistOf, type JsonMessage } from '../upkeep/webhook.ts';
+import { CallCluster } from './calls/cluster.ts';
+import { CanaryRun } from './canaries.ts';
+
+/** Call it before the cluster runs. @returns the gists of the messages to `chat`; any other receiver refuses */
+function receive({ world }: CallCluster): string[] {
+  const gists: string[] = [];
+  world.callWebhook = (url, payload) => {
+    if (!url.endsWith('/chat')) return Promise.resolve({ reason: 'refused', retryAfterMs: 0 });
+    gists.push(gistOf(JSON.parse(payload?.body ?? '') as JsonMessage));
+    return Promise.resolve(undefined);
+  };
+  return gists;
+}
+
+const add = (cluster: CallCluster, name: string, timing: object = { afterMs: 10_000 }): Promise<unknown> =>
+  cluster.api('addReceiver', {
+    name,
+    url: `https://hooks.example/${name}`,
+    requestId: `0-receiver-${name}`,
+    ...timing,
+  });
+
+it('a dead worker stays an open alert under leaders that never knew it, until it is forgotten', async () => {
+  const cluster = new CallCluster(1);
+  const gists = receive(cluster);
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await cluster.sleep(5_000);
+    cluster.world.workers[0]?.process?.kill();
+    await cluster.until('the alert', () => gists.length > 0);
+    await cluster.sleep(1_000);
+    await cluster.api('transferLeadership', { to: '' });
+    await cluster.sleep(30_000);
+    expect(gists).toEqual(['firing worker/w1']);
+    await cluster.api('forgetProcesses', { ids: ['w1'] });
+    await cluster.until('the end', () => gists.includes('resolved worker/w1'));
+  });
+});
+
+it('the surviving replica reports that there is no leader', async () => {
+  const cluster = new CallCluster(2);
+  const gists = receive(cluster);
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await cluster.sleep(5_000);
+    for (const { process } of cluster.world.replicas.slice(0, 2)) process?.kill();
+    await cluster.sleep(30_000);
+    cluster.startAll();
+    await cluster.sleep(30_000);
+    expect(gists).toEqual(['firing leader/', 'resolved leader/']);
+  });
+});
+
+it('a failing receiver, a dead letter and failing requests are sent', async () => {
+  const cluster = new CallCluster(3);
+  const gists = receive(cluster);
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await add(cluster, 'watchdog', { heartbeatMs: 60_000 });
+    await cluster.deploy('job');
+    await cluster.submit('job', { plan: [{ status: 404 }] });
+    for (let n = 0; n < 50; n++)
+      await Promise.all([cluster.send('/function/job', { plan: [{ status: 500 }] }), cluster.sleep(2_000)]);
+    expect(gists.join(', ').split(', ').sort()).toEqual([
+      'firing dead-letters/job',
+      'firing errors/job',
+      'firing receiver/watchdog',
+    ]);
+    expect((await cluster.api('getStatus', {})).problems).toMatchObject([{ kind: 'receiver' }]);
+  });
+});
+
+it('a rolled-back canary is sent', async () => {
+  const run = new CanaryRun(1, { 2: 1 });
+  const gists = receive(run.cluster);
+  await run.run(async () => {
+    await add(run.cluster, 'chat');
+    await run.ended();
+    run.hasTraffic = false;
+    await run.cluster.until('the notice', () => gists.length > 0);
+    expect(gists).toEqual([expect.stringMatching(/^firing canary\/\w+$/)]);
+  });
+});

@@ -1,0 +1,152 @@
+/** Installs and starts Alertmanager and SeaweedFS, an S3 server that checks signatures. Both listen on loopback, and contact nothing else. */
+import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import {
+  CreateBucketCommand,
+  ListMultipartUploadsCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
+import { freePorts } from '../../cluster/ports.ts';
+import { http, until } from '../e2e/harness.ts';
+
+const CACHE = join(homedir(), '.cache', 'baton-tests');
+const HOST = '127.0.0.1';
+const START_MS = 120_000;
+
+const has = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
+
+class Server {
+  url = '';
+  protected dir = '';
+  #child: ChildProcess | undefined;
+
+  protected run(program: string, args: readonly string[], files: Readonly<Record<string, object>>): void {
+    this.dir = mkdtempSync(join(tmpdir(), 'baton-server-'));
+    for (const [name, content] of Object.entries(files))
+      writeFileSync(join(this.dir, name), JSON.stringify(content));
+    this.#child = spawn(program, args, {
+      cwd: this.dir,
+      stdio: 'ignore',
+      env: { HOME: this.dir, TMPDIR: this.dir },
+    });
+  }
+
+  async close(): Promise<void> {
+    if (this.#child === undefined) return;
+    if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit');
+    rmSync(this.dir, { recursive: true, force: true });
+  }
+}
+
+export class Alertmanager extends Server {
+  static readonly isAvailable: boolean = has('apt-get');
+
+  /** The package is unpacked and not installed, because it would start a service. */
+  async open(): Promise<void> {
+    const root = join(CACHE, 'alertmanager');
+    const program = join(root, 'usr/bin/prometheus-alertmanager');
+    if (!existsSync(program)) {
+      mkdirSync(root, { recursive: true });
+      execFileSync('sh', ['-c', 'apt-get download -qq prometheus-alertmanager && dpkg-deb -x ./*.deb .'], {
+        cwd: root,
+      });
+    }
+    const [port] = await freePorts(HOST, 1);
+    this.url = `http://${HOST}:${port}`;
+    const flags = [
+      '--config.file=config.yml',
+      '--storage.path=data',
+      `--web.listen-address=${HOST}:${port}`,
+      '--cluster.listen-address=',
+    ];
+    this.run(program, flags, {
+      'config.yml': { route: { receiver: 'none' }, receivers: [{ name: 'none' }] },
+    });
+    await until('Alertmanager', () => this.firing().catch(() => undefined), START_MS);
+  }
+
+  /** As `kind/subject`. */
+  async firing(): Promise<string[]> {
+    const alerts = JSON.parse((await http(`${this.url}/api/v2/alerts`)).body) as {
+      labels: { kind: string; subject?: string };
+    }[];
+    return alerts.map(({ labels }) => `${labels.kind}/${labels.subject ?? ''}`).sort();
+  }
+}
+
+export const BUCKET = 'backups';
+export const S3_KEY = { accessKeyId: 'test-writer', secretAccessKey: 'test-writer-password' } as const;
+export const READ_ONLY_KEY = { accessKeyId: 'test-reader', secretAccessKey: 'test-reader-password' } as const;
+
+const identityOf = (key: typeof S3_KEY | typeof READ_ONLY_KEY, actions: readonly string[]): object => ({
+  name: key.accessKeyId,
+  credentials: [{ accessKey: key.accessKeyId, secretKey: key.secretAccessKey }],
+  actions,
+});
+
+export class S3Server extends Server {
+  static readonly isAvailable: boolean = has('micromamba');
+  #client!: S3Client;
+
+  async open(): Promise<void> {
+    const root = join(CACHE, 'seaweedfs');
+    const program = join(root, 'bin/weed');
+    if (!existsSync(program))
+      execFileSync('micromamba', ['create', '-y', '-q', '-p', root, '-c', 'conda-forge', 'seaweedfs']);
+    const names = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
+      `${part}.port`,
+      `${part}.port.grpc`,
+    ]);
+    const ports = await freePorts(HOST, names.length);
+    this.url = `http://${HOST}:${ports[0]}`;
+    const flags = [
+      `-ip=${HOST}`,
+      `-ip.bind=${HOST}`,
+      ...names.map((name, i) => `-${name}=${ports[i]}`),
+      '-master.telemetry=false',
+      '-dir=.',
+      '-volume.max=100',
+      '-master.volumeSizeLimitMB=1024',
+      '-filer.localSocket=filer.sock',
+      '-s3',
+      '-s3.config=s3.json',
+      '-s3.port.iceberg=0',
+      '-s3.localSocket=s3.sock',
+    ];
+    const identities = [identityOf(S3_KEY, ['Admin']), identityOf(READ_ONLY_KEY, ['Read', 'List'])];
+    this.run(program, ['server', ...flags], { 's3.json': { identities } });
+    this.#client = new S3Client({
+      endpoint: this.url,
+      region: 'us-east-1',
+      credentials: { ...S3_KEY },
+      forcePathStyle: true,
+      defaultsMode: 'standard',
+    });
+    const create = new CreateBucketCommand({ Bucket: BUCKET });
+    await until('the bucket', () => this.#client.send(create).catch(() => undefined), START_MS);
+    await until('a volume', () => this.put('probe', 'probe').catch(() => undefined), START_MS);
+  }
+
+  put(key: string, body: string): Promise<object> {
+    return this.#client.send(new PutObjectCommand({ Bucket: BUCKET, Key: key, Body: body }));
+  }
+
+  /** As `s3://BUCKET/KEY`. */
+  async objects(prefix: string): Promise<string[]> {
+    const { Contents = [] } = await this.#client.send(
+      new ListObjectsV2Command({ Bucket: BUCKET, Prefix: prefix }),
+    );
+    return Contents.map(({ Key }) => `s3://${BUCKET}/${Key}`);
+  }
+
+  async incompleteUploads(): Promise<number> {
+    return (
+      (await this.#client.send(new ListMultipartUploadsCommand({ Bucket: BUCKET }))).Uploads?.length ?? 0
+    );
+  }
+}
