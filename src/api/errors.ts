@@ -1,6 +1,6 @@
 /** BatonError ↔ gRPC status ↔ HTTP status. Code, hint and fields are sent too, so that the client throws the same one. */
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
-import { BatonError, type ErrorCode, type ErrorFields } from '../lib/errors.ts';
+import { BatonError, isBatonError, type ErrorCode, type ErrorFields } from '../lib/errors.ts';
 
 const DETAIL_KEY = 'baton-error';
 /**
@@ -49,7 +49,7 @@ export interface ErrorBody {
 
 /** An error that is not a BatonError is a bug. Its text is only logged, not sent. */
 export function errorBody(error: unknown): ErrorBody {
-  if (!(error instanceof BatonError)) {
+  if (!isBatonError(error)) {
     return {
       code: 'internal',
       message: 'internal error',

@@ -486,8 +486,8 @@ describe('the responses of a cluster with real sandboxes', () => {
     await send('PUT /v1/functions/{name}', { timeout: 3 }, 400);
     await send('POST /v1/artifacts/missing', { digests: ['a'.repeat(64)] });
     // These need an S3 server, so scheduled-backups.long.test.ts checks them.
-    const ofBucket = ['PUT /v1/backups/schedule', 'POST /v1/backups', 'POST /v1/backups/resume'];
-    expect(checker.routesWithoutSuccess().filter((route) => !ofBucket.includes(route))).toEqual(
+    const ofBucket = new Set(['PUT /v1/backups/schedule', 'POST /v1/backups', 'POST /v1/backups/resume']);
+    expect(checker.routesWithoutSuccess().filter((route) => !ofBucket.has(route))).toEqual(
       hasPebble ? [] : ['PUT /v1/https', 'POST /v1/certificates/{name}/renew'],
     );
   });

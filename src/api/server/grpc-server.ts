@@ -17,7 +17,7 @@ import { HealthImplementation } from 'grpc-health-check';
 import { once } from 'node:events';
 import type { AddressInfo, Server as Listener } from 'node:net';
 import { promisify } from 'node:util';
-import { BatonError, explain } from '../../lib/errors.ts';
+import { BatonError, isBatonError, explain } from '../../lib/errors.ts';
 import type { Logger } from '../../ports/system.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
@@ -211,7 +211,7 @@ export class GrpcServer {
   }
 
   #logBug(method: string, error: unknown): void {
-    if (error instanceof BatonError && error.code !== 'internal') return;
+    if (isBatonError(error) && error.code !== 'internal') return;
     this.#options.logger.error({ method, err: error, error: explain(error) }, 'a call failed unexpectedly');
   }
 

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { Readable } from 'node:stream';
 import { expirySeries } from '../../core/model/process-info.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
-import { BatonError } from '../../lib/errors.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { METRICS_CONTENT_TYPE, processSeries } from '../../lib/exposition.ts';
 import { digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -123,7 +123,7 @@ export class HttpServer {
       const url = new URL(request.url ?? '/', 'http://local');
       await this.#dispatch({ request, response, path: url.pathname, query: url.searchParams, deadline });
     } catch (error) {
-      if (!(error instanceof BatonError) || error.code === 'internal')
+      if (!isBatonError(error) || error.code === 'internal')
         this.#options.logger.error({ url: request.url, err: error }, 'a call failed unexpectedly');
       if (response.headersSent) response.destroy();
       else sendError(response, error);

@@ -44,7 +44,7 @@ export class Alerts implements LeaderService, AlertsBackend {
   }
 
   start(): void {
-    this.applied();
+    this.#followReceivers();
   }
 
   stop(): void {
@@ -52,6 +52,10 @@ export class Alerts implements LeaderService, AlertsBackend {
   }
 
   applied(): void {
+    this.#followReceivers();
+  }
+
+  #followReceivers(): void {
     const { table } = this.#edits;
     for (const [name, { receiver }] of this.#channels)
       if (table.receivers.get(name) !== receiver) this.#channels.delete(name);

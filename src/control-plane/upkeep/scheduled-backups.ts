@@ -39,7 +39,7 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
   }
 
   start(): void {
-    this.applied();
+    this.#setTimer();
   }
 
   stop(): void {
@@ -48,6 +48,10 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
   }
 
   applied(): void {
+    this.#setTimer();
+  }
+
+  #setTimer(): void {
     if (this.#active !== undefined || this.#edits.table.progress.running !== undefined)
       this.#timer ??= this.#term.ports.clock.after(TICK_MS, () => this.#tick());
   }
@@ -60,7 +64,7 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
   #tick(): void {
     const { clock, logger } = this.#term.ports;
     this.#timer = undefined;
-    this.applied();
+    this.#setTimer();
     if (this.#job !== undefined) return;
     const interrupted = this.#edits.table.progress.running;
     const schedule = (this.state().nextMs ?? Infinity) <= clock.wall() ? this.#active : undefined;

@@ -15,8 +15,8 @@ const COMMENT = /\/\*[^]*?\*\/|(?<!:)\/\/.*/g;
 const LABEL = /(?<![\w$/.%-])[A-Z]{1,3}\d{1,2}(?![\w$/-])/g;
 /** In messages and titles: at the beginning, before a colon, or in brackets. */
 const LABEL_IN_TEXT = /(?<=['"`]| \(|\d, )[A-Z]{1,3}\d{1,2}(?=: |, [A-Z]{1,3}\d|\))/g;
-/** They look like labels: an engine, a hash, the first bytes of a file, and Cloudflare's database. */
-const OTHERS = new Set(['V8', 'MD5', 'BTT1', 'BTT2', 'D1']);
+/** They look like labels: an engine, a hash, the first bytes of a file, Cloudflare's database, and Amazon's storage. */
+const OTHERS = new Set(['V8', 'MD5', 'BTT1', 'BTT2', 'D1', 'S3']);
 
 function citations(path: string, text: string): Set<string> {
   const prose = path.endsWith('.md') ? [text.replaceAll(/`[^`]*`/g, '')] : (text.match(COMMENT) ?? []);
