@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ApiClient, type ListBackupsReply, type RunBackupReply } from '../../src/api/client/client.ts';
 import { artifactKeysOf } from '../../src/api/resources/parts.ts';
+import { TestHosts } from '../setup/hosts.ts';
 import { ReplyChecker, type OpenApi } from '../unit/api/openapi.ts';
 import { FaultyStore } from '../upkeep/faulty-store.ts';
 import { BUCKET, READ_ONLY_KEY, S3_KEY, S3Server } from '../upkeep/servers.ts';
@@ -15,7 +16,7 @@ const LOCATION = `s3://${BUCKET}/shop`;
 
 describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }, () => {
   const cluster = new TestCluster();
-  const namesake = new TestCluster();
+  const hosts = new TestHosts();
   const s3 = new S3Server();
   const store = new FaultyStore();
   const chat = new Webhook();
@@ -73,7 +74,7 @@ describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }
   afterAll(async () => {
     vi.unstubAllEnvs();
     for (const one of [client, store, chat]) one?.close();
-    await Promise.all([cluster.close(), namesake.close(), s3.close()]);
+    await Promise.all([cluster.close(), hosts.close(), s3.close()]);
   });
 
   it.each([
@@ -161,10 +162,11 @@ describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }
 
   it('of a new cluster with the same name delete none of the old one, and are not restored in silence', async () => {
     const old = await stored();
-    await namesake.up('--replicas', '1', '--workers', '1', '--data-planes', '1', '--runtime', 'simulated');
+    const namesake = hosts.add();
+    await namesake.init('--name', (await client.call('getCluster', {})).name);
     await namesake.json(...enable(), '--keep', '1');
     const { backup } = await namesake.json<RunBackupReply>('backups', 'run');
-    await namesake.run('down');
+    await namesake.kill();
     expect(await stored()).toEqual([...old, backup?.url]);
     const refused = await check();
     expect(refused.code).toBe(1);
