@@ -123,6 +123,8 @@ describe('a list of over 4 MB', () => {
       events: events.list.bind(events),
       leading: () => leader,
       triggers: () => ({ failing: () => [] }),
+      alerts: () => ({ list: () => [], problems: () => [] }),
+      schedule: () => ({ state: () => undefined, problems: () => [] }),
       hosts: { problems: () => [] },
       term: () => undefined,
     });

@@ -103,6 +103,8 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     term: () => undefined,
     hosts: { problems: () => [] },
     triggers: () => ({ deployed: async () => [], failing: () => [] }),
+    alerts: () => ({ list: () => [], problems: () => [] }),
+    schedule: () => ({ state: () => undefined, problems: () => [] }),
     leading: () => ({
       functionActivity: () => new Map(),
       canary: () => undefined,
