@@ -44,7 +44,7 @@ export class SimSandboxes {
     this.#violation = violation;
   }
 
-  /** @param mayStart false: this start fails */
+  /** @param mayStart false: this start fails. So do all of the version `exits`, and those of `hangs` never end */
   driver(process: SimProcess, random: Prng, startMs: number, mayStart: () => boolean): SimulatedDriver {
     const addressOf = (sandbox: string): string => `tcp:${process.id}:${sandbox}`;
     const own = new Set<string>();
@@ -68,6 +68,8 @@ export class SimSandboxes {
           if (this.started.has(sandbox)) this.#violation(`R3: sandbox ${sandbox} was started twice`);
           this.started.add(sandbox);
           if (!mayStart()) return Promise.reject(new Error('boom'));
+          if (versionOf(request.spec) === 'exits') return Promise.reject(new Error('exit 1'));
+          if (versionOf(request.spec) === 'hangs') return new Promise(() => undefined);
           const address = addressOf(sandbox);
           this.served.set(address, { ...this.#serve(request, random), process });
           own.add(address);

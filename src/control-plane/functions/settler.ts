@@ -18,16 +18,12 @@ export class RouteSettler implements LeaderService {
   readonly #term: Leadership;
   /** The running attempts, by the index of their change. Each change has its own, so that later ones cannot delay it without end. */
   readonly #attempts = new Map<number, Promise<Laggards>>();
+  /** The indexes of the changes that get further attempts. */
+  readonly #pursued = new Set<number>();
   readonly #pauses = new Map<Timer, () => void>();
 
   constructor(term: Leadership) {
     this.#term = term;
-  }
-
-  start(): void {
-    this.#term.forEach(this.#term.raft.state.records(), (record) => {
-      if (!isSettled(record)) void this.#pursue(record);
-    });
   }
 
   stop(): void {
@@ -38,7 +34,14 @@ export class RouteSettler implements LeaderService {
   }
 
   applied({ change }: Applied): void {
-    if (change?.record !== undefined && !isSettled(change.record)) void this.#pursue(change.record);
+    if (change?.record !== undefined) this.pursue(change.record.uid);
+  }
+
+  /** Settles the function's newest routes once they serve. It gives up when their rollout rests. */
+  pursue(uid: FunctionUid): void {
+    const record = this.#term.raft.state.byUid(uid);
+    if (record !== undefined && !isSettled(record) && !this.#pursued.has(record.specIndex))
+      void this.#pursue(record);
   }
 
   /**
@@ -55,17 +58,20 @@ export class RouteSettler implements LeaderService {
 
   /** Nobody may be waiting: for a canary's step, after a failover, or when a revision starts late. */
   async #pursue(record: FunctionRecord): Promise<void> {
-    while (this.#isPending(record)) {
+    this.#pursued.add(record.specIndex);
+    do {
       await this.#attempt(record).catch((error: unknown) =>
         this.#term.ports.logger.debug({ error: explain(error) }, 'cannot commit settled routes'),
       );
       if (this.#isPending(record)) await this.#pause(RETRY_MS);
-    }
+    } while (this.#isPending(record));
+    this.#pursued.delete(record.specIndex);
   }
 
   #isPending({ uid, specIndex }: FunctionRecord): boolean {
     const record = this.#term.raft.state.byUid(uid);
-    return !this.#term.isOver && record?.specIndex === specIndex && !isSettled(record);
+    if (this.#term.isOver || record?.specIndex !== specIndex) return false;
+    return !isSettled(record) && this.#term.leader.isRollingOut(uid);
   }
 
   #attempt(record: FunctionRecord): Promise<Laggards> {
@@ -86,7 +92,12 @@ export class RouteSettler implements LeaderService {
       if (this.#term.isOver || current === undefined || isSettled(current, specIndex)) return laggards;
       const progress = leader.routeProgress(record);
       if (progress === 'serving') await this.#commit(record);
-      if (progress !== 'pending' || ports.clock.now() >= deadlineMs) return laggards;
+      if (progress === 'serving' || progress === 'resting') return laggards;
+      if (progress === 'stalled' || ports.clock.now() >= deadlineMs) {
+        // Those that follow the change go back once a last good revision has a sandbox (RT8).
+        const live = current.specIndex === specIndex ? leader.dataPlanes().filter((row) => row.live) : [];
+        return [...new Set([...laggards, ...live.map(({ id }) => id)])];
+      }
       await this.#pause(POLL_MS);
     }
   }

@@ -13,6 +13,7 @@ import type { WorkerCommand } from '../../core/model/command.ts';
 import { encodeBeacon, encodeEndpointBatch } from '../../wire/broadcast-codec.ts';
 import { encodeCommand, encodeNotice } from '../../wire/worker-codec.ts';
 import { proposeVerdict } from '../functions/canaries.ts';
+import { RouteSettler } from '../functions/settler.ts';
 import { proposeFinished } from '../tasks/finished-lines.ts';
 import { Alarm } from '../loop/alarm.ts';
 import type { SecretDelivery } from '../secrets/delivery.ts';
@@ -132,6 +133,8 @@ export class Publisher implements LeaderService {
         return proposeFinished(raft, ports, effect);
       case 'canary-verdict':
         return proposeVerdict(raft, ports, effect);
+      case 'rollout-continued':
+        return this.#term.service(RouteSettler).pursue(effect.uid);
       case 'routes-followed':
         return this.#term.waits.settle(effect.wait, effect.laggards);
       case 'event':

@@ -12,7 +12,8 @@
  *        the other revisions, or all callers would drift to the one that keeps them;
  *   RT6  the settled routes (metadata/settled-routes.ts) replace older routes in use, and a data plane without routes begins with them;
  *   RT7  functions may arrive long before their endpoints. Until those are current, a missing endpoint proves nothing: older routes that
- *        serve are not left for settled ones without endpoints, nor settled routes for newer ones without endpoints.
+ *        serve are not left for settled ones without endpoints, nor settled routes for newer ones without endpoints;
+ *   RT8  until newer routes settle, the settled ones are used whenever they have an endpoint and a revision that gains traffic has none.
  */
 import { assert } from '../../lib/assert.ts';
 import type { FunctionUid, RevisionId } from '../../lib/ids.ts';
@@ -20,6 +21,7 @@ import type { Prng } from '../../lib/prng.ts';
 import { revisionOf } from '../model/address.ts';
 import type { EndpointChange, SpecSnapshot } from '../model/broadcast.ts';
 import {
+  isSettled,
   keepsCallers,
   percentOf,
   type Route,
@@ -40,8 +42,8 @@ export interface RoutesOptions {
 /** RT4. Less than a change of routes is waited for (followTimeoutMs of the leader), so that it is answered without laggards. */
 const SHORT_MS = 3_000;
 
-/** A function whose newest routes are not followed yet. */
-interface Unfollowed {
+/** A function whose newest routes are not followed or not settled yet. */
+interface Rollout {
   /** The function as of the routes in use. */
   followed: RoutedFunction;
   readonly newest: RoutedFunction;
@@ -53,11 +55,13 @@ interface Unfollowed {
 
 export class Routes {
   readonly #options: RoutesOptions;
-  readonly #unfollowed = new Map<FunctionUid, Unfollowed>();
-  /** By revision: a change of its endpoints may allow the newest routes to be followed. */
-  readonly #watched = new Map<RevisionId, Unfollowed>();
+  readonly #rollouts = new Map<FunctionUid, Rollout>();
+  /** Those of them whose newest routes are not in use. */
+  readonly #unfollowed = new Map<FunctionUid, Rollout>();
+  /** By revision: a change of its endpoints may change the routes in use. */
+  readonly #watched = new Map<RevisionId, Rollout>();
   /** Those with an endpoint of each revision, but too few (RT4), and since when. */
-  readonly #short = new Map<Unfollowed, number>();
+  readonly #short = new Map<Rollout, number>();
   /** RT4 does not apply until then. */
   #catchUpUntilMs = Number.NEGATIVE_INFINITY;
   /** RT7. */
@@ -104,21 +108,22 @@ export class Routes {
 
   /**
    * RT7. Call this when the table and the dispatcher have all endpoints of a leader that has rebuilt its state.
-   * @returns true if newer routes are followed from now on
+   * @returns true if the routes in use have changed
    */
   onEndpointsCurrent(nowMs: number): boolean {
     if (this.#areEndpointsCurrent) return false;
     this.#areEndpointsCurrent = true;
     let hasAdvanced = false;
-    for (const unfollowed of this.#unfollowed.values())
-      if (this.#advance(unfollowed, nowMs)) hasAdvanced = true;
+    for (const rollout of this.#rollouts.values()) if (this.#advance(rollout, nowMs)) hasAdvanced = true;
     return hasAdvanced;
   }
 
   /** The table file has the routes that were in use, so they are followed even if they had not settled. */
   onTableFile(functions: readonly RoutedFunction[], nowMs: number): void {
-    for (const { revisions } of functions)
-      for (const { id, routing } of revisions) this.#options.dispatcher.putRevision(id, routing, nowMs);
+    for (const fn of functions) {
+      for (const { id, routing } of fn.revisions) this.#options.dispatcher.putRevision(id, routing, nowMs);
+      if (!isSettled(fn)) this.#learn(fn, fn, nowMs);
+    }
   }
 
   /** Updates the dispatcher's revisions, and follows the changed routes now or later (RT2). */
@@ -135,22 +140,20 @@ export class Routes {
 
   /**
    * Call this after the table and the dispatcher have applied the changes, and from time to time without any.
-   * @returns true if newer routes are followed from now on
+   * @returns true if the routes in use have changed
    */
   onEndpoints(changes: readonly EndpointChange[], nowMs: number): boolean {
     if (this.#watched.size === 0) return false;
     let hasAdvanced = false;
     for (const change of changes) {
       if (change.kind === 'owner') continue;
-      const unfollowed = this.#watched.get(
-        change.kind === 'put' ? change.endpoint.revision : change.revision,
-      );
-      if (unfollowed !== undefined && this.#advance(unfollowed, nowMs)) hasAdvanced = true;
+      const rollout = this.#watched.get(change.kind === 'put' ? change.endpoint.revision : change.revision);
+      if (rollout !== undefined && this.#advance(rollout, nowMs)) hasAdvanced = true;
     }
-    for (const [unfollowed, sinceMs] of this.#short) {
+    for (const [rollout, sinceMs] of this.#short) {
       if (nowMs - sinceMs < SHORT_MS && nowMs >= this.#catchUpUntilMs) continue;
-      if (this.#advance(unfollowed, nowMs)) hasAdvanced = true;
-      else this.#short.delete(unfollowed);
+      if (this.#advance(rollout, nowMs)) hasAdvanced = true;
+      else this.#short.delete(rollout);
     }
     return hasAdvanced;
   }
@@ -179,42 +182,57 @@ export class Routes {
     this.#forget(newest.uid);
     if (followed === undefined) return;
     const served = waited?.served ?? (before === undefined ? 0 : this.#endpointsOf(before));
-    const unfollowed = { followed, newest, served, shortSinceMs };
-    this.#watch(unfollowed);
-    this.#advance(unfollowed, nowMs);
+    const rollout = { followed, newest, served, shortSinceMs };
+    this.#watch(rollout);
+    this.#advance(rollout, nowMs);
   }
 
-  #watch(unfollowed: Unfollowed): void {
-    this.#unfollowed.set(unfollowed.newest.uid, unfollowed);
-    for (const { revision } of watchedRoutes(unfollowed)) this.#watched.set(revision, unfollowed);
+  #watch(rollout: Rollout): void {
+    this.#rollouts.set(rollout.newest.uid, rollout);
+    if (rollout.followed !== rollout.newest) this.#unfollowed.set(rollout.newest.uid, rollout);
+    for (const { revision } of watchedRoutes(rollout)) this.#watched.set(revision, rollout);
   }
 
-  /** @returns true if newer routes are followed from now on */
-  #advance(unfollowed: Unfollowed, nowMs: number): boolean {
-    const { followed } = unfollowed;
-    this.#adoptSettled(unfollowed);
-    const next = this.#mayFollow(unfollowed, nowMs) ? unfollowed.newest : unfollowed.followed;
-    if (next === unfollowed.newest) this.#forget(next.uid);
+  /** @returns true if the routes in use have changed */
+  #advance(rollout: Rollout, nowMs: number): boolean {
+    const { followed } = rollout;
+    this.#adoptSettled(rollout);
+    const next = this.#mayFollow(rollout, nowMs) ? rollout.newest : rollout.followed;
+    if (next === rollout.newest) this.#follow(rollout);
     for (const { revision } of followed.routes)
       if (percentOf(next, revision) === 0) this.#options.dispatcher.reroute(revision, nowMs);
     return next !== followed;
   }
 
-  /** RT6 and RT7. */
-  #adoptSettled(unfollowed: Unfollowed): void {
-    const { followed, newest } = unfollowed;
+  #follow(rollout: Rollout): void {
+    const { newest } = rollout;
+    if (isSettled(newest)) return this.#forget(newest.uid);
+    if (rollout.followed === newest) return;
+    this.#forget(newest.uid);
+    this.#watch({ followed: newest, newest, served: 0, shortSinceMs: undefined });
+  }
+
+  /** RT6 to RT8. */
+  #adoptSettled(rollout: Rollout): void {
+    const { followed, newest } = rollout;
     const settled = asSettled(newest);
     if (settled === undefined) return;
     // An index above the newest one is from another log (SR4, SR5).
     const isOlder = followed.specIndex < settled.specIndex || followed.specIndex > newest.specIndex;
-    if (!isOlder) return;
-    const isServing = isKept(unfollowed) && this.#endpointsOf(followed) > 0;
+    if (!isOlder && !this.#mustGoBack(followed, settled)) return;
+    const isServing = isKept(rollout) && this.#endpointsOf(followed) > 0;
     const lacksEndpoints = settled.routes.some(({ revision }) => this.#options.endpointsOf(revision) === 0);
     if (isServing && lacksEndpoints && !this.#areEndpointsCurrent) return;
     for (const { revision } of followed.routes) this.#watched.delete(revision);
-    unfollowed.followed = settled;
-    unfollowed.served = this.#endpointsOf(settled);
-    this.#watch(unfollowed);
+    rollout.followed = settled;
+    rollout.served = this.#endpointsOf(settled);
+    this.#watch(rollout);
+  }
+
+  /** RT8. */
+  #mustGoBack(followed: RoutedFunction, settled: RoutedFunction): boolean {
+    if (!this.#areEndpointsCurrent || this.#endpointsOf(settled) === 0) return false;
+    return gainingRoutes(settled, followed).some(({ revision }) => this.#options.endpointsOf(revision) === 0);
   }
 
   #endpointsOf({ routes }: RoutedFunction): number {
@@ -222,32 +240,30 @@ export class Routes {
   }
 
   /** RT2, RT4 and RT7. */
-  #mayFollow(unfollowed: Unfollowed, nowMs: number): boolean {
-    const { followed, newest, served } = unfollowed;
+  #mayFollow(rollout: Rollout, nowMs: number): boolean {
+    const { followed, newest, served } = rollout;
     const { endpointsOf } = this.#options;
-    if (!isKept(unfollowed)) return true;
+    if (!isKept(rollout)) return true;
     const isUnserved = this.#endpointsOf(followed) === 0;
     if (isUnserved && (this.#areEndpointsCurrent || newest.settled === undefined)) return true;
-    const gaining = newest.routes.filter(
-      ({ revision, percent }) =>
-        percent > percentOf(followed, revision) && revisionOf(newest, revision).routing.web !== false,
-    );
+    const gaining = gainingRoutes(followed, newest);
     if (!gaining.every(({ revision }) => endpointsOf(revision) > 0)) return false;
     if (isUnserved || nowMs < this.#catchUpUntilMs) return true;
     // Half of them is enough: what served may have had more than it needed, and the others are about to come.
     if (gaining.every(({ revision, percent }) => endpointsOf(revision) >= (served * percent) / 200))
       return true;
-    const sinceMs = this.#short.get(unfollowed) ?? unfollowed.shortSinceMs ?? nowMs;
-    this.#short.set(unfollowed, sinceMs);
+    const sinceMs = this.#short.get(rollout) ?? rollout.shortSinceMs ?? nowMs;
+    this.#short.set(rollout, sinceMs);
     return nowMs - sinceMs >= SHORT_MS;
   }
 
   #forget(uid: FunctionUid): void {
-    const unfollowed = this.#unfollowed.get(uid);
-    if (unfollowed === undefined) return;
+    const rollout = this.#rollouts.get(uid);
+    if (rollout === undefined) return;
+    this.#rollouts.delete(uid);
     this.#unfollowed.delete(uid);
-    this.#short.delete(unfollowed);
-    for (const { revision } of watchedRoutes(unfollowed)) this.#watched.delete(revision);
+    this.#short.delete(rollout);
+    for (const { revision } of watchedRoutes(rollout)) this.#watched.delete(revision);
   }
 }
 
@@ -256,12 +272,20 @@ function asSettled(fn: RoutedFunction): RoutedFunction | undefined {
   return fn.settled && { ...fn, ...fn.settled };
 }
 
-function watchedRoutes({ followed, newest }: Unfollowed): Route[] {
+/** The routes that get a larger share, and need an endpoint for it. */
+function gainingRoutes(from: RoutedFunction, to: RoutedFunction): Route[] {
+  return to.routes.filter(
+    ({ revision, percent }) =>
+      percent > percentOf(from, revision) && revisionOf(to, revision).routing.web !== false,
+  );
+}
+
+function watchedRoutes({ followed, newest }: Rollout): Route[] {
   return [...followed.routes, ...newest.routes, ...(newest.settled?.routes ?? [])];
 }
 
 /** No revision of the routes in use is deleted. */
-function isKept({ followed, newest }: Unfollowed): boolean {
+function isKept({ followed, newest }: Rollout): boolean {
   return followed.routes.every(({ revision }) => has(newest, revision));
 }
 

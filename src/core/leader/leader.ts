@@ -156,6 +156,11 @@ export class Leader {
     return routeProgress(this.#s, record);
   }
 
+  /** False: its routes are settled and followed, or its rollout rests until a `rollout-continued` effect. */
+  isRollingOut(uid: FunctionUid): boolean {
+    return this.#s.rollouts.open.has(uid);
+  }
+
   routesSettled(record: FunctionRecord, nowMs: number): void {
     settleRoutes(this.#at(nowMs), record);
   }

@@ -396,6 +396,8 @@ export interface Lack {
 
 export type Obstacle =
   | { readonly kind: 'backoff' | 'pace' | 'counting' | 'reconciling' | 'followers' | 'workers' | 'owner' }
+  /** FB2. */
+  | { readonly kind: 'successor' }
   | (Lack & { readonly kind: 'room'; readonly missing: number })
   /** It has enough sandboxes, but some are on drained workers. */
   | (Lack & { readonly kind: 'move'; readonly missing: number });

@@ -3,7 +3,14 @@
  * when the replica steps down. Times are monotonic milliseconds.
  */
 import type { Cloning } from '../model/sandbox.ts';
-import type { DataPlaneId, FunctionName, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
+import type {
+  DataPlaneId,
+  FunctionName,
+  FunctionUid,
+  RevisionId,
+  SandboxId,
+  WorkerId,
+} from '../../lib/ids.ts';
 import type { EndpointBatch } from '../model/broadcast.ts';
 import type { CanaryVerdict } from '../model/canary.ts';
 import type { CommandEnvelope, WorkerNotice } from '../model/command.ts';
@@ -82,6 +89,8 @@ export type LeaderEffect =
     }
   /** To be proposed (BP6). */
   | { readonly kind: 'line-finished'; readonly name: FunctionName; readonly key: number }
+  /** The function's routes are not settled, and may come to serve now. */
+  | { readonly kind: 'rollout-continued'; readonly uid: FunctionUid }
   /** Every live data plane follows the function's routes; `laggards` did not within the wait. */
   | { readonly kind: 'routes-followed'; readonly wait: number; readonly laggards: readonly DataPlaneId[] }
   | {

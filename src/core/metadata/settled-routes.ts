@@ -5,7 +5,7 @@
  *   GR1  their index only rises, and their revisions are not pruned;
  *   GR2  a function has them from its first change of routes after the cluster's version allows it. They begin as the replaced routes, at
  *        index 0: nobody has confirmed those, so only a data plane without routes of its own adopts them;
- *   GR3  after a wait for the data planes, routes settle if their sandboxes are published. At scale zero, all live data planes must follow;
+ *   GR3  after a wait for the data planes, routes settle if their sandboxes are published. At scale zero, that waits for the first request;
  *   GR4  the leader commits that before it replies to the change, and before it retires the replaced revisions.
  */
 import { CAPABILITIES } from '../model/capabilities.ts';

@@ -301,7 +301,10 @@ export function isInUse(
 }
 
 /** The change at this index, by default the last one, does not wait for its routes to be settled. */
-export function isSettled(record: FunctionRecord, specIndex: number = record.specIndex): boolean {
+export function isSettled(
+  record: Pick<FunctionRecord, 'specIndex' | 'settled'>,
+  specIndex: number = record.specIndex,
+): boolean {
   return record.settled === undefined || record.settled.specIndex >= specIndex;
 }
 

@@ -67,8 +67,8 @@ export const rollouts: readonly Mutant[] = [
   },
   mutant('followed-at-once', 'requests wait for a new revision while the one before serves (R9)', {
     file: 'src/core/dispatch/routes.ts',
-    find: 'const next = this.#mayFollow(unfollowed, nowMs)',
-    replace: 'const next = this.#mayFollow(unfollowed, nowMs) || nowMs >= 0',
+    find: 'const next = this.#mayFollow(rollout, nowMs)',
+    replace: 'const next = this.#mayFollow(rollout, nowMs) || nowMs >= 0',
   }),
   {
     ...mutant(
@@ -76,8 +76,8 @@ export const rollouts: readonly Mutant[] = [
       'a data plane that missed a change falls back on a replaced revision (RT6)',
       {
         file: 'src/core/dispatch/routes.ts',
-        find: 'if (!isOlder) return;',
-        replace: 'if (!isOlder || settled.specIndex > 0) return;',
+        find: 'if (!isOlder &&',
+        replace: 'if ((!isOlder || settled.specIndex > 0) &&',
       },
     ),
     checks: ['sim'],

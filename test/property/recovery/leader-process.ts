@@ -293,6 +293,7 @@ export class LeaderProcess implements LeaderMember {
         return void world.queue.soon(() => settle?.(effect.laggards));
       }
       case 'canary-verdict':
+      case 'rollout-continued':
       case 'line-finished':
       case 'event':
         return;

@@ -369,6 +369,20 @@ describe('settled routes (RT6, RT7)', () => {
     expect(chosen()).toBe(9);
   });
 
+  it('are used whenever only they have an endpoint, until newer routes settle (RT8)', () => {
+    routes.onEndpointsCurrent(0);
+    pull(4, { ...THIRD, specIndex: 4 });
+    for (let crashes = 0; crashes < 2; crashes++) {
+      start(8);
+      expect([chosen(), unfollowed(), said.at(-1)]).toEqual([8, [UID], 'reroute 9']);
+      end(8);
+      expect([chosen(), unfollowed(), said.at(-1)]).toEqual([9, [], 'reroute 8']);
+    }
+    pull(5, { ...THIRD, specIndex: 4, settled: { specIndex: 4, revision: 9 } });
+    start(8);
+    expect([chosen(), unfollowed()]).toEqual([9, []]);
+  });
+
   it('do not replace the newer routes of a table file', () => {
     start(8);
     const functions = [routed({ ...THIRD, specIndex: 4 })];

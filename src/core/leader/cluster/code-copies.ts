@@ -12,7 +12,6 @@ import { CAPABILITIES } from '../../model/capabilities.ts';
 import {
   codeOf,
   isInUse,
-  isSettled,
   isSlowToFetch,
   percentOf,
   type FunctionRecord,
@@ -89,7 +88,9 @@ function endPass(s: LeaderState, pass: CodePass): void {
 /** The routes may go back to it until they are settled, and callers can name it in the address. */
 function mayServe(s: LeaderState, record: FunctionRecord, revision: Revision): boolean {
   return (
-    isInUse(record, revision) || !isSettled(record) || (s.revisions.peek(revision.id)?.placed.size ?? 0) > 0
+    isInUse(record, revision) ||
+    percentOf(record.settled ?? record, revision.id) > 0 ||
+    (s.revisions.peek(revision.id)?.placed.size ?? 0) > 0
   );
 }
 

@@ -21,6 +21,7 @@ import { scaleOf } from '../scaling/scale.ts';
 import { evaluate } from '../scaling/scaling.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
+import { continueRollout, restIfIdle } from './fallback.ts';
 import { publishReady } from './handover.ts';
 import { gaining, replaced, STEADY, surplusOf, withoutFloor, withSurplus } from './phase.ts';
 import { adoptTrial } from './trials.ts';
@@ -45,6 +46,8 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
   const added = isTried && latest ? s.revisions.get(latest.id) : undefined;
   if (added !== undefined) adoptTrial(s, added);
   if (before === undefined && restsAtZero(s, record)) return;
+  // The new routes get the whole patience of FB2.
+  if (s.rollouts.open.has(record.uid)) edit(s.rollouts).open.set(record.uid, s.nowMs);
   for (const { revision: id, percent } of record.routes) {
     const node = s.revisions.get(id);
     if (node === undefined || (before !== undefined && percent <= percentOf(before, id))) continue;
@@ -54,7 +57,7 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
   if (before === undefined) return;
   if (record.routes.some(({ revision, percent }) => percent > percentOf(before, revision)))
     noteSurplus(s, record, served);
-  edit(s.rollouts).open.add(record.uid);
+  continueRollout(s, record);
   advanceRollouts(s);
 }
 
@@ -82,8 +85,7 @@ function begin(s: LeaderState, node: RevisionNode, scale: number): void {
 
 /** RO4. The previous leader may have been waiting for data planes to stop using it. One that has load may be called by its own address. */
 export function inheritRollout(s: LeaderState, node: RevisionNode): void {
-  if (node.placed.size > 0 && node.percent === 0 && node.load === 0)
-    edit(s.rollouts).open.add(node.record.uid);
+  if (node.placed.size > 0 && node.percent === 0 && node.load === 0) continueRollout(s, node.record);
 }
 
 /** RO4. Call this when these data planes may wait for a rollout that this leader has not begun. */
@@ -112,7 +114,7 @@ function resume(s: LeaderState, record: FunctionRecord | undefined): void {
   // Sandboxes that the predecessor had already started replace those that served, and do not add to them.
   const served = Math.max(before, since);
   if (served === 0) return;
-  edit(s.rollouts).open.add(record.uid);
+  continueRollout(s, record);
   for (const node of s.revisions.touchedOf(record)) if (node.percent === 0) keepMinimum(s, node);
   for (const { revision, percent } of record.routes) {
     const node = s.revisions.get(revision);
@@ -207,12 +209,13 @@ export function follows(dataPlane: DataPlaneNode, uid: FunctionUid, specIndex: n
 export function advanceRollouts(s: LeaderState): void {
   if (s.rollouts.open.size === 0 || !s.closed || !s.oldLeasesOver) return;
   const live = s.liveDataPlanes();
-  // Data planes that are cut off keep using the routes that they know.
-  if (live.length === 0) return;
-  for (const uid of s.rollouts.open) {
+  for (const uid of s.rollouts.open.keys()) {
     const record = s.revisions.function(uid);
     if (record !== undefined) {
+      restIfIdle(s, record);
       if (!isSettled(record)) continue;
+      // Data planes that are cut off keep using the routes that they know.
+      if (live.length === 0) continue;
       if (!live.every((dataPlane) => follows(dataPlane, uid, record.specIndex)) || !hasBegun(s, record))
         continue;
       const previous = s.revisions.touchedOf(record).filter(({ percent }) => percent === 0);
@@ -240,7 +243,7 @@ function isWaitedFor(s: LeaderState, node: RevisionNode, live: readonly DataPlan
 }
 
 /** Each revision that is to take over has a sandbox. A data plane that was restarted follows new routes before that, and they may have to go back. */
-export function hasBegun(s: LeaderState, { routes }: FunctionRecord): boolean {
+function hasBegun(s: LeaderState, { routes }: FunctionRecord): boolean {
   return routes.every(({ revision }) => {
     const node = s.revisions.get(revision);
     return node === undefined || node.rolloutFloor === 0 || scaleOf(s, node).ready > 0;

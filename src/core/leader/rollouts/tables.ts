@@ -11,8 +11,8 @@ interface RoutesWait {
 }
 
 export class RolloutTables {
-  /** Functions with new routes, for as long as a data plane may use the previous ones. */
-  readonly open: ReadonlySet<FunctionUid> = new Set();
+  /** Functions with new routes, for as long as a data plane may use the previous ones, and since when. */
+  readonly open: ReadonlyMap<FunctionUid, number> = new Map();
   readonly waits: ReadonlyMap<number, RoutesWait> = new Map();
   /** Functions with a running canary. */
   readonly canaries: ReadonlyMap<FunctionUid, CanaryWatch> = new Map();

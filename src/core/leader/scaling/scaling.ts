@@ -26,6 +26,7 @@ import {
   type RevisionNode,
   type WorkerNode,
 } from '../nodes.ts';
+import { fallbacksFor, keepFallback, wakeRollout, yieldsToSuccessors } from '../rollouts/fallback.ts';
 import {
   isGivingRoom,
   isRoomToCome,
@@ -57,6 +58,7 @@ import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } fr
 import { inOrderOfKeeping } from './spreading.ts';
 
 export function evaluate(s: LeaderState, node: RevisionNode): void {
+  wakeRollout(s, node);
   if (isOrphaned(s, node)) ensureOwner(s, node);
   cancelFailedMoves(s, node);
   const all = scaleOf(s, node);
@@ -89,6 +91,7 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
   else if (desired > have) grow(s, node, desired - have);
   else if (desired < have) shrink(s, node, have - desired);
   else if (scale.starting > 0) overtake(s, node);
+  if (node.record.settled !== undefined) startFallbacks(s, node);
   if (!s.scaling.unschedulable.has(node.id)) edit(node).noRoom = '';
   endWaits(node);
   if (node.min >= 2) edit(s.scaling).redundant.add(node);
@@ -127,6 +130,10 @@ export function isPressing(s: LeaderState, id: RevisionId): boolean {
 function grow(s: LeaderState, node: RevisionNode, wanted: number): void {
   if (s.nowMs < node.backoffUntilMs) {
     edit(node).obstacle = { kind: 'backoff' };
+    return;
+  }
+  if (yieldsToSuccessors(s, node)) {
+    edit(node).obstacle = { kind: 'successor' };
     return;
   }
   let count = wanted;
@@ -254,6 +261,14 @@ export function start(
   if (typeof placed !== 'string') return placed;
   edit(s.scaling).unschedulable.add(node.id);
   return { why: placed };
+}
+
+/** FB3. */
+function startFallbacks(s: LeaderState, node: RevisionNode): void {
+  for (const good of fallbacksFor(s, node)) {
+    const started = ensureOwner(s, good) ? start(s, good, false) : undefined;
+    if (started !== undefined && !('why' in started)) keepFallback(s, good);
+  }
 }
 
 function startSpare(s: LeaderState, node: RevisionNode, { worker, owner }: Spare): void {

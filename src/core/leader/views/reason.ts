@@ -113,6 +113,8 @@ export function obstacleOf(s: LeaderState, node: RevisionNode): string | undefin
       return 'waiting for the first worker to report';
     case 'owner':
       return 'waiting for a data plane to take ownership';
+    case 'successor':
+      return 'waiting for the first start of the revision that replaces it';
     case 'room':
       return lackText(obstacle, `${obstacle.missing} more`);
     case 'move':
