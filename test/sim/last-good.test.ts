@@ -30,14 +30,18 @@ function history(title: string, keys: Keys, script: () => Promise<void>): void {
 }
 
 async function deploy(keys: Keys): Promise<string[]> {
-  return (await cluster.deploy('app', { ...SHORT_LIVED, queueTimeoutMs: 8_000, ...keys })).laggards.toSorted();
+  return (
+    await cluster.deploy('app', { ...SHORT_LIVED, queueTimeoutMs: 8_000, ...keys })
+  ).laggards.toSorted();
 }
 
 /** For each data plane, the revision that responds, or the status. */
 function served(address = 'app'): Promise<number[]> {
   return Promise.all(
     cluster.world.planes.map(async ({ front }) => {
-      const { status, body } = await new Promise<SimAnswer>((resolve) => front.send(`/function/${address}`, [], resolve));
+      const { status, body } = await new Promise<SimAnswer>((resolve) =>
+        front.send(`/function/${address}`, [], resolve),
+      );
       return status === 200 ? (JSON.parse(body) as SimReply).number : status;
     }),
   );

@@ -135,8 +135,9 @@ export const listCertificates: Call<'listCertificates'> = {
 function changedView({
   removed,
   laggards,
-}: CertificatesChanged): Pick<api.ChangeCertificateReply, 'removed' | 'laggards'> {
-  return { removed: removed.map(({ fingerprint }) => fingerprint), laggards };
+  silent,
+}: CertificatesChanged): Pick<api.ChangeCertificateReply, 'removed' | 'laggards' | 'silent'> {
+  return { removed: removed.map(({ fingerprint }) => fingerprint), laggards, silent };
 }
 
 export const setCertificate: Call<'setCertificate'> = {

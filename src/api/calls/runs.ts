@@ -180,6 +180,7 @@ export const restartFunction: Call<'restartFunction'> = {
   ],
   async handle(request, { backend, by }) {
     const name = reachedName(by, request.name);
-    return { name, sandboxes: await backend.runs.restart(name, by) };
+    const sandboxes = await backend.runs.restart(name, by);
+    return { name, sandboxes, laggards: backend.leading().silentDataPlanes() };
   },
 };

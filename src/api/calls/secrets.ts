@@ -240,6 +240,7 @@ async function change(
     rows: set.flatMap(({ key }) => rows.findLast((row) => row.key === key) ?? []),
     unchanged: result.isUnchanged,
     deployed: result.isDeployed,
+    laggards: result.laggards,
     trialSkipped: result.trialSkipped,
     warnings: secretWarnings(request, before, state.get(name)),
   };

@@ -38,10 +38,12 @@ export function planOf(
   return { steps, stepMs: stepMs ?? DEFAULT_STEP_MS };
 }
 
-export function canaryView({ uid, canary }: FunctionRecord, leader: LeaderState): { canary?: api.Canary } {
+export function canaryView(record: FunctionRecord, leader: LeaderState): { canary?: api.Canary } {
+  const { uid, canary } = record;
   if (canary === undefined) return {};
   const step = leader.canary(uid);
-  if (step === undefined) return { canary };
+  const laggards = leader.laggardsOf(record);
+  if (step === undefined) return { canary: { ...canary, laggards } };
   const { own, baseline, leftMs, waiting } = step;
   const progress = {
     leftMs,
@@ -50,5 +52,5 @@ export function canaryView({ uid, canary }: FunctionRecord, leader: LeaderState)
     baselineRequests: baseline.requests,
     baselineErrors: baseline.errors,
   };
-  return { canary: { ...canary, reason: waiting, progress } };
+  return { canary: { ...canary, reason: waiting, progress, laggards } };
 }

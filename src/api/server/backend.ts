@@ -234,6 +234,8 @@ export interface SecretsResult {
   readonly isUnchanged: boolean;
   /** A function of this name exists. */
   readonly isDeployed: boolean;
+  /** Data planes that may still use sandboxes with the earlier secrets. */
+  readonly laggards: readonly string[];
   readonly trialSkipped: string;
 }
 

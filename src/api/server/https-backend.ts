@@ -21,6 +21,7 @@ export interface CertificatesChanged {
   readonly removed: readonly Certificate[];
   /** Live data planes that have not confirmed the change in time. */
   readonly laggards: readonly string[];
+  readonly silent: readonly string[];
 }
 
 export interface HttpsBackend {

@@ -85,6 +85,14 @@ export function warnLaggards(context: Context, name: string, laggards: readonly 
     );
 }
 
+/** For a change that all live data planes have confirmed. @param what what the others may still do */
+export function warnSilent(context: Context, silent: readonly string[], what: string): void {
+  if (silent.length > 0)
+    context.progress(
+      `warning: ${silent.join(', ')} did not confirm in time and may still ${what}; baton status shows the data planes that the leader reaches`,
+    );
+}
+
 /** Changes several functions in order. If one fails, the error names it and the functions already changed. */
 export async function oneByOne<
   Item extends { readonly where: string },

@@ -9,11 +9,14 @@ import type { Context } from '../context.ts';
 import { canaryText } from '../figures.ts';
 import { duration } from '../flags.ts';
 import { NO_LEADER } from '../follow.ts';
+import { warnLaggards } from './answers.ts';
 
 const POLL_MS = 250;
 const CALL_TIMEOUT_MS = 10_000;
 /** Within a step, progress is printed this often. */
 const PROGRESS_MS = 10_000;
+/** Data planes get as long to follow the end of a canary as a deployment. */
+const FOLLOW_MS = 5_000;
 
 export interface CanaryFlags {
   readonly canary?: CanarySteps;
@@ -58,11 +61,18 @@ function follow(
   begun: Canary,
 ): Promise<Canary> {
   let canary: Canary | undefined;
+  let endedMs: number | undefined;
   let printed = { phase: '', atMs: 0 };
   const attempt = async (): Promise<Attempt<Canary>> => {
     const next = canary === undefined ? begun : await read(client, reply, canary);
     canary = next ?? canary ?? begun;
-    if (canary.state !== 'running') return canary;
+    if (canary.state === 'canceled') return canary;
+    if (canary.state !== 'running') {
+      endedMs ??= performance.now();
+      if (canary.laggards.length > 0 && performance.now() - endedMs < FOLLOW_MS) return false;
+      warnLaggards(context, reply.name, canary.laggards);
+      return canary;
+    }
     const phase = `${next !== undefined} ${canary.step} ${canary.progress?.leftMs === 0}`;
     if (phase !== printed.phase || performance.now() - printed.atMs >= PROGRESS_MS) {
       context.progress(`${reply.name}: ${next === undefined ? NO_LEADER : canaryText(canary)}`);
@@ -79,7 +89,8 @@ async function read(
   { name, uid }: PutFunctionReply,
   last: Canary,
 ): Promise<Canary | undefined> {
-  const ended = (state: string, reason: string): Canary => ({ ...last, state, reason, progress: undefined });
+  const ended = (state: string, reason: string): Canary =>
+    last.state === 'running' ? { ...last, state, reason, progress: undefined } : { ...last, laggards: [] };
   try {
     const fn = await client.call('getFunction', { name }, CALL_TIMEOUT_MS);
     if (fn.uid !== uid) return ended('canceled', 'the function was deleted');

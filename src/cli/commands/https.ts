@@ -9,6 +9,7 @@ import { ageText, type Column } from '../output.ts';
 import { variable } from '../target.ts';
 import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
+import { warnSilent } from './answers.ts';
 
 type Certificate = ReplyOf<'listCertificates'>['rows'][number];
 
@@ -172,7 +173,7 @@ function addCertCommands(program: UserCommand): void {
       context.value(reply, () =>
         changeText([`certificate of ${namesText(reply.names)} deleted`], reply.served),
       );
-      demandConfirmed(reply.laggards);
+      demandConfirmed(context, reply);
     });
 }
 
@@ -215,7 +216,7 @@ async function set(context: Context, flags: { cert: string; key?: string }): Pro
       'warning: no caller gets it yet, because another upload expires later; remove that with baton cert delete ID',
     );
   for (const warning of reply.warnings) context.progress(printable(`warning: ${warning}`));
-  demandConfirmed(reply.laggards);
+  demandConfirmed(context, reply);
 }
 
 async function readPem(flag: string, file: string): Promise<string> {
@@ -231,7 +232,11 @@ async function readPem(flag: string, file: string): Promise<string> {
   }
 }
 
-function demandConfirmed(laggards: readonly string[]): void {
+function demandConfirmed(
+  context: Context,
+  { laggards, silent }: Record<'laggards' | 'silent', readonly string[]>,
+): void {
+  warnSilent(context, silent, 'serve the previous certificates');
   if (laggards.length === 0) return;
   throw new BatonError('timeout', `these data planes have not confirmed the change: ${laggards.join(', ')}`, {
     hint: 'it is stored, and they get it when they catch up; check them with baton status',

@@ -3,6 +3,7 @@ import { BatonError } from '../../lib/errors.ts';
 import type { Context } from '../context.ts';
 import { ageText, type Column } from '../output.ts';
 import type { UserCommand } from '../user-command.ts';
+import { warnSilent } from './answers.ts';
 
 const HELP = `
 Examples:
@@ -58,10 +59,7 @@ async function create(context: Context, fn: string, name: string): Promise<void>
 async function revoke(context: Context, fn: string, name: string): Promise<void> {
   const reply = await context.withClient((client) => client.mutate('revokeKey', { function: fn, name }));
   context.value(reply, () => `key ${name} of ${fn} revoked\n`);
-  if (reply.silent.length > 0)
-    context.progress(
-      `warning: these data planes are silent, and still accept the key if they are running: ${reply.silent.join(', ')}`,
-    );
+  warnSilent(context, reply.silent, 'accept the key');
   if (reply.laggards.length > 0)
     throw new BatonError(
       'timeout',

@@ -16,7 +16,7 @@ import { usage } from '../flags.ts';
 import { renderTable, type Column } from '../output.ts';
 import { readSecrets, type ValueFlags } from '../secret-input.ts';
 import type { UserCommand } from '../user-command.ts';
-import { keysText, tellNotices } from './answers.ts';
+import { keysText, tellNotices, warnSilent } from './answers.ts';
 
 const HELP = `
 Examples:
@@ -164,13 +164,15 @@ async function change(
     name,
     reply.warnings.map((warning) => `warning: ${warning}`),
   );
+  warnSilent(context, reply.laggards, `serve ${name} with the previous secrets`);
   return reply;
 }
 
-function effectOf({ unchanged, deployed }: ChangeSecretsReply, stage: boolean): string {
+function effectOf({ unchanged, deployed, laggards }: ChangeSecretsReply, stage: boolean): string {
   if (unchanged) return 'unchanged';
   if (!deployed) return 'takes effect with the first deployment';
-  return stage ? 'staged for the next deployment' : 'rolled out';
+  if (stage) return 'staged for the next deployment';
+  return laggards.length === 0 ? 'rolled out' : `rolled out, except at ${laggards.join(', ')}`;
 }
 
 async function list(context: Context, text: string | undefined): Promise<void> {

@@ -24,15 +24,19 @@ export class Keys implements KeyBackend {
       by,
     );
     return {
-      laggards,
+      laggards: [...laggards, ...this.#silent()],
       access: this.#replica.driver().state.get(asked.function)?.settings?.access ?? 'public',
     };
   }
 
   async revoke(asked: Omit<RevokeKey, 'kind'>, by: ApiToken): ReturnType<KeyBackend['revoke']> {
     const laggards = await this.#change({ kind: 'revoke-key', ...asked }, by);
+    return { laggards, silent: this.#silent() };
+  }
+
+  #silent(): string[] {
     const { specIndex } = this.#replica.driver().state;
-    return { laggards, silent: this.#replica.leading().leader.silentDataPlanes(functionUid(0), specIndex) };
+    return this.#replica.leading().leader.silentDataPlanes({ uid: functionUid(0), specIndex });
   }
 
   vouch({ name, prefix }: ApiToken): string {

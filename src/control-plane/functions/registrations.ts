@@ -145,8 +145,9 @@ export class Registrations {
       throw refusedBefore(request.name);
     const result = await this.#followed(leadership, outcome, request.name);
     const { record } = result;
-    if (stagedSecrets.length > 0 || isRetryWithSecrets)
-      await untilSecretsReplaced(this.#replica, record, SECRETS_STALL_MS);
+    const hasNewSecrets = stagedSecrets.length > 0 || isRetryWithSecrets;
+    if (hasNewSecrets) await untilSecretsReplaced(this.#replica, record, SECRETS_STALL_MS);
+    const silent = hasNewSecrets && before !== undefined ? leadership.leader.silentDataPlanes() : [];
     const { generation } = record;
     const number = (outcome.kind === 'put' ? outcome.revision : undefined) ?? generation;
     const { spec, origin } = request;
@@ -155,6 +156,7 @@ export class Registrations {
     const revision = record.revisions.find((one) => one.number === number) ?? gone;
     return {
       ...result,
+      laggards: [...new Set([...result.laggards, ...silent])],
       before,
       revision,
       stagedSecrets,

@@ -46,7 +46,7 @@ export class RouteSettler implements LeaderService {
 
   /**
    * GR4. Resolves when the change is settled, has not come to serve in time, or the term is over.
-   * @returns the data planes that do not follow the change in time, or have just lost their lease
+   * @returns the data planes that do not follow the change in time, or are silent
    * @throws BatonError `outcome-unknown` if the settled routes cannot be committed
    */
   async untilFollowed(uid: FunctionUid, specIndex: number): Promise<Laggards> {
@@ -104,7 +104,7 @@ export class RouteSettler implements LeaderService {
 
   async #waitForDataPlanes(uid: FunctionUid, specIndex: number): Promise<Laggards> {
     const late = await this.#term.waitForRoutes(uid, specIndex);
-    return [...late, ...this.#term.leader.silentDataPlanes(uid, specIndex)];
+    return [...late, ...this.#term.leader.silentDataPlanes({ uid, specIndex })];
   }
 
   async #commit({ name, specIndex, routes }: FunctionRecord): Promise<void> {

@@ -113,7 +113,7 @@ export class Https implements HttpsBackend {
     await this.#prepare(change);
     this.#demandOpen(chain.names, by);
     const { tables } = this.#state;
-    if (tables.https.certificates.get(chain.fingerprint) !== undefined) return { removed: [], laggards: [] };
+    if (tables.https.certificates.get(chain.fingerprint) !== undefined) return this.#changed([], []);
     const certificate: Certificate = {
       ...chain,
       key: this.#keys.encrypt('certificate key', key),
@@ -130,12 +130,12 @@ export class Https implements HttpsBackend {
       name,
     );
     this.#event(name, `certificate ${chain.fingerprint} uploaded`, by);
-    return { removed, laggards };
+    return this.#changed(removed, laggards);
   }
 
   async delete(name: string, change: HttpsChange): Promise<CertificatesChanged> {
     await this.#replica.driver().readIndex();
-    if (this.#state.hasDecided(change.requestId)) return { removed: [], laggards: [] };
+    if (this.#state.hasDecided(change.requestId)) return this.#changed([], []);
     const { certificates } = this.#state.tables.https;
     const named = [certificates.get(name) ?? certificates.named(name)].flat();
     const found = named.some(({ isUploaded }) => isUploaded)
@@ -154,7 +154,11 @@ export class Https implements HttpsBackend {
     const edit = { removed: [first.fingerprint], closed: first.isUploaded ? [] : first.names };
     const laggards = await this.#commit(edit, change, name);
     this.#event(first.names[0] ?? '', `certificate ${first.fingerprint} deleted`, change.by);
-    return { removed: found, laggards };
+    return this.#changed(found, laggards);
+  }
+
+  #changed(removed: readonly Certificate[], laggards: readonly string[]): CertificatesChanged {
+    return { removed, laggards, silent: this.#replica.leading().leader.silentDataPlanes() };
   }
 
   async renew(host: string, change: HttpsChange): Promise<void> {

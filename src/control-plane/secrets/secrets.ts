@@ -71,7 +71,9 @@ export class Secrets implements SecretsBackend {
     const secrets = this.#state.tables.secrets.of(name);
     if (!request.stage) await this.#rollOut(name);
     const isUnchanged = !isRetry && canonical(current) === canonical(secrets);
-    return { secrets, isUnchanged, trialSkipped, isDeployed: this.#state.get(name) !== undefined };
+    const isDeployed = this.#state.get(name) !== undefined;
+    const laggards = isDeployed && !request.stage ? this.#replica.leading().leader.silentDataPlanes() : [];
+    return { secrets, isUnchanged, trialSkipped, isDeployed, laggards };
   }
 
   async valuesOf(name: FunctionName, keys: readonly string[]): Promise<SecretValue[]> {

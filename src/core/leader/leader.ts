@@ -44,7 +44,7 @@ import {
   resumeCanary,
   type CanaryProgress,
 } from './rollouts/canaries.ts';
-import { deleteFunction, putFunction, revisionsInUse, settleRoutes } from './rollouts/rollout.ts';
+import { deleteFunction, follows, putFunction, revisionsInUse, settleRoutes } from './rollouts/rollout.ts';
 import { routeProgress, type RouteProgress } from './rollouts/settling.ts';
 import { dropTrial, expireTrials, repeatTrials, startTrial } from './rollouts/trials.ts';
 import { waitForRoutes } from './rollouts/waits.ts';
@@ -325,8 +325,15 @@ export class Leader {
     waitForRoutes(this.#at(nowMs), wait, uid, specIndex);
   }
 
-  silentDataPlanes(uid: FunctionUid, specIndex: number): DataPlaneId[] {
-    return silentDataPlanes(this.#s, uid, specIndex);
+  /** @param change leaves out those that followed it before they fell silent */
+  silentDataPlanes(change?: Pick<FunctionRecord, 'uid' | 'specIndex'>): DataPlaneId[] {
+    return silentDataPlanes(this.#s, change && ((node) => follows(node, change.uid, change.specIndex)));
+  }
+
+  /** The live and silent data planes that do not follow the function's routes now. */
+  laggardsOf(record: FunctionRecord): DataPlaneId[] {
+    const late = this.#s.liveDataPlanes().filter((node) => !follows(node, record.uid, record.specIndex));
+    return [...late.map(({ id }) => id), ...this.silentDataPlanes(record)];
   }
 
   /**

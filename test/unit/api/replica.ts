@@ -108,6 +108,7 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     leading: () => ({
       functionActivity: () => new Map(),
       canary: () => undefined,
+      laggardsOf: () => [],
       revisionActivity: () => undefined,
       processes: () => [],
       hostsOf: () => 0,

@@ -315,9 +315,24 @@ describe('a data plane that has lost its lease', () => {
     expect(reply?.laggards).toEqual(['dp1']);
   });
 
-  it('is not named after five minutes', async () => {
+  it('is named until it is forgotten', async () => {
     await pass(300_000);
-    expect((await ended(leader().put(scaled('2', 'b', 4)))).laggards).toEqual([]);
+    expect((await ended(leader().put(scaled('2', 'b', 4)))).laggards).toEqual(['dp1']);
+    await ended(leader().forget(['dp1']));
+    expect((await ended(leader().put(scaled('3', 'c', 4)))).laggards).toEqual([]);
+  });
+
+  it('is named by a restart, a new key and a change of secrets, unless that is staged', async () => {
+    const named = async (method: 'restartFunction' | 'createKey' | 'setSecrets', more: object) => {
+      const sent = { name: 'fn', requestId: `0-${Math.round(world.nowMs)}`, ...more };
+      return (await ended(Promise.resolve(world.leader()?.service?.call(method, sent as never, false))))
+        ?.laggards;
+    };
+    const secrets = [{ key: 'TOKEN', value: Buffer.from('new'), asFile: false }];
+    expect(await named('setSecrets', { secrets, stage: false })).toEqual(['dp1']);
+    expect(await named('setSecrets', { secrets, stage: true })).toEqual([]);
+    expect(await named('restartFunction', {})).toEqual(['dp1']);
+    expect(await named('createKey', { function: 'fn', key: '' })).toEqual(['dp1']);
   });
 
   it('follows an acknowledged deployment as soon as it is back, even to fewer sandboxes', async () => {

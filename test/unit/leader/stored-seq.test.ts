@@ -67,6 +67,12 @@ it('waits for a data plane that this leader has never heard, until it is removed
   expect(freedAfter(stage, 100)).toEqual(stage.published);
 });
 
+it('names a data plane that this leader has never heard as silent', () => {
+  const { leader, nowMs } = serving();
+  leader.expectReport(dataPlaneId('dp2'), nowMs);
+  expect(leader.silentDataPlanes()).toEqual(['dp2']);
+});
+
 it('is not freed after a failover, because a partitioned data plane may still have the endpoint', () => {
   const stage = serving();
   stage.failover();

@@ -23,15 +23,22 @@ interface Rollback {
 export function Revisions({ fn, metrics }: TabProps): VNode {
   const [asked, setAsked] = useState<Rollback>();
   const rollback = useAction(async ({ to, ifGeneration }: Rollback) => {
-    await post(withQuery(`${functionPath(fn.name)}/rollback`, { ifGeneration }), { to });
-    return to;
+    const path = withQuery(`${functionPath(fn.name)}/rollback`, { ifGeneration });
+    const { laggards } = await post<api.RouteFunctionReply>(path, { to });
+    return { to, late: laggards.join(', ') };
   });
   const figures = metrics.data?.rows[0]?.revisions ?? [];
   return (
     <>
       <ErrorNotice error={rollback.error} />
       {rollback.isBusy && <Notice tone="warn">Moving the traffic…</Notice>}
-      {rollback.data && <Notice tone="good">All traffic was moved to revision {rollback.data}.</Notice>}
+      {rollback.data && (
+        <Notice tone={rollback.data.late ? 'warn' : 'good'}>
+          All traffic was moved to revision {rollback.data.to}.
+          {rollback.data.late &&
+            ` ${rollback.data.late} did not confirm in time and may still serve the previous one.`}
+        </Notice>
+      )}
       <Card title="Revisions">
         <TrafficSplit fn={fn} metrics={metrics} />
         <Table

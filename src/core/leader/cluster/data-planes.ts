@@ -1,10 +1,10 @@
 /** What data planes report: load, acknowledgements, the endpoints they hold, and what they own. */
-import type { DataPlaneId, FunctionUid, SandboxId } from '../../../lib/ids.ts';
+import type { DataPlaneId, SandboxId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import type { DataPlaneReport, Demand, EndpointSync, RevisionLoad } from '../../model/data-plane-report.ts';
 import { NO_INCARNATION, orderIncarnation, type Incarnation } from '../../model/fence.ts';
 import { NO_QUOTAS, NO_RESOURCES, type Placed } from '../nodes.ts';
-import { advanceRollouts, follows, resumeRollouts } from '../rollouts/rollout.ts';
+import { advanceRollouts, resumeRollouts } from '../rollouts/rollout.ts';
 import { advanceWaits } from '../rollouts/waits.ts';
 import { addServer } from '../sandboxes/lifecycle.ts';
 import { publishWithheld } from '../sandboxes/outdated.ts';
@@ -248,10 +248,18 @@ export function checkDataPlanes(s: LeaderState): void {
   advanceWaits(s);
 }
 
-/** Data planes that lost their lease recently and do not follow these routes. No change waits for them, but they may still be serving. */
-export function silentDataPlanes(s: LeaderState, uid: FunctionUid, specIndex: number): DataPlaneId[] {
-  return [...s.cluster.dataPlanes.values()]
-    .filter((node) => !node.live && isListed(node) && s.nowMs - node.heardMs < SERVED_PATIENCE_MS)
-    .filter((node) => !follows(node, uid, specIndex))
-    .map(({ id }) => id);
+/**
+ * The data planes without a lease, and those of an earlier term that have not reported. No change waits for them, but they may still be
+ * serving, so each reply to a change names them.
+ * @param hasChange judges by the last report
+ */
+export function silentDataPlanes(
+  s: LeaderState,
+  hasChange?: (node: DataPlaneNode) => boolean,
+): DataPlaneId[] {
+  const { dataPlanes, unreported } = s.cluster;
+  const lost = [...dataPlanes.values()].filter(
+    (node) => !node.live && isListed(node) && hasChange?.(node) !== true,
+  );
+  return [...lost.map(({ id }) => id), ...[...unreported.keys()].filter((id) => !dataPlanes.has(id))];
 }

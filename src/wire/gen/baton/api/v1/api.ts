@@ -476,7 +476,11 @@ export interface Canary {
   /** While it runs: why the step has not ended. Afterwards: the evidence, or the cause of the cancellation. */
   readonly reason: string;
   /** Absent once it has ended. */
-  readonly progress?: CanaryProgress | undefined;
+  readonly progress?:
+    | CanaryProgress
+    | undefined;
+  /** Data planes that have not confirmed the function's present traffic shares. */
+  readonly laggards: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -505,7 +509,7 @@ export interface PutFunctionReply {
   readonly hostUrl?:
     | string
     | undefined;
-  /** Data planes that did not apply the change in time, or fell silent in the last five minutes; empty for a new function. */
+  /** Data planes that did not apply the change in time, or are silent; empty for a new function. */
   readonly laggards: readonly string[];
   /** The reason if a requested trial was skipped; empty otherwise. */
   readonly trialSkipped: string;
@@ -602,7 +606,7 @@ export interface RouteFunctionReply {
   readonly uid: number;
   readonly generation: number;
   readonly specIndex: number;
-  /** Data planes that did not apply the change in time, or fell silent in the last five minutes. */
+  /** Data planes that did not apply the change in time, or are silent. */
   readonly laggards: readonly string[];
   /** True if the request changed nothing. */
   readonly unchanged: boolean;
@@ -1148,6 +1152,8 @@ export interface ChangeCertificateReply {
   readonly warnings: readonly string[];
   /** Up to 20 certificates that callers of its names get from now on. Hosts that have none come first. */
   readonly served: readonly Certificate[];
+  /** Data planes that are silent: they serve the previous certificates until they are back, unless they have stopped. */
+  readonly silent: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1903,6 +1909,8 @@ export interface ChangeSecretsReply {
   readonly trialSkipped: string;
   /** Reasons why the change may not do what was meant. They contain no value. */
   readonly warnings: readonly string[];
+  /** Data planes that are silent, and may still use sandboxes with the previous secrets. */
+  readonly laggards: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2143,7 +2151,7 @@ export interface CreateKeyReply {
   readonly key: string;
   /** The function's access. Keys are checked only if it is `key`. */
   readonly access: string;
-  /** Live data planes that did not apply the change in time. */
+  /** Data planes that did not apply the change in time, or are silent. */
   readonly laggards: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -2180,7 +2188,7 @@ export interface RevokeKeyReply {
   readonly name: string;
   /** Live data planes that did not apply the change in time: they may still accept the key. */
   readonly laggards: readonly string[];
-  /** Data planes that fell silent in the last five minutes: they accept the key until they are back, unless they have stopped. */
+  /** Data planes that are silent: they accept the key until they are back, unless they have stopped. */
   readonly silent: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -2990,6 +2998,8 @@ export interface RestartFunctionReply {
   readonly name: string;
   /** How many were replaced or stopped, with paused ones and the instances of processes. */
   readonly sandboxes: number;
+  /** Data planes that are silent, and may still use the previous sandboxes. */
+  readonly laggards: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -6389,6 +6399,7 @@ function createBaseCanary(): Canary {
     state: "",
     reason: "",
     progress: undefined,
+    laggards: [],
     _unknownFields: {},
   };
 }
@@ -6422,6 +6433,9 @@ export const Canary: MessageFns<Canary> = {
     }
     if (message.progress !== undefined) {
       CanaryProgress.encode(message.progress, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.laggards) {
+      writer.uint32(74).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -6519,6 +6533,14 @@ export const Canary: MessageFns<Canary> = {
             }
 
             message.progress = CanaryProgress.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.laggards.push(reader.string());
             continue;
           }
         }
@@ -12209,6 +12231,7 @@ function createBaseChangeCertificateReply(): ChangeCertificateReply {
     laggards: [],
     warnings: [],
     served: [],
+    silent: [],
     _unknownFields: {},
   };
 }
@@ -12238,6 +12261,9 @@ export const ChangeCertificateReply: MessageFns<ChangeCertificateReply> = {
     }
     for (const v of message.served) {
       Certificate.encode(v!, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.silent) {
+      writer.uint32(74).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -12325,6 +12351,14 @@ export const ChangeCertificateReply: MessageFns<ChangeCertificateReply> = {
             }
 
             message.served.push(Certificate.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.silent.push(reader.string());
             continue;
           }
         }
@@ -18908,7 +18942,16 @@ export const Secret: MessageFns<Secret> = {
 };
 
 function createBaseChangeSecretsReply(): ChangeSecretsReply {
-  return { name: "", rows: [], unchanged: false, deployed: false, trialSkipped: "", warnings: [], _unknownFields: {} };
+  return {
+    name: "",
+    rows: [],
+    unchanged: false,
+    deployed: false,
+    trialSkipped: "",
+    warnings: [],
+    laggards: [],
+    _unknownFields: {},
+  };
 }
 
 export const ChangeSecretsReply: MessageFns<ChangeSecretsReply> = {
@@ -18930,6 +18973,9 @@ export const ChangeSecretsReply: MessageFns<ChangeSecretsReply> = {
     }
     for (const v of message.warnings) {
       writer.uint32(50).string(v!);
+    }
+    for (const v of message.laggards) {
+      writer.uint32(58).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -19001,6 +19047,14 @@ export const ChangeSecretsReply: MessageFns<ChangeSecretsReply> = {
             }
 
             message.warnings.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.laggards.push(reader.string());
             continue;
           }
         }
@@ -28654,7 +28708,7 @@ export const RestartFunctionRequest: MessageFns<RestartFunctionRequest> = {
 };
 
 function createBaseRestartFunctionReply(): RestartFunctionReply {
-  return { name: "", sandboxes: 0, _unknownFields: {} };
+  return { name: "", sandboxes: 0, laggards: [], _unknownFields: {} };
 }
 
 export const RestartFunctionReply: MessageFns<RestartFunctionReply> = {
@@ -28664,6 +28718,9 @@ export const RestartFunctionReply: MessageFns<RestartFunctionReply> = {
     }
     if (message.sandboxes !== 0) {
       writer.uint32(16).uint32(message.sandboxes);
+    }
+    for (const v of message.laggards) {
+      writer.uint32(26).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -28703,6 +28760,14 @@ export const RestartFunctionReply: MessageFns<RestartFunctionReply> = {
             }
 
             message.sandboxes = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.laggards.push(reader.string());
             continue;
           }
         }
