@@ -108,12 +108,12 @@ export class Play {
         ...(timeoutMs === undefined ? {} : { timeoutMs }),
         ...(takesMs === undefined ? {} : { env: { TAKES_MS: String(takesMs) } }),
       });
-      await play.keys?.deploy();
       if (cold !== undefined) await play.#prepareCold(cold);
       if (clients !== undefined) play.clients = await RegistryClients.prepare(stage, observer, chronicle);
       await play.untilSettled(SETTLE_TIMEOUT_MS);
       await play.#untilAtRest();
       play.baseline = play.usage();
+      await play.keys?.deploy();
       play.#changesBefore = chronicle.leaderChanges;
       play.trickle?.start();
       play.keys?.start();

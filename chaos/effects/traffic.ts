@@ -12,6 +12,8 @@ import type { StoreServer } from './store.ts';
 const CONCURRENCY = { keys: 0, 'keys-limited': 4 };
 const FUNCTIONS = Object.keys(CONCURRENCY);
 const EVERY_MS = 250;
+/** Only some requests of a burst reach the victim. */
+const BURSTS = 4;
 const SLOW_MS = 400;
 const PATIENCE_MS = 15_000;
 
@@ -27,12 +29,12 @@ export class KeyTraffic {
     this.#callers = new KeyCallers(store, () => chronicle.now());
   }
 
-  /** The scale is fixed, because the check of resources counts processes. */
+  /** Call it after the baseline of resources is taken: `judge` deletes the functions. */
   async deploy(): Promise<void> {
     const file = join(this.#stage.directory, 'keys.mjs');
     writeFileSync(file, `export default ${this.#store.handler(SLOW_MS)};\n`);
     for (const [name, concurrency] of Object.entries(CONCURRENCY)) {
-      const keys = ['min=2', 'max=2', `concurrency=${concurrency}`].flatMap((key) => ['--set', key]);
+      const keys = ['min=2', 'max=3', `concurrency=${concurrency}`].flatMap((key) => ['--set', key]);
       await this.#stage.baton('deploy', file, '--name', name, ...keys);
     }
   }
@@ -42,7 +44,7 @@ export class KeyTraffic {
   }
 
   burst(): void {
-    this.#callers.burst(FUNCTIONS, this.#send);
+    for (let n = 0; n < BURSTS; n++) this.#callers.burst(FUNCTIONS, this.#send);
   }
 
   stop(): void {
@@ -53,6 +55,7 @@ export class KeyTraffic {
     this.stop();
     await this.#stage.until('the last callers of keys', 4 * PATIENCE_MS, () => this.#callers.open === 0);
     await this.#stage.pause(SLOW_MS);
+    for (const name of FUNCTIONS) await this.#stage.api.deleteFunction(name);
     return this.#callers.judge();
   }
 

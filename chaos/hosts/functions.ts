@@ -10,8 +10,7 @@ import type { HostStage } from './stage.ts';
 export const COLD_FUNCTIONS = 15;
 export const SHORT_LIVED = { stableWindowMs: 1_000, scaleToZeroGraceMs: 0 } as const;
 const CONCURRENCY = 4;
-/** Short, because requests for keys share their slots with timed requests. */
-const SLOW_KEY_MS = 50;
+const SLOW_KEY_MS = 200;
 
 /** Responds with its name, and with 409 above its concurrency limit. It reports the start of a tick, and of a request with a query. */
 const HANDLER = `const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -46,6 +45,8 @@ export interface Cast {
   readonly only: string;
   /** Has a concurrency limit. The victim's data plane owns it, and its sandbox is on another host. */
   readonly limited: string;
+  /** Like `limited`, for requests for keys: their bursts would take the slots of timed requests. */
+  readonly limitedKeys: string;
   /** Gets calls, and a tick each second, on another host. */
   readonly called: string;
   /** A background process on the victim. */
@@ -86,14 +87,15 @@ export class Functions {
     ]);
     await this.confineTo([other]);
     const triggers = [{ every: '1s', overlap: 'allow', missed: 'all' }];
-    const [called, limited] = await Promise.all([
+    const [called, limited, limitedKeys] = await Promise.all([
       this.#place('called', { min: 1, triggers }, [other], other),
+      this.#placeLimited(victim, other),
       this.#placeLimited(victim, other),
     ]);
     await this.confineTo([victim, other]);
     const pair = await this.#place('pair', { min: 2, placement: 'round-robin' }, [victim, other], other);
     await this.confineTo(this.#stage.testbed.hosts);
-    return { pair, only, limited, called, job };
+    return { pair, only, limited, limitedKeys, called, job };
   }
 
   async remove(cast: Cast): Promise<void> {

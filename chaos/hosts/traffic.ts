@@ -50,7 +50,7 @@ export class Traffic {
 
   /** 25 timed requests a second, and about 10 for keys. */
   start(): void {
-    const { pair, only, limited } = this.#cast;
+    const { pair, only, limited, limitedKeys } = this.#cast;
     this.repeat('GET min 2', 5, (via) => this.#invoke(via, pair));
     this.repeat('GET only sandbox', 5, (via) => this.#invoke(via, only));
     this.repeat('GET limit', 2, (via) => this.#invoke(via, limited));
@@ -61,15 +61,15 @@ export class Traffic {
     this.repeat('submit', 2, (via, turn) => this.#submit(via, `call-${turn}`));
     const { keyCallers } = this.#stage;
     this.#keyTimer = setInterval(
-      () => keyCallers.start([pair, only, limited], this.#sendKey),
+      () => keyCallers.start([pair, only, limitedKeys], this.#sendKey),
       KEYS_EVERY_MS,
     ).unref();
   }
 
   /** Sends requests for keys with every method. Call it as a fault begins. */
   burst(): void {
-    const { pair, only, limited } = this.#cast;
-    this.#stage.keyCallers.burst([pair, only, limited], this.#sendKey);
+    const { pair, only, limitedKeys } = this.#cast;
+    this.#stage.keyCallers.burst([pair, only, limitedKeys], this.#sendKey);
   }
 
   readonly #sendKey: SendKeyRequest = ({ path, ...options }, turn) =>
