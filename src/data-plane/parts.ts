@@ -89,6 +89,7 @@ export class Parts {
     this.#dispatcher = new Dispatcher({
       ...DISPATCHER_DEFAULTS,
       random: random.fork('dispatch'),
+      isUnproven: (revision) => this.tables.routes.isUnproven(revision),
       self: this.#self,
       streamGraceMs: config.streamGraceMs,
     });

@@ -356,7 +356,9 @@ export class Dispatcher<T> {
   }
 
   #pump(state: RevisionDispatch<T>, nowMs: number): void {
-    state.pump(this.#deadlines, this.effects);
+    // A request that waits at the owner cannot be routed again.
+    const staysHere = state.endpoints.size === 0 && this.#options.isUnproven?.(state.id) === true;
+    if (!staysHere) state.pump(this.#deadlines, this.effects);
     this.#revisions.measure(state, nowMs);
   }
 

@@ -1,4 +1,5 @@
 /** Options of the dispatcher, and options of each request. */
+import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Prng } from '../../lib/prng.ts';
 import type { Self } from './ownership.ts';
@@ -6,6 +7,8 @@ import type { Self } from './ownership.ts';
 export interface DispatcherOptions {
   readonly random: Prng;
   readonly self: Self;
+  /** The revision's requests may still be routed to another one, if it gets no sandbox (RT8). */
+  readonly isUnproven?: (revision: RevisionId) => boolean;
   readonly queuePerRevision: number;
   /** Width of a deadline bucket. A rejection may be late by this much. */
   readonly bucketMs: number;

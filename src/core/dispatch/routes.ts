@@ -91,6 +91,12 @@ export class Routes {
     return undefined;
   }
 
+  /** RT8: it has traffic in the newest routes, and none in the settled ones. */
+  isUnproven(revision: RevisionId): boolean {
+    const fn = this.#watched.get(revision)?.newest;
+    return fn?.settled !== undefined && percentOf(fn, revision) > 0 && percentOf(fn.settled, revision) === 0;
+  }
+
   #routesOf(fn: RoutedFunction): readonly Route[] {
     const followed = this.#unfollowed.size === 0 ? undefined : this.#unfollowed.get(fn.uid)?.followed;
     return (followed ?? fn).routes;

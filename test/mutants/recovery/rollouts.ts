@@ -90,6 +90,14 @@ export const rollouts: readonly Mutant[] = [
     }),
     tests: ['test/sim/settled-routes.test.ts'],
   },
+  {
+    ...mutant('fallback-forgotten', 'one crash of the last good sandbox ends its routes for good (RT8)', {
+      file: 'src/core/dispatch/routes.ts',
+      find: 'if (isSettled(newest)) return',
+      replace: 'if (isSettled(newest, 0)) return',
+    }),
+    tests: ['test/sim/last-good.test.ts'],
+  },
   mutant('retired-before-settled', 'a revision is retired while it is still the fallback (GR4)', {
     file: ROLLOUT,
     find: 'if (!isSettled(record)) continue;',
