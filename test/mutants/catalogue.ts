@@ -13,6 +13,7 @@
  * (whoever does without its vote has no quorum), and that a sandbox of a function not applied yet is swept (the no-op of a
  * leader's term comes after every function that anybody has a sandbox of).
  */
+import { attempts } from './attempts.ts';
 import { calls } from './calls.ts';
 import type { Mutant } from './mutant.ts';
 import { draining } from './recovery/draining.ts';
@@ -58,4 +59,5 @@ export const mutants: readonly Mutant[] = [
   ...quotas,
   ...autoscaler,
   ...calls,
+  ...attempts,
 ];

@@ -82,6 +82,7 @@ export const TESTS: Readonly<Record<Group, readonly string[]>> = {
   placement: ['test/unit/placement', 'test/unit/leader', 'test/property/placement'],
   autoscaler: ['test/unit/autoscaler'],
   calls: ['test/sim/calls/faults.test.ts'],
+  attempts: ['test/sim/silent-hosts.test.ts', 'test/property/dispatch/attempts.test.ts'],
 };
 const GOLDEN = 'test/golden/raft';
 /** Situations that no seed draws, in the same simulator. */
@@ -107,6 +108,7 @@ export function runCheck(
       return runSim(budget, workspace);
     case 'membership':
     case 'tasks':
+    case 'effects':
       return runSeeds({ ...budget.quick, length: check }, workspace);
     default:
       return check satisfies never;

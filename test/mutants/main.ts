@@ -18,7 +18,7 @@ const MAX_JOBS = 2;
 const flags = new Flags('sim:mutants');
 
 const isCheck = (name: string): name is CheckName =>
-  ['golden', 'sim', 'membership', 'tasks', 'tests'].includes(name);
+  ['golden', 'sim', 'membership', 'tasks', 'effects', 'tests'].includes(name);
 
 function parse(): { json: string | undefined; jobs: number; list: boolean; chosen: readonly Mutant[] } {
   const values = flags.parse({
@@ -45,7 +45,7 @@ function parse(): { json: string | undefined; jobs: number; list: boolean; chose
   );
   if (chosen.length === 0) return flags.refuse(`--only: none of these is in the group ${group ?? ''}`);
   if (check !== undefined && !isCheck(check))
-    return flags.refuse(`--check: ${check}: give golden, sim, membership, tasks or tests`);
+    return flags.refuse(`--check: ${check}: give golden, sim, membership, tasks, effects or tests`);
   const asked = check === undefined ? chosen : chosen.map((mutant) => ({ ...mutant, checks: [check] }));
   return { json, jobs: Math.min(jobs, MAX_JOBS), list, chosen: asked };
 }

@@ -5,14 +5,14 @@
  *   MU2  the mutated tree compiles: what does not load was not caught by anything.
  */
 
-export type Group = 'raft' | 'recovery' | 'placement' | 'autoscaler' | 'calls';
+export type Group = 'raft' | 'recovery' | 'placement' | 'autoscaler' | 'calls' | 'attempts';
 
 /**
  * `golden`: the dialogues of the Raft core. `sim`: whole clusters under virtual time, seed after seed, and the scenarios that no
  * seed draws. `membership`: the simulator's seeds that add and remove replicas. `tasks`: those with faults aimed at runs and release commands.
- * `tests`: unit and property tests, for code that neither of these runs.
+ * `effects`: those with faults aimed at requests. `tests`: unit and property tests, for code that neither of these runs.
  */
-export type CheckName = 'golden' | 'sim' | 'membership' | 'tasks' | 'tests';
+export type CheckName = 'golden' | 'sim' | 'membership' | 'tasks' | 'effects' | 'tests';
 
 export interface Edit {
   /** From the root of the repository. */

@@ -18,6 +18,10 @@ describe('simulated clusters', () => {
     await assertPromisesKept(20, 'hosts');
   });
 
+  it('keep them in 50 runs with faults aimed at requests', { timeout: 600_000 }, async () => {
+    await assertPromisesKept(50, 'effects');
+  });
+
   it('notice a disk that calls a write durable before it is', { timeout: 120_000 }, async () => {
     const found: string[] = [];
     for (let seed = 1; seed <= 60 && found.length === 0; seed++)
