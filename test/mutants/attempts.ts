@@ -19,7 +19,8 @@ export const attempts: readonly Mutant[] = [
       {
         file: 'src/core/dispatch/attempts.ts',
         find: "this.#enter('queued', { kind: 'hedge', id: this.#phases.length })",
-        replace: "[...this.#cancelAllBut(undefined), ...this.#enter('queued', { kind: 'hedge', id: this.#phases.length })]",
+        replace:
+          "[...this.#cancelAllBut(undefined), ...this.#enter('queued', { kind: 'hedge', id: this.#phases.length })]",
       },
     ],
     checks: ['tests'],

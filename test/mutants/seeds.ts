@@ -18,7 +18,9 @@ async function runSeed(seed: number, length: Length): Promise<SeedLine> {
   const drawn = drawOptions(seed, length);
   const { violations } = await simulate(
     seed,
-    values['as-drawn'] || drawn.changesMembers || length === 'tasks' || length === 'effects' ? drawn : roughen(drawn),
+    values['as-drawn'] || drawn.changesMembers || length === 'tasks' || length === 'effects'
+      ? drawn
+      : roughen(drawn),
   );
   // A fault that strikes nobody is no bug of the cluster.
   const violation = violations.find((text) => !text.includes('vacuous'));

@@ -3,8 +3,9 @@ import { expect, it } from 'vitest';
 import { drawOptions } from './options.ts';
 import { simulate } from './run.ts';
 
-it('requests take effect as their callers were told, although faults leave some outcomes open', async () => {
-  const { violations, effects } = await simulate(8, drawOptions(8, 'effects'));
+it('requests take effect as their callers were told, with refusals and open outcomes', async () => {
+  const { violations, effects } = await simulate(12, drawOptions(12, 'effects'));
   expect(violations).toEqual([]);
   expect(effects?.['open']).toBeGreaterThan(0);
+  expect(effects?.['refused']).toBeGreaterThan(0);
 });

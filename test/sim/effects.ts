@@ -44,8 +44,10 @@ export class EffectsWorkload {
     const world = this.#world;
     for (const [name, concurrency] of Object.entries(CONCURRENCY)) {
       const keys = { name, concurrency, artifact: ARTIFACT, entry: 'index.mjs', min: 2, max: 3 };
-      // The short wait makes refusals common.
-      const document = parseFunctionDocument({ ...keys, queueTimeoutMs: 4_000 });
+      // Few slots and a short wait cause refusals, and a long wait allows more repeats.
+      const scarce = { concurrency: Math.min(1, concurrency), queueTimeoutMs: 300 };
+      const waits = world.options.seed % 3 === 0 ? scarce : { queueTimeoutMs: 4_000 };
+      const document = parseFunctionDocument({ ...keys, ...waits });
       const request = {
         requestId: `0-${name}`,
         ifGeneration: undefined,
