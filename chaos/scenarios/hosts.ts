@@ -15,6 +15,7 @@ import { HostPlay, type Scene, type Span } from '../hosts/play.ts';
 import type { HostScenario } from '../scenario.ts';
 import { judgeLoss, judgeRecovery, RECOVERY_MS } from '../verifiers/hosts.ts';
 import type { Verdict } from '../verifiers/verdict.ts';
+import { refuseHosts } from './host-database.ts';
 import { fillDisks } from './host-full.ts';
 import { hangProcesses } from './host-hang.ts';
 import { shareParts } from './host-parts.ts';
@@ -125,6 +126,7 @@ const OUTAGES: readonly Outage[] = [
 
 export const hostScenarios: readonly HostScenario[] = [
   ...OUTAGES.map(repeated),
+  onHosts('host-database', 'the database refuses or ignores one host, and then all', refuseHosts),
   onHosts('host-hang', 'a process of each role hangs', hangProcesses),
   onHosts('host-full', 'the disk of a host is full', fillDisks),
   onHosts('host-power', 'one host or all lose power around a deployment', losePower),

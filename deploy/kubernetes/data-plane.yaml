@@ -109,6 +109,9 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # Requests prefer the sandboxes on this node.
+            - name: BATON_HOST_NAME
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
           ports:
             - { name: caller, containerPort: 8080 }
             - { name: public-https, containerPort: 8443 }

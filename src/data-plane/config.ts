@@ -30,6 +30,8 @@ export interface DataPlaneConfig {
   readonly isEphemeral?: boolean;
   readonly cluster: ClusterId;
   readonly id: DataPlaneId;
+  /** The id of its machine, as workers report it. Undefined: no sandbox counts as near. */
+  readonly hostId?: string | undefined;
   readonly caller: ListenAddress;
   /** `https`: the listener for callers speaks TLS. */
   readonly callerScheme: 'http' | 'https';

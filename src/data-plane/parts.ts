@@ -90,6 +90,7 @@ export class Parts {
       ...DISPATCHER_DEFAULTS,
       random: random.fork('dispatch'),
       isUnproven: (revision) => this.tables.routes.isUnproven(revision),
+      hostId: config.hostId,
       self: this.#self,
       streamGraceMs: config.streamGraceMs,
     });
@@ -145,7 +146,10 @@ export class Parts {
       onApplied: () => this.reporter?.soon(),
       onEffects: () => this.run(),
       onEnded: (sandbox, why) => this.#endings.tell(sandbox, why),
-      onBeacon: (beacon) => this.#peers.onBeacon(beacon),
+      onBeacon: (beacon) => {
+        this.#dispatcher.distances.learn(beacon.checks?.rows ?? []);
+        this.#peers.onBeacon(beacon);
+      },
       onCertificates: (digest) => this.publicListeners?.certificates.onDigest(digest),
       onUsage: (usage) => this.access.rateLimits.onUsage(usage),
     });

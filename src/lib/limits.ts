@@ -311,6 +311,9 @@ export const limits = {
   outlierPauseMs: 5_000,
   /** It is replaced if it still fails this long after its first ejection. */
   outlierRecoveryMs: 10_000,
+  /** Sandboxes whose results one report of a data plane has, and the results of each. */
+  resultRows: 64,
+  resultsPerRow: 16,
   /** For a program to load behind its open port. */
   loadMs: 300_000,
   /** Retries after a lost sandbox. If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one. */

@@ -13,6 +13,8 @@ import type {
   Pull,
   PullReply,
   PullStream,
+  RequestResult,
+  SandboxResults,
   Suspicion,
   UsageMessage,
 } from '../core/model/data-plane-report.ts';
@@ -39,8 +41,10 @@ function loadsFrom(loads: readonly wire.RevisionLoad[]): RevisionLoad[] {
 
 export function encodeDataPlaneMessage(message: DataPlaneMessage): Uint8Array {
   switch (message.kind) {
-    case 'report':
-      return pack(wire.DataPlaneMessage, { message: { $case: 'report', value: message } });
+    case 'report': {
+      const value = { ...message, results: message.results && { rows: message.results.rows.map(resultsTo) } };
+      return pack(wire.DataPlaneMessage, { message: { $case: 'report', value } });
+    }
     case 'sync':
       return pack(wire.DataPlaneMessage, { message: { $case: 'sync', value: message } });
     case 'demand':
@@ -128,7 +132,23 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     ...(report.counted && { counted: { rows: report.counted.rows.map(countsFrom) } }),
     ...(report.nested && { nested: { rows: report.nested.rows.map(nestedCallFrom) } }),
     ...(report.suspicions && { suspicions: { rows: suspicionsFrom(report.suspicions) } }),
+    ...(report.results && {
+      results: { rows: report.results.rows.slice(0, limits.resultRows).map(resultsFrom) },
+    }),
   };
+}
+
+/** By their numbers on the wire. */
+const RESULTS: readonly RequestResult[] = ['succeeded', 'failed', 'abandoned', 'loading'];
+
+function resultsTo(row: SandboxResults): wire.SandboxResults {
+  return { ...row, results: row.results.map((result) => RESULTS.indexOf(result)) };
+}
+
+/** Results that a later release adds are left out. */
+function resultsFrom({ sandbox, results, failedAgoMs }: wire.SandboxResults): SandboxResults {
+  const latest = results.slice(-limits.resultsPerRow);
+  return { sandbox: sandboxId(sandbox), results: latest.flatMap((code) => RESULTS[code] ?? []), failedAgoMs };
 }
 
 /** Peers of a kind that a later release adds are left out. */

@@ -58,8 +58,10 @@ function conditionFrom({ host, wallMs, listener, faults, disk }: wire.ReportedCo
 
 /** Checks of a kind that a later release adds are left out. */
 export function checksFrom({ rows }: wire.ConnectionChecks): ConnectionCheck[] {
-  return rows.flatMap(({ kind, id, address }) =>
-    kind === 'worker' || kind === 'peer' ? [{ kind, id, address }] : [],
+  return rows.flatMap(({ kind, id, address, host, zone }) =>
+    kind === 'worker' || kind === 'peer'
+      ? [{ kind, id, address, ...(host !== undefined && { host, zone }) }]
+      : [],
   );
 }
 

@@ -5,9 +5,11 @@ import type { SimProcess } from './process.ts';
 export const listenerOf = (worker: string): string => `tcp:${worker}:0`;
 
 /** Processes with the same number share a host. */
+export const hostOf = (id: string): string => id.replace(/^\D+/, 'host-');
+
 export const factsOf = ({ id, clock }: SimProcess, listener = ''): ProcessFacts => ({
   version: 'sim',
   certificates: () => [],
   expiryProblem: () => undefined,
-  condition: () => ({ host: id.replace(/^\D+/, 'host-'), wallMs: clock.wall(), faults: [], listener }),
+  condition: () => ({ host: hostOf(id), wallMs: clock.wall(), faults: [], listener }),
 });

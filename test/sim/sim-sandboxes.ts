@@ -34,6 +34,8 @@ export class SimSandboxes {
   limitOf: (version: string) => number = () => 0;
   /** Sees each request to a sandbox of the named function, and may change the response. */
   script: (name: string, request: UpstreamRequest, revision: number) => Scripted = () => ({});
+  /** Rejects when the named function has failed to load on this worker. Undefined: it loads. */
+  failedLoad: (name: string, worker: string) => Promise<never> | undefined = () => undefined;
   /** Called when a sandbox of the named function has been added to `served`. */
   onOpen: (name: string) => void = () => undefined;
   /** Called when the command of a task begins in this worker process. */
@@ -70,6 +72,8 @@ export class SimSandboxes {
           if (!mayStart()) return Promise.reject(new Error('boom'));
           if (versionOf(request.spec) === 'exits') return Promise.reject(new Error('exit 1'));
           if (versionOf(request.spec) === 'hangs') return new Promise(() => undefined);
+          const failure = this.failedLoad(request.name, process.id);
+          if (failure !== undefined) return failure;
           const address = addressOf(sandbox);
           this.served.set(address, { ...this.#serve(request, random), process });
           own.add(address);

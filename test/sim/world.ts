@@ -37,7 +37,7 @@ import { SimNetwork } from './sim-bus.ts';
 import { delayOf, SimArtifactPeers, SimArtifactStore } from './sim-artifacts.ts';
 import { SimCodeCache } from './sim-code-cache.ts';
 import { diskProbeOf, WitnessedLogStore, type SimDisk } from './sim-disk.ts';
-import { factsOf, listenerOf } from './sim-facts.ts';
+import { factsOf, hostOf, listenerOf } from './sim-facts.ts';
 import { SimFront, SimUpstream, type SimTarget } from './sim-http.ts';
 import { SimSandboxes } from './sim-sandboxes.ts';
 import { Trace } from './trace.ts';
@@ -466,6 +466,7 @@ export class World {
         ...DATA_PLANE_DEFAULTS,
         cluster: this.cluster,
         id: dataPlaneId(entry.id),
+        hostId: hostOf(entry.id),
         caller: { host: entry.id, port: 80 },
         peer: { host: entry.id, port: 81 },
         peerToken: PEER_TOKEN,

@@ -7,6 +7,7 @@ import { isBatonError } from '../../lib/errors.ts';
 import { replicaId } from '../../lib/ids.ts';
 import { holdsWithin, within } from '../../lib/waiting.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { avoidedProblem } from '../resources/avoided-problems.ts';
 import { certificateView, earliestInCluster } from '../resources/certificate-views.ts';
 import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluster-views.ts';
 import { allScales, sumOf } from '../resources/function-views.ts';
@@ -67,6 +68,7 @@ export const getStatus: Call<'getStatus'> = {
       ofProcesses: (leads ? backend.leading().processes() : []).flatMap(
         (row) => (reaches(context.by, row.function) && processProblem(row)) || [],
       ),
+      ofAvoided: (leads ? backend.leading().blamedHosts() : []).map((rows) => avoidedProblem(rows, mayShow)),
       ofSpread: leads ? backend.leading().unspread(mayShow, MAX_PROBLEMS).map(spreadProblem) : [],
       isQueueWell: queue?.state === 'ok',
       mayShow,

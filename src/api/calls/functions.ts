@@ -101,6 +101,7 @@ export const getFunction: Call<'getFunction'> = {
       triggers: record.settings?.triggers === undefined ? [] : backend.triggers().view(record),
       processes: leader.processes(name),
       hosts: leader.hostsOf(record),
+      avoided: leader.avoidedBy(name).map(({ function: _name, ...row }) => row),
       calls: backend.calls.backlog(record.uid),
       times: main?.times && timesOf(main.times),
       ...canaryView(record, leader),

@@ -206,11 +206,13 @@ export class ApiClient {
       this.#status = undefined;
       throw error;
     }
-    // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition.
+    // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition, for two trials.
     const fetchMs = (message.artifactBytes ?? 0) / SLOWEST_UNPACK_BYTES_PER_MS;
     const startMs = Math.max(message.startTimeoutMs ?? 0, message.command.length > 0 ? limits.loadMs : 0);
     const ownMs =
-      message.runtime === 'image' ? this.#timeoutOf('putFunction') : this.#timeoutMs + startMs + fetchMs;
+      message.runtime === 'image'
+        ? this.#timeoutOf('putFunction')
+        : this.#timeoutMs + 2 * (startMs + fetchMs);
     const releaseMs = message.release === undefined ? 0 : (message.releaseTimeoutMs ?? limits.releaseMs);
     return this.mutate('putFunction', { ...options, function: message }, ownMs + releaseMs);
   }

@@ -50,6 +50,7 @@ export function functionView(
     revisions: [],
     triggers: [],
     processes: [],
+    avoided: [],
     times: undefined,
     origin: main.origin,
   };

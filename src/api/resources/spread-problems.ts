@@ -11,7 +11,7 @@ export function spreadProblem({ function: name, min, workers, cause, detail }: U
       hint: 'add a second host that suits its selector and size, or turn spreading off with --set placement=least-allocated',
     },
     room: { why: noOther, hint: 'make room on another host, or add one' },
-    starts: { why: 'a start has failed', hint: `baton describe ${name} shows the reason` },
+    starts: { why: 'it has failed on another host', hint: `baton describe ${name} shows the reason` },
     affinity: {
       why: 'sandboxes with session affinity are not moved',
       hint: `baton restart ${name} spreads them, and ends their sessions`,

@@ -1,5 +1,6 @@
 /** One data plane as a process. */
 import { join } from 'node:path';
+import { hostId } from '../../adapters/system/host-id.ts';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { Certificates } from '../../proxy/server/tls.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';
@@ -97,6 +98,7 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
       streamGraceMs: file.streamGraceMs,
       slowRequestMs: file.slowRequestMs,
       accessLog: file.accessLog,
+      hostId: hostId(process.env),
       isEphemeral,
     },
     {

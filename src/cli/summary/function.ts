@@ -72,6 +72,10 @@ export function functionSummary(
       ['Variables', [Object.keys(env).toSorted().join(', ')]],
       ['Triggers', triggerLines(fn.triggers)],
       ['Runs on', fn.hosts ? [counted(fn.hosts, 'host')] : []],
+      [
+        'Avoids',
+        fn.avoided.map(({ host, worker, evidence }) => masked(`${host} (${worker}): ${evidence}`, env)),
+      ],
       ['Scaling', isWeb ? scalingLines(scale) : []],
       ['Not cloned', notClonedLines(fn).map((line) => masked(line, env))],
       ['Calls', [fn.calls && backlogText(fn.calls)]],

@@ -389,7 +389,8 @@ export class Registrations {
         hint: 'nothing was changed; change the function or the workers, or register it for a future worker with --no-trial',
       });
     if (result.reason === 'no-capacity') return { leadership, sandbox: undefined, skipped: result.message };
-    throw new BatonError('trial-failed', `${plan.name} failed to start: ${result.message}`, {
+    const where = result.hosts === undefined ? '' : `; tried on ${result.hosts.join(' and ')}`;
+    throw new BatonError('trial-failed', `${plan.name} failed to start: ${result.message}${where}`, {
       fields: { log: result.log },
       hint:
         plan.generation === 1

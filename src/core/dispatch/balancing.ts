@@ -9,6 +9,8 @@ export interface Candidates {
   /** All endpoints that take requests, with or without a free slot. */
   readonly ready: readonly EndpointState[];
   readonly random: Prng;
+  /** Returns a nearer endpoint with no more requests, if there is one (nearness.ts). */
+  readonly nearer: (picked: EndpointState) => EndpointState;
   /** Where round robin continues in `ready`. */
   cursor: number;
 }
@@ -16,12 +18,12 @@ export interface Candidates {
 /** The policies by the name that a specification uses. To add a policy, add an entry. */
 export const BALANCING = {
   /** The less loaded of two random endpoints. */
-  'two-choices'({ free, random }: Candidates): EndpointState {
+  'two-choices'({ free, random, nearer }: Candidates): EndpointState {
     const i = random.below(free.length);
     const other = random.below(free.length - 1);
     const a = at(free, i);
     const b = at(free, other >= i ? other + 1 : other);
-    return b.inFlight < a.inFlight ? b : a;
+    return nearer(b.inFlight < a.inFlight ? b : a);
   },
 
   /** In the order of `ready`, skipping endpoints without a free slot. */
@@ -42,14 +44,14 @@ export const BALANCING = {
   },
 
   /** Starts at a random position, so that endpoints with equal load share the requests. */
-  'least-loaded'({ free, random }: Candidates): EndpointState {
+  'least-loaded'({ free, random, nearer }: Candidates): EndpointState {
     const start = random.below(free.length);
     let best = at(free, start);
     for (let k = 1; k < free.length; k++) {
       const candidate = at(free, (start + k) % free.length);
       if (candidate.inFlight < best.inFlight) best = candidate;
     }
-    return best;
+    return nearer(best);
   },
 
   /** For a caller without a sandbox (DI6 of revision-dispatch.ts has the others). Sessions are often idle, so the present load says little. */

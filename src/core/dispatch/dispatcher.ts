@@ -15,6 +15,7 @@ import type { DispatchEffect, RejectReason } from './effects.ts';
 import { EjectedEndpoints } from './ejected.ts';
 import { EndpointState } from './endpoint.ts';
 import { Health } from './health.ts';
+import { Distances } from './nearness.ts';
 import type { DispatcherOptions, SubmitOptions } from './options.ts';
 import { isSelf, LOCAL, ownershipUnder } from './ownership.ts';
 import { ownerTarget, Peers } from './peers.ts';
@@ -31,6 +32,7 @@ export class Dispatcher<T> {
   readonly health: Health;
   /** Call {@link onVerdict} after each change of a verdict. */
   readonly peers: Peers = new Peers();
+  readonly distances: Distances;
   readonly #options: DispatcherOptions;
   readonly #revisions: Revisions<T>;
   readonly #sandboxes = new Map<SandboxId, EndpointState>();
@@ -45,7 +47,8 @@ export class Dispatcher<T> {
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
-    this.#revisions = new Revisions(options.random);
+    this.distances = new Distances(options.hostId);
+    this.#revisions = new Revisions(options.random, this.distances);
     this.#deadlines = new Deadlines(options.bucketMs);
     this.#withdrawn = new WithdrawnEndpoints(options.streamGraceMs);
     this.#ejected = new EjectedEndpoints(options.refusedRetryMs, options.refusedRetryMaxMs);

@@ -45,6 +45,8 @@ export class EndpointState {
   /** Timeouts since its last response, with those of concurrent requests counted once. */
   timeouts = 0;
   readonly outcomes: Outcomes = new Outcomes();
+  /** When a report last had its results. */
+  reportedMs: number = Number.NEGATIVE_INFINITY;
   retryAtMs = 0;
   backoffMs = 0;
 

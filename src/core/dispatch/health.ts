@@ -4,6 +4,7 @@ import { limits } from '../../lib/limits.ts';
 import type { EjectedEndpoints } from './ejected.ts';
 import type { EndpointState } from './endpoint.ts';
 import type { Outcome, Outcomes } from './outliers.ts';
+import { Results } from './results.ts';
 import type { Ticket } from './ticket.ts';
 
 /**
@@ -11,6 +12,11 @@ import type { Ticket } from './ticket.ts';
  * `silent`: neither.
  */
 export type CheckResult = 'responded' | 'busy' | 'silent';
+
+/** A caller that leaves sooner is no evidence against a host. */
+const PATIENT_MS = 2_000;
+/** A sandbox that is older than a working sibling by this much has had its time to load. */
+const HEAD_START_MS = 1_000;
 
 interface Owner {
   /** All endpoints of the same revision. */
@@ -20,6 +26,7 @@ interface Owner {
 }
 
 export class Health {
+  readonly results: Results = new Results();
   readonly #ejected: EjectedEndpoints;
   readonly #owner: Owner;
 
@@ -33,12 +40,14 @@ export class Health {
     if (endpoint === undefined) return false;
     if (outcome === 'succeeded') {
       endpoint.outcomes.succeeded(sentMs);
+      this.results.add(endpoint, outcome, sentMs);
       return false;
     }
     const { phase, outcomes, token } = endpoint;
     // A caller with a session chooses its sandbox, so its requests count for less.
     const isChosen = affinity === token;
     if (outcome === 'abandoned' && isChosen) return false;
+    this.#report(endpoint, outcome, sentMs, nowMs);
     let verdict = outcomes.failed(outcome, this.#siblingsOf(endpoint), nowMs);
     if (verdict === 'replace' && isChosen && !outcomes.onlyFails) verdict = 'eject';
     const isDue = phase === 'serving' ? verdict !== 'keep' : phase === 'outlier' && verdict === 'replace';
@@ -97,6 +106,22 @@ export class Health {
   /** Endpoints that are never used again. */
   quarantined(): SandboxId[] {
     return this.#ejected.ids(['quarantined']);
+  }
+
+  #report(endpoint: EndpointState, failure: Outcome, sentMs: number, nowMs: number): void {
+    if (failure === 'abandoned' && nowMs - sentMs < PATIENT_MS) return;
+    const isLoading = failure === 'unavailable' && this.#mayBeLoading(endpoint, nowMs);
+    this.results.add(endpoint, failure === 'abandoned' ? failure : isLoading ? 'loading' : 'failed', sentMs);
+  }
+
+  /** OL5. A working sibling serves meanwhile, and has had at least as much time. */
+  #mayBeLoading(endpoint: EndpointState, nowMs: number): boolean {
+    const { outcomes, sinceMs } = endpoint;
+    if (outcomes.hasSucceeded || nowMs - sinceMs >= limits.loadMs) return false;
+    for (const other of this.#owner.endpointsBeside(endpoint))
+      if (other !== endpoint && !other.outcomes.onlyFails && other.sinceMs < sinceMs + HEAD_START_MS)
+        return true;
+    return false;
   }
 
   /** Its server works, and its application does not. If its siblings fail too, they wait for a dependency, and a restart would not help. */

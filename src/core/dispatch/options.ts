@@ -9,6 +9,8 @@ export interface DispatcherOptions {
   readonly self: Self;
   /** The revision's requests may still be routed to another one, if it gets no sandbox (RT8). */
   readonly isUnproven?: (revision: RevisionId) => boolean;
+  /** The id of its machine, as workers report it. Undefined: no sandbox counts as near. */
+  readonly hostId?: string | undefined;
   readonly queuePerRevision: number;
   /** Width of a deadline bucket. A rejection may be late by this much. */
   readonly bucketMs: number;

@@ -63,6 +63,20 @@ export class Outcomes {
     return this.#episode?.firstEjectedMs !== undefined;
   }
 
+  /** It has failed, and has not recovered. */
+  get isFailing(): boolean {
+    return this.#episode !== undefined;
+  }
+
+  /** It has had several successes in a row. */
+  get hasWorked(): boolean {
+    return this.#hasWorked;
+  }
+
+  get hasSucceeded(): boolean {
+    return this.#succeededMs > Number.NEGATIVE_INFINITY;
+  }
+
   /** No request has succeeded since its failures began. */
   get onlyFails(): boolean {
     return this.#episode !== undefined && this.#episode.failures === this.#episode.requests;

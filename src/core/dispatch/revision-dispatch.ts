@@ -23,6 +23,7 @@ import type { Deadlines } from './deadlines.ts';
 import type { DispatchEffect } from './effects.ts';
 import type { EndpointState } from './endpoint.ts';
 import { LoadMeter } from './load.ts';
+import { NearEndpoints, type Distances } from './nearness.ts';
 import { LOCAL, type Ownership, UNOWNED } from './ownership.ts';
 import type { Verdict } from './peer.ts';
 import { HedgeBudget } from './retry-budgets.ts';
@@ -52,15 +53,24 @@ export class RevisionDispatch<T> {
   readonly #free: EndpointState[] = [];
   readonly #suspects = new Set<EndpointState>();
   readonly #candidates: Candidates;
+  readonly #near: NearEndpoints;
   /** DI6: endpoints that are ready, being checked or outliers. Undefined without session affinity. */
   #byToken: Map<string, EndpointState> | undefined = undefined;
 
-  constructor(id: RevisionId, routing: RoutingSpec | undefined, random: Prng, nowMs: number) {
+  constructor(
+    id: RevisionId,
+    routing: RoutingSpec | undefined,
+    random: Prng,
+    distances: Distances,
+    nowMs: number,
+  ) {
     this.id = id;
     this.routing = routing;
     this.ownership = this.isLimited ? UNOWNED : LOCAL;
     this.load = new LoadMeter(nowMs);
-    this.#candidates = { free: this.#free, ready: this.#ready, random, cursor: 0 };
+    this.#near = new NearEndpoints(distances);
+    const nearer = (picked: EndpointState): EndpointState => this.#near.insteadOf(picked, this.#candidates);
+    this.#candidates = { free: this.#free, ready: this.#ready, random, nearer, cursor: 0 };
   }
 
   get isLimited(): boolean {
@@ -105,6 +115,7 @@ export class RevisionDispatch<T> {
     const isReady = isUsable && state.phase === 'serving' && state.verdict === 'sound';
     if (isUsable && state.verdict === 'suspect') this.#suspects.add(state);
     else this.#suspects.delete(state);
+    this.#near.reset();
     if (isReady && state.readyIndex === -1) {
       state.readyIndex = this.#ready.length;
       this.#ready.push(state);

@@ -7,16 +7,19 @@ import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { Prng } from '../../lib/prng.ts';
 import type { RevisionLoad } from '../model/data-plane-report.ts';
 import type { RoutingSpec } from '../model/function.ts';
+import type { Distances } from './nearness.ts';
 import { RevisionDispatch } from './revision-dispatch.ts';
 
 export class Revisions<T> {
   readonly #random: Prng;
+  readonly #distances: Distances;
   readonly #routings = new Map<RevisionId, RoutingSpec>();
   readonly #states = new Map<RevisionId, RevisionDispatch<T>>();
   /** Revisions with load now or since the last sample. */
   readonly #active = new Set<RevisionDispatch<T>>();
 
-  constructor(random: Prng) {
+  constructor(random: Prng, distances: Distances) {
+    this.#distances = distances;
     this.#random = random;
   }
 
@@ -45,7 +48,7 @@ export class Revisions<T> {
   obtain(id: RevisionId, nowMs: number): RevisionDispatch<T> {
     let state = this.#states.get(id);
     if (state === undefined) {
-      state = new RevisionDispatch(id, this.#routings.get(id), this.#random, nowMs);
+      state = new RevisionDispatch(id, this.#routings.get(id), this.#random, this.#distances, nowMs);
       this.#states.set(id, state);
     }
     return state;

@@ -16,6 +16,8 @@ export const EVENT_KINDS = [
   'pulling',
   'start-failed',
   'sandbox-gone',
+  'host-avoided',
+  'host-recovered',
   'process-exited',
   'run-ended',
   'restarted',

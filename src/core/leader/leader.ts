@@ -27,6 +27,7 @@ import { askQueuedInventories } from './cluster/inventories.ts';
 import { heardProcesses, type HeardProcess } from './cluster/known-processes.ts';
 import { mayPullEndpoints, noteSettings, shutOutOutdated } from './cluster/outdated-data-planes.ts';
 import { takeChecks } from './cluster/reachability.ts';
+import { expireReturns } from './cluster/returns.ts';
 import { expectReport, storedSeq } from './cluster/stored-seq.ts';
 import { isDataPlaneLost, silentPeers } from './cluster/suspicions.ts';
 import { tendCodeCopies } from './cluster/code-copies.ts';
@@ -50,6 +51,7 @@ import { dropTrial, expireTrials, repeatTrials, startTrial } from './rollouts/tr
 import { waitForRoutes } from './rollouts/waits.ts';
 import { countOutdated, dataPlanesBehind, restart, secretsChanged } from './sandboxes/outdated.ts';
 import { evictUnused, recheckPaused } from './sandboxes/pausing.ts';
+import { reviewHosts } from './scaling/comparisons.ts';
 import { decideOnReport, decideOnTick, renewStarts, watchMinimums } from './scaling/decisions.ts';
 import { rebalance } from './scaling/rebalancing.ts';
 import { scaleOf } from './scaling/scale.ts';
@@ -67,6 +69,7 @@ import {
   type TaskPlan,
 } from './tasks/tasks.ts';
 import type {
+  AvoidedRow,
   DataPlaneRow,
   DrainRow,
   LeaderBus,
@@ -91,6 +94,7 @@ import {
   type RevisionActivity,
   type RevisionUsage,
 } from './views/activity.ts';
+import { avoidedRows, blamedHosts } from './views/avoided.ts';
 import { scaleView } from './views/reason.ts';
 import {
   countHosts,
@@ -267,6 +271,7 @@ export class Leader {
       const fleetMs = s.closed ? 0 : LIVENESS_MS_PER_WORKER * s.cluster.workers.size;
       edit(s).nextLivenessMs = nowMs + Math.max(LIVENESS_EVERY_MS, fleetMs);
       checkWorkers(s);
+      expireReturns(s);
       noteOldLeases(s);
       checkDataPlanes(s);
       moveStalledStarts(s);
@@ -285,6 +290,7 @@ export class Leader {
     renewStarts(s);
     superviseTasks(s);
     decideOnTick(s);
+    reviewHosts(s);
     rebalance(s);
   }
 
@@ -478,6 +484,15 @@ export class Leader {
 
   hostsOf(record: FunctionRecord): number {
     return countHosts(this.#s, record);
+  }
+
+  avoidedBy(name: FunctionName): AvoidedRow[] {
+    return avoidedRows(this.#s, name);
+  }
+
+  /** For each host that several functions avoid, one row of each function. */
+  blamedHosts(): AvoidedRow[][] {
+    return [...blamedHosts(this.#s).values()];
   }
 
   unspread(isShown: (name: FunctionName) => boolean, most: number): UnspreadRow[] {

@@ -236,15 +236,14 @@ export class RevisionNode {
   readonly startFailures: number = 0;
   /** When the last failed start was counted. */
   readonly startFailedMs: number = Number.NEGATIVE_INFINITY;
-  /** The reason of the last failed start. */
+  /** The host and the reason of the last failed start. */
+  readonly startFailedOn: string = '';
   readonly startFailure: string = '';
   /** Why its latest sandbox was booted, although it has `clone`. */
   readonly notCloned: string | undefined = undefined;
   /** It was a sandbox that ended by itself soon after its start. */
   readonly wasReady: boolean = false;
   readonly backoffUntilMs: number = 0;
-  /** Workers where a start failed lately, and until when others are preferred: the program may lack something there. */
-  readonly avoided: ReadonlyMap<Candidate, number> = new Map();
   /** When sandboxes that refuse connections were last replaced, and how long the next replacement has to wait. */
   readonly refusedMs: number = Number.NEGATIVE_INFINITY;
   readonly refusalPauseMs: number = 0;
@@ -422,5 +421,7 @@ export interface Trial {
   readonly isSecond: boolean;
   /** The worker's last status of it after it failed; undefined: there is none, or it has not ended. */
   readonly failure: SandboxStatus | undefined;
+  /** The workers on which it has failed. */
+  readonly failedOn: readonly WorkerNode[];
   readonly done: boolean;
 }

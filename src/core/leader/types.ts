@@ -66,6 +66,8 @@ export type TrialResult =
       readonly reason: 'failed' | 'no-capacity' | 'timeout';
       /** With `no-capacity`: no worker could run it even when idle, so waiting does not help. */
       readonly isPermanent?: true;
+      /** Where it has failed. */
+      readonly hosts?: readonly string[];
       readonly message: string;
       readonly log: string;
     };
@@ -238,6 +240,17 @@ export interface UnspreadRow {
   /** For the first three, `detail` describes the other hosts' workers. `starts`: one has failed lately. `waiting`: a sandbox will move. */
   readonly cause: 'unavailable' | 'unsuited' | 'room' | 'starts' | 'affinity' | 'waiting';
   readonly detail: string;
+}
+
+/** A worker where a function fails, while it works on another host. */
+export interface AvoidedRow {
+  readonly function: FunctionName;
+  readonly host: string;
+  readonly worker: WorkerId;
+  readonly evidence: string;
+  readonly failedMsAgo: number;
+  /** Until the worker may be tried again. */
+  readonly retryInMs: number;
 }
 
 export interface QuotaRow {

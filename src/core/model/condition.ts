@@ -58,4 +58,7 @@ export interface ConnectionCheck {
   readonly kind: 'worker' | 'peer';
   readonly id: string;
   readonly address: string;
+  /** Of a worker in a beacon: the id of its host, and its zone (dispatch/nearness.ts). */
+  readonly host?: string | undefined;
+  readonly zone?: string | undefined;
 }

@@ -32,6 +32,21 @@ export interface Suspicion extends ConnectionCheck {
   readonly isUnreachable: boolean;
 }
 
+/**
+ * `failed`: a server error, a timeout or a broken connection. `abandoned`: the caller left after a long wait. `loading`: status 503 from a
+ * sandbox that may still load.
+ */
+export type RequestResult = 'succeeded' | 'failed' | 'abandoned' | 'loading';
+
+/** The latest requests at one sandbox that no earlier report had. */
+export interface SandboxResults {
+  readonly sandbox: SandboxId;
+  /** In the order of their ends. */
+  readonly results: readonly RequestResult[];
+  /** How long ago the latest one was sent that did not succeed. */
+  readonly failedAgoMs: number;
+}
+
 /** Sent every 250 ms, and at once when an acknowledgement changes. A revision missing from `loads` has no load on this data plane. */
 export interface DataPlaneReport {
   readonly kind: 'report';
@@ -77,6 +92,8 @@ export interface DataPlaneReport {
   readonly nested?: { readonly rows: readonly NestedCall[] } | undefined;
   /** Undefined: there are none, or the data plane is of an earlier release. */
   readonly suspicions?: { readonly rows: readonly Suspicion[] } | undefined;
+  /** Undefined: there are none, or the data plane is of an earlier release. */
+  readonly results?: { readonly rows: readonly SandboxResults[] } | undefined;
 }
 
 /** The endpoints a data plane holds, in parts. They tell a new leader the current scale, and which workers exist that have not reported yet. */

@@ -201,6 +201,7 @@ export class Reporter {
     const hasRoom = withdrawing.length <= reportBounds.withdrawingWithCounts;
     const rows = hasRoom ? this.#options.meter.take(clock.now()) : [];
     const nested = hasRoom ? this.#options.nestedCalls.list(clock.now(), reportBounds.nested) : [];
+    const results = hasRoom ? dispatcher.health.results.take(clock.now()) : [];
     const suspicions = this.#options.suspicions?.().slice(0, limits.suspicions) ?? [];
     const unreachable = suspicions.length === 0 ? [] : dispatcher.unreachable();
     return {
@@ -227,6 +228,7 @@ export class Reporter {
       counted: rows.length === 0 ? undefined : { rows },
       nested: nested.length === 0 ? undefined : { rows: nested },
       suspicions: suspicions.length === 0 ? undefined : { rows: suspicions },
+      results: results.length === 0 ? undefined : { rows: results },
     };
   }
 

@@ -586,6 +586,16 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Suspect peers in a report of a data plane, and silent ones in a beacon',
     'The oldest are left out.',
   ],
+  resultRows: [
+    INTERNAL,
+    'Sandboxes whose results are in one report of a data plane',
+    'The others wait for the next report.',
+  ],
+  resultsPerRow: [
+    INTERNAL,
+    'Results of requests at one sandbox in such a report',
+    'The oldest are left out.',
+  ],
   faultChars: [INTERNAL, 'Length of a text about such a failure', 'The text is truncated.'],
   processInfoChars: [
     INTERNAL,

@@ -68,7 +68,7 @@ it('a function whose sandboxes end as soon as they are ready is not started with
       }
   expect(ends).toBeLessThan(50);
   expect(stage.reason()).toMatch(
-    /its last \d sandboxes exited unexpectedly \(exited with code 1\); retrying in \d+ ms/,
+    /its last \d sandboxes exited unexpectedly \(exited with code 1\), the latest on w1; retrying in \d+ ms/,
   );
   stage.run(31_000);
   expect(readyOf(stage), 'and is there when it can').toBe(4);
@@ -109,7 +109,9 @@ it.each([2_500, 7_000])('one whose sandboxes live for %i ms is started with grow
   expect(pausesMs.slice(0, 4).map((pauseMs) => Math.floor(pauseMs / 500) * 500)).toEqual([
     0, 500, 1_000, 2_000,
   ]);
-  expect(reasons.at(-1)).toMatch(/its last \d sandboxes exited unexpectedly \(exit 1\); retrying in \d+ ms/);
+  expect(reasons.at(-1)).toMatch(
+    /its last \d sandboxes exited unexpectedly \(exit 1\), the latest on w1; retrying in \d+ ms/,
+  );
   const told = stage.events.filter(({ event }) => event === 'sandbox-gone').map(({ message }) => message);
   expect(told).toContainEqual(expect.stringMatching(/exit 1; retrying in 2000 ms/));
 });

@@ -291,6 +291,6 @@ describe('a host that joins', () => {
     stage.run(90_000);
     expect(stage.leader.sandboxes()).toEqual(before);
     expect(creates(stage)).toBe(4);
-    expect(problems(stage)[0]).toContain('a start has failed');
+    expect(problems(stage)[0]).toContain('it has failed on another host');
   });
 });

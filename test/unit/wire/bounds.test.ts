@@ -242,6 +242,13 @@ describe('a report', () => {
             dispatch: most,
           },
         })),
+        results: {
+          rows: sandboxes(counted === 0 ? 0 : limits.resultRows).map((sandbox) => ({
+            sandbox,
+            results: Array.from({ length: limits.resultsPerRow }, () => 'failed' as const),
+            failedAgoMs: 1e9,
+          })),
+        },
         nested: {
           rows: Array.from({ length: counted === 0 ? 0 : reportBounds.nested }, () => ({
             caller: functionName('f'.repeat(63)),

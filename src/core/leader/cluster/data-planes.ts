@@ -12,6 +12,7 @@ import { acceptClaims, bypassOwners, dropOwner } from '../sandboxes/ownership.ts
 import { noteRefused } from '../sandboxes/refusals.ts';
 import { advanceWithdrawals, withdraw } from '../sandboxes/withdrawal.ts';
 import { watchScale } from '../scaling/agenda.ts';
+import { onResults } from '../scaling/comparisons.ts';
 import { observe, observeLater } from '../scaling/load.ts';
 import type { LeaderState } from '../state.ts';
 import { checkTerm } from '../used-terms.ts';
@@ -156,6 +157,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   if (node.lastServed.size > 0) forgetServed(s, node);
   countTimes(s, report.times);
   countRequests(s, report.counted?.rows ?? []);
+  if (report.results !== undefined) onResults(s, report.results.rows);
   for (const [at, sandbox] of report.refused.entries()) {
     const placed = servingSandbox(s, sandbox);
     if (placed === undefined) continue;

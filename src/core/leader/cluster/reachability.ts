@@ -4,7 +4,7 @@
  *   RE1  a worker that at least half of the data planes cannot reach gets no starts, unless that holds for all available workers;
  *   RE2  one that fewer cannot reach, or whose disk has failed, gets starts only if no other has room.
  */
-import type { DataPlaneId } from '../../../lib/ids.ts';
+import type { DataPlaneId, WorkerId } from '../../../lib/ids.ts';
 import type { ConnectionCheck } from '../../model/condition.ts';
 import type { WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
@@ -51,7 +51,10 @@ export function takeChecks(s: LeaderState): ConnectionCheck[] {
     edit(of).checkedAddress = check.address;
     edit(of).checkedMs = s.nowMs;
   }
-  return taken.map(({ check }) => check);
+  return taken.map(({ check }) => {
+    const worker = check.kind === 'worker' ? s.cluster.workers.get(check.id as WorkerId) : undefined;
+    return worker === undefined ? check : { host: worker.host, zone: worker.zone, ...check };
+  });
 }
 
 /** A new data plane learns from the checks where it can probe its peers. */

@@ -13,6 +13,8 @@ export class ClusterTables {
   readonly roster: Readable<WorkerNode[], never> & readonly WorkerNode[] = [];
   /** Workers that get starts only if no other has room (RE2). */
   readonly impaired: ReadonlySet<WorkerNode> = new Set();
+  /** Workers whose host was lost lately, with the time of their return (returns.ts). */
+  readonly returned: ReadonlyMap<WorkerNode, number> = new Map();
   readonly claims: Readable<Claims<WorkerNode>, 'of'> = new Claims<WorkerNode>();
   /** Workers that are yet to be asked for their inventories, and those of them that come first (inventories.ts). */
   readonly wantedInventories: ReadonlySet<WorkerNode> = new Set();

@@ -17,6 +17,7 @@ import { checkTerm } from '../used-terms.ts';
 import { noteDraining } from './drains.ts';
 import { edit } from './edit.ts';
 import { noteInventory, wantInventory } from './inventories.ts';
+import { noteReturn } from './returns.ts';
 import { refusedEvent, updateClaims, workerNode } from './roster.ts';
 import { answerDraining, answerStopping } from './stopping.ts';
 import { SMALL_FLEET } from './worker-liveness.ts';
@@ -36,6 +37,7 @@ export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerRepor
   if (result.restarted || incarnationBefore === NO_INCARNATION) openSession(s, node);
   const isNew = !node.heard || node.state === 'dead';
   noteDomains(s, node, result.restarted);
+  noteReturn(s, node);
   heard(s, node, isNew);
   updateClaims(s, node);
   if (node.view.isKnown) edit(s.cluster).isAnyKnown = true;

@@ -7,7 +7,7 @@ import type { RolloutTables } from './tables.ts';
 export function edit(owned: RolloutTables): Editable<RolloutTables>;
 export function edit(owned: LeaderState): Editable<LeaderState, 'revisions'>;
 export function edit(owned: RevisionNode): Editable<RevisionNode, 'record' | 'rollout'>;
-export function edit(owned: Trial): Editable<Trial, 'deadlineMs' | 'failure' | 'done'>;
+export function edit(owned: Trial): Editable<Trial, 'deadlineMs' | 'failure' | 'failedOn' | 'done'>;
 export function edit(owned: CanaryWatch): Editable<CanaryWatch, 'nextMs'>;
 export function edit(owned: object): unknown {
   return owned;

@@ -16,7 +16,8 @@ import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import type { RevisionNode } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import { decideNextTick, dropDecisions, wake, watchScale } from '../scaling/agenda.ts';
-import { endBackoff, stopAvoiding } from '../scaling/failures.ts';
+import { adoptHostRecord, forgetHostRecord } from '../scaling/avoidance.ts';
+import { endBackoff } from '../scaling/failures.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import { evaluate } from '../scaling/scaling.ts';
 import type { LeaderState } from '../state.ts';
@@ -33,6 +34,7 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
     if (!record.revisions.some((revision) => revision.id === id))
       deleteRevision(s, s.revisions.get(id), 'its revision is no longer retained');
   edit(s).revisions.put(record);
+  adoptHostRecord(s, record);
   for (const node of s.revisions.touchedOf(record)) {
     const hadTraffic = node.percent > 0;
     edit(node).record = record;
@@ -136,7 +138,6 @@ function keepMinimum(s: LeaderState, node: RevisionNode): void {
 /** RO1. */
 function takeOver(s: LeaderState, node: RevisionNode, scale: number): void {
   endBackoff(node);
-  stopAvoiding(node);
   node.watchAnew(s.nowMs);
   const floor = reachable(node, Math.max(scale, node.rolloutFloor));
   const isHeldBack = scale > 0 && ![...node.placed].some(({ id }) => s.writer.has(id));
@@ -188,6 +189,7 @@ export function deleteFunction(s: LeaderState, uid: FunctionUid, token: string |
   s.functionEvent('deleted', record.name, `at generation ${record.generation}`, token);
   for (const { id } of record.revisions) deleteRevision(s, s.revisions.get(id), 'its function was deleted');
   edit(s).revisions.deleteFunction(uid);
+  forgetHostRecord(s, record.name);
   edit(s.rollouts).open.delete(uid);
 }
 

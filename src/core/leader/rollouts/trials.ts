@@ -1,23 +1,26 @@
 /**
  * A new specification is started once before it is proposed; the trial becomes the first sandbox of its revision. A trial that fails is
- * repeated once on another worker: the fault may be the first worker's.
+ * repeated once on another worker: the fault may be the first worker's. One that times out is repeated only on another host.
  */
 import type { SandboxId } from '../../../lib/ids.ts';
 import { canonicalSpec } from '../../metadata/canonical.ts';
 import { bootMsOf, QUEUED, type SandboxStatus } from '../../model/sandbox.ts';
-import { couldFit } from '../../placement/filter.ts';
+import { couldFit, fits } from '../../placement/filter.ts';
 import { quotaLack } from '../capacity/quotas.ts';
 import { fitRequestOf, type Placed, type RevisionNode, type Trial, type TrialPlan } from '../nodes.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { assignRevision, transition } from '../sandboxes/lifecycle.ts';
 import { ensureOwner, ownerOfNew } from '../sandboxes/ownership.ts';
 import { decideNextTick, watchScale } from '../scaling/agenda.ts';
+import { noteFailure, noteStarted, provenHosts, troublesFor } from '../scaling/avoidance.ts';
+import type { Work } from '../scaling/host-record.ts';
 import { place } from '../scaling/placing.ts';
 import type { LeaderState } from '../state.ts';
+import { placeOf } from '../views/avoided.ts';
 import { lackText } from '../views/reason.ts';
 import { edit } from './edit.ts';
 
-/** @param first the failed trial that this one repeats, within the same deadline */
+/** @param first the failed trial that this one repeats */
 export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Trial): void {
   const fail = (message: string, isPermanent = false): void =>
     s.effect({
@@ -29,9 +32,11 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
   const lack = quotaLack(s, s.quotasOf(name), spec.sandbox.resources, true);
   if (lack !== undefined)
     return first?.failure === undefined ? fail(lackText(lack, 'a trial')) : tellFailure(s, first);
+  const record = s.revisions.function(uid);
   const worker = place(s, spec, s.placer.newTurn(), {
-    avoided: first && new Set([first.placed.worker]),
-    record: s.revisions.function(uid),
+    troubles: troublesFor(s, name, spec),
+    proven: provenHosts(s, record, number),
+    record,
   });
   // The first failure is more useful than "no other worker has room".
   if (first?.failure !== undefined && (typeof worker === 'string' || worker === first.placed.worker))
@@ -51,7 +56,7 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
   if (placed === undefined && first?.failure !== undefined) return tellFailure(s, first);
   if (placed === undefined) return fail('the worker has too many pending commands');
   const sandbox = placed.id;
-  const deadlineMs = first?.deadlineMs ?? s.nowMs + timeoutOf(s, plan);
+  const deadlineMs = s.nowMs + timeoutOf(s, plan);
   const isSecond = first !== undefined;
   const failure = first?.failure;
   edit(s.rollouts).trials.set(sandbox, {
@@ -62,6 +67,7 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
     placed,
     isSecond,
     failure,
+    failedOn: first?.failedOn ?? [],
     done: false,
   });
   s.sandboxEvent('placed', placed, `trial on ${worker.id}`);
@@ -102,6 +108,7 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
   if (trial.done) return;
   edit(trial).done = true;
   if (isReady) {
+    noteStarted(s, trial.plan.name, { worker: trial.placed.worker, work: 'starts', spec: trial.plan.spec });
     const bootMs = bootMsOf(status.startStages);
     const { notCloned, isClonable } = status;
     const result = {
@@ -115,22 +122,36 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
     return s.effect({ kind: 'trial', trial: trial.trial, result });
   }
   edit(trial).failure = status ?? trial.failure;
-  // A trial that took most of its time to fail is not repeated: the second would time out, and hide the reason.
-  const hasTime = s.nowMs < trial.deadlineMs - timeoutOf(s, trial.plan) + s.options.trialTimeoutMs / 2;
-  if (!trial.isSecond && (status === undefined || hasTime))
+  noteTrialFailure(s, trial, status === undefined ? 'contact' : 'starts', status?.reason ?? '');
+  const wasQuick = s.nowMs < trial.deadlineMs - timeoutOf(s, trial.plan) + s.options.trialTimeoutMs / 2;
+  if (!trial.isSecond && (status === undefined || wasQuick || hasOtherHost(s, trial)))
     edit(s.rollouts).failedTrials = [...s.rollouts.failedTrials, trial];
   else tellFailure(s, trial);
 }
 
-function tellTimeout(s: LeaderState, { trial, plan }: Trial): void {
-  const message = `did not become ready in ${timeoutOf(s, plan)} ms; if it needs longer, raise the function’s startTimeoutMs (--start-timeout)`;
-  s.effect({ kind: 'trial', trial, result: { ok: false, reason: 'timeout', message, log: '' } });
+function noteTrialFailure(s: LeaderState, trial: Trial, work: Work, reason: string): void {
+  const { worker } = trial.placed;
+  noteFailure(s, trial.plan, { worker, work, spec: trial.plan.spec, reason });
+  edit(trial).failedOn = [...trial.failedOn, worker];
 }
 
-function tellFailure(s: LeaderState, { trial, failure }: Trial): void {
-  const message = failure?.reason ?? 'the worker that ran the trial is gone';
-  const result = { ok: false, reason: 'failed', message, log: failure?.log ?? '' } as const;
-  s.effect({ kind: 'trial', trial, result });
+function hasOtherHost(s: LeaderState, { plan, placed }: Trial): boolean {
+  const request = fitRequestOf(plan.spec);
+  return s.cluster.roster.some((worker) => worker.host !== placed.worker.host && fits(worker, request));
+}
+
+const placesOf = ({ failedOn }: Trial): string[] => [...new Set(failedOn)].map(placeOf);
+
+function tellTimeout(s: LeaderState, trial: Trial): void {
+  const message = `did not become ready in ${timeoutOf(s, trial.plan)} ms; if it needs longer, raise the function’s startTimeoutMs (--start-timeout)`;
+  const result = { ok: false, reason: 'timeout', message, log: '', hosts: placesOf(trial) } as const;
+  s.effect({ kind: 'trial', trial: trial.trial, result });
+}
+
+function tellFailure(s: LeaderState, trial: Trial): void {
+  const { reason: message = 'the worker that ran the trial is gone', log = '' } = trial.failure ?? {};
+  const result = { ok: false, reason: 'failed', message, log, hosts: placesOf(trial) } as const;
+  s.effect({ kind: 'trial', trial: trial.trial, result });
 }
 
 /** The deployment is applied: its trial becomes the revision's first sandbox, unless another change of the function came first. */
@@ -173,7 +194,7 @@ export function dropTrial(s: LeaderState, sandbox: SandboxId): void {
 export function moveTrial(s: LeaderState, trial: Trial, why: string): void {
   s.sandboxEvent('withdrawn', trial.placed, why);
   dropTrial(s, trial.sandbox);
-  edit(trial).deadlineMs = s.nowMs + timeoutOf(s, trial.plan);
+  noteTrialFailure(s, trial, 'contact', why);
   startTrial(s, trial.trial, trial.plan, trial);
 }
 
@@ -188,7 +209,10 @@ export function expireTrials(s: LeaderState): void {
   for (const trial of s.rollouts.trials.values()) {
     if (trial.done || s.nowMs < trial.deadlineMs) continue;
     edit(trial).done = true;
-    if (trial.failure === undefined) tellTimeout(s, trial);
+    noteTrialFailure(s, trial, 'starts', 'it did not become ready');
+    const hasRoom = quotaLack(s, s.quotasOf(trial.plan.name), trial.placed.resources, true) === undefined;
+    if (!trial.isSecond && hasRoom && hasOtherHost(s, trial)) startTrial(s, trial.trial, trial.plan, trial);
+    else if (trial.failure === undefined) tellTimeout(s, trial);
     else tellFailure(s, trial);
     dropTrial(s, trial.sandbox);
   }

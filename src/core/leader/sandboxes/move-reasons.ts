@@ -7,7 +7,15 @@ import type { MoveReason } from './tables.ts';
 type Kind = MoveReason['kind'];
 
 /** A sandbox has one reason. A later kind replaces an earlier one. */
-const PRECEDENCE: readonly Kind[] = ['crowded', 'drain', 'refusing', 'outdated'];
+const PRECEDENCE: readonly Kind[] = [
+  'retry',
+  'compared',
+  'crowded',
+  'avoided',
+  'drain',
+  'refusing',
+  'outdated',
+];
 
 export const movesFor = (s: LeaderState, placed: Placed, kind: Kind): boolean =>
   s.sandboxes.moving.get(placed)?.kind === kind;

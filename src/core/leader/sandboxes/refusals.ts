@@ -8,7 +8,7 @@ import { compareFence } from '../../model/fence.ts';
 import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import { decideNextTick } from '../scaling/agenda.ts';
-import { avoid } from '../scaling/failures.ts';
+import { hostRecordOf, noteFailure } from '../scaling/avoidance.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { setMoveReason } from './move-reasons.ts';
@@ -20,6 +20,8 @@ const ROUND_MS = 1_000;
 /** If replacements are refused too, the data plane itself may be cut off: pauses keep it from causing endless starts. */
 const FIRST_PAUSE_MS = 10_000;
 const MOST_PAUSE_MS = 600_000;
+/** Requests that fail on several hosts probably wait for a dependency, and a replacement would hang too. */
+const SHARED_FAULT_FACTOR = 4;
 
 /** The inventory has it: it is published again, so that data planes try it again. */
 export function confirm(s: LeaderState, placed: Placed): void {
@@ -42,20 +44,23 @@ export function noteRefused(
   if (s.nowMs - confirmed.atMs > CONFIRMED_MS) return;
   // Its report may be older than the confirmation.
   if (compareFence(dataPlane.fence, s.options.fence) !== 0 || dataPlane.endpointSeq < confirmed.seq) return;
-  if (!isDue(node, placed, s.nowMs)) return;
-  avoid(s, node, placed.worker);
+  if (!isDue(s, node, placed)) return;
+  noteFailure(s, node.record, { worker: placed.worker, work: 'contact', spec: node.spec, reason: '' });
   setMoveReason(s, placed, { kind: 'refusing', reporters: new Set([dataPlane.id]), isFailing });
   decideNextTick(s, placed.revision);
 }
 
 /** Rounds of replacement have growing pauses, which start anew after a long time without one. */
-function isDue(node: RevisionNode, { readySinceMs }: Placed, nowMs: number): boolean {
+function isDue(s: LeaderState, node: RevisionNode, { readySinceMs }: Placed): boolean {
+  const { nowMs } = s;
   const sinceMs = nowMs - node.refusedMs;
   // A replacement that is refused waits for the next round.
   if (sinceMs < ROUND_MS) return (readySinceMs ?? nowMs) <= node.refusedMs;
   if (sinceMs < node.refusalPauseMs) return false;
   const isFirst = sinceMs > 2 * node.refusalPauseMs;
-  edit(node).refusalPauseMs = isFirst ? FIRST_PAUSE_MS : Math.min(MOST_PAUSE_MS, 2 * node.refusalPauseMs);
+  const pauseMs = isFirst ? FIRST_PAUSE_MS : 2 * node.refusalPauseMs;
+  const factor = hostRecordOf(s, node.name).suspectHosts('requests') > 1 ? SHARED_FAULT_FACTOR : 1;
+  edit(node).refusalPauseMs = Math.min(MOST_PAUSE_MS, factor * pauseMs);
   edit(node).refusedMs = nowMs;
   return true;
 }

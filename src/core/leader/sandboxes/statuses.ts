@@ -18,6 +18,7 @@ import type { LeaderState } from '../state.ts';
 import { superviseSoon } from '../tasks/agenda.ts';
 import { processExited } from '../tasks/processes.ts';
 import { forgetTask } from '../tasks/tasks.ts';
+import { placeOf } from '../views/avoided.ts';
 import { edit } from './edit.ts';
 import { addServer, addTask, followStatus, removeSandbox } from './lifecycle.ts';
 import { isOutdated, noteSecrets, withdrawWithheld } from './outdated.ts';
@@ -129,7 +130,8 @@ function gone(s: LeaderState, placed: Sandbox, status: SandboxStatus | undefined
   if (placed.state === 'pending' || placed.state === 'starting') {
     const log = status?.log === undefined || status.log === '' ? '' : `: ${status.log}`;
     startFailed(s, placed, `${reason}${log}`);
-    if (node !== undefined) s.sandboxEvent('start-failed', placed, `${withNextTry(s, node, reason)}${log}`);
+    const message = `on ${placeOf(placed.worker)}: ${withNextTry(s, node, reason)}${log}`;
+    if (node !== undefined) s.sandboxEvent('start-failed', placed, message);
   } else if (placed.state === 'ready' || placed.state === 'unconfirmed') {
     endedByItself(s, placed, reason);
     s.sandboxEvent('sandbox-gone', placed, withNextTry(s, node, reason));

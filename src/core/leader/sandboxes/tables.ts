@@ -4,6 +4,16 @@ import type { Readable } from '../editing.ts';
 import type { Placed, Sandbox } from '../nodes.ts';
 import { PausedIndex } from './paused-index.ts';
 
+/** A move whose replacement has started on a chosen worker. */
+export interface PairedMove {
+  /**
+   * `crowded`: its siblings are on the same host or in the same zone (scaling/rebalancing.ts). The others are from scaling/comparisons.ts.
+   * `compared`: its requests fail. `avoided`: they succeed elsewhere. `retry`: it works, and the replacement tries an avoided host.
+   */
+  readonly kind: 'crowded' | 'compared' | 'avoided' | 'retry';
+  readonly replacement: Placed;
+}
+
 export type MoveReason =
   /** Its worker is being drained. */
   | { readonly kind: 'drain' }
@@ -11,8 +21,7 @@ export type MoveReason =
   | { readonly kind: 'outdated' }
   /** Data planes cannot use it (refusals.ts). `isFailing`: it responds, but with errors. */
   | { readonly kind: 'refusing'; readonly reporters: ReadonlySet<DataPlaneId>; readonly isFailing: boolean }
-  /** Its siblings are on the same host or in the same zone (scaling/rebalancing.ts). */
-  | { readonly kind: 'crowded'; readonly replacement: Placed };
+  | PairedMove;
 
 export class SandboxTables {
   readonly placed: ReadonlyMap<SandboxId, Sandbox> = new Map();

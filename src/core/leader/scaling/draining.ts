@@ -15,9 +15,17 @@ import { whyOutdated } from '../sandboxes/outdated.ts';
 import { isForeign } from '../sandboxes/ownership.ts';
 import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
+import { placeOf } from '../views/avoided.ts';
 import { edit } from './edit.ts';
 
 const NONE: readonly Placed[] = [];
+
+export const isAtMax = ({ desired, spec: { scaling } }: RevisionNode): boolean =>
+  scaling.max > 0 && desired >= scaling.max;
+
+/** HQ1 to HQ3: it serves beside its replacement until there is a verdict. */
+const awaitsVerdict = (s: LeaderState, node: RevisionNode, placed: Placed): boolean =>
+  !isAtMax(node) && (movesFor(s, placed, 'compared') || movesFor(s, placed, 'retry'));
 
 /** MV2: a move to a chosen worker ends with its replacement. Another one might start on the host that the sandbox is to leave. */
 export function cancelFailedMoves(s: LeaderState, node: RevisionNode): void {
@@ -91,14 +99,15 @@ export function release(s: LeaderState, node: RevisionNode, leaving: readonly Pl
   let readyElsewhere = 0;
   for (const placed of node.placed)
     if (placed.state === 'ready' && !isToMove(s, placed)) if (!isForeign(s, node, placed)) readyElsewhere++;
-  const superfluous = leaving.length - Math.max(0, node.desired - readyElsewhere);
+  const due = leaving.filter((placed) => !awaitsVerdict(s, node, placed));
+  const superfluous = due.length - Math.max(0, node.desired - readyElsewhere);
   if (superfluous <= 0) return;
-  const inOrder = [...leaving.filter(isStarting), ...leaving.filter((placed) => !isStarting(placed))];
+  const inOrder = [...due.filter(isStarting), ...due.filter((placed) => !isStarting(placed))];
   for (const placed of inOrder.slice(0, superfluous))
     withdraw(s, placed, node.spec.routing.timeoutMs, whyMoved(s, placed));
 }
 
-function whyMoved(s: LeaderState, placed: Placed): string {
+export function whyMoved(s: LeaderState, placed: Placed): string {
   const reason = s.sandboxes.moving.get(placed);
   assert(reason !== undefined, 'a sandbox that moves has a reason');
   switch (reason.kind) {
@@ -106,6 +115,10 @@ function whyMoved(s: LeaderState, placed: Placed): string {
       return whyOutdated(s, placed);
     case 'drain':
       return `worker ${placed.worker.id} is draining`;
+    case 'compared':
+    case 'avoided':
+      return `its requests fail on ${placeOf(placed.worker)}`;
+    case 'retry':
     case 'crowded':
       return 'its replacement runs on another host';
     case 'refusing':

@@ -1,16 +1,16 @@
-/** Sandboxes that do not start, or end by themselves soon after: the pauses before the next try (SC2), and the workers to avoid. */
+/** Sandboxes that do not start, or end by themselves soon after: the pauses before the next try (SC2). */
 import { TIMEOUT_STATUS } from '../../../lib/formats.ts';
 import { limits } from '../../../lib/limits.ts';
 import { shortened } from '../../../lib/text.ts';
-import type { Placed, RevisionNode, WorkerNode } from '../nodes.ts';
+import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
+import { placeOf } from '../views/avoided.ts';
+import { noteFailure } from './avoidance.ts';
 import { edit } from './edit.ts';
 
 const FIRST_BACKOFF_MS = 250;
 /** After this time without a pause, a failure counts as the first again. */
 const FORGOTTEN_MS = 30_000;
-/** For this long, other workers are preferred to one where a start failed or a sandbox refused connections. */
-const AVOIDED_MS = 60_000;
 /** A sandbox that ends sooner than this after it was ready counts as a failed start. */
 const STILLBORN_MS = 2_000;
 /** One that ends by itself sooner than this is replaced at once; if the next ones do so too, with growing pauses. */
@@ -19,24 +19,9 @@ const PROVEN_MS = 8_000;
 const SHORTEST_TIMEOUT_MS = 500;
 const LINE_CHARACTERS = 200;
 
-export function avoid(s: LeaderState, node: RevisionNode, worker: WorkerNode): void {
-  edit(node).avoided.set(worker, s.nowMs + AVOIDED_MS);
-}
-
-export function stopAvoiding(node: RevisionNode): void {
-  edit(node).avoided.clear();
-}
-
 export function endBackoff(node: RevisionNode): void {
   edit(node).startFailures = 0;
   edit(node).backoffUntilMs = 0;
-}
-
-/** Undefined: no start has failed lately. */
-export function avoidedBy(s: LeaderState, node: RevisionNode): RevisionNode['avoided'] | undefined {
-  const { avoided } = edit(node);
-  for (const [worker, untilMs] of avoided) if (s.nowMs >= untilMs) avoided.delete(worker);
-  return avoided.size === 0 ? undefined : avoided;
 }
 
 const livedMs = (s: LeaderState, { readySinceMs }: Placed): number => s.nowMs - (readySinceMs ?? s.nowMs);
@@ -72,7 +57,9 @@ function fail(
   reason: string,
   firstPauseMs: number,
 ): void {
-  avoid(s, node, placed.worker);
+  const { worker } = placed;
+  noteFailure(s, node.record, { worker, work: 'starts', spec: node.spec, reason, provenMs: PROVEN_MS });
+  edit(node).startFailedOn = placeOf(worker);
   edit(node).startFailure = reason;
   edit(node).wasReady = placed.readySinceMs !== undefined;
   if (s.nowMs < node.backoffUntilMs) return;
@@ -84,13 +71,14 @@ function fail(
   edit(node).backoffUntilMs = s.nowMs + Math.min(limits.startBackoffMs, pauseMs);
 }
 
-export function describeFailures({ startFailures: count, startFailure, wasReady }: RevisionNode): string {
+export function describeFailures(node: RevisionNode): string {
+  const { startFailures: count, startFailure, startFailedOn, wasReady } = node;
   const line = shortened(startFailure.split('\n', 1)[0] ?? '', LINE_CHARACTERS);
-  if (wasReady)
-    return count <= 1
-      ? `its last sandbox exited unexpectedly (${line})`
-      : `its last ${count} sandboxes exited unexpectedly (${line})`;
-  return `${count <= 1 ? 'its last start' : `its last ${count} starts`} failed (${line})`;
+  const one = wasReady ? 'sandbox exited unexpectedly' : 'start failed';
+  const many = wasReady ? 'sandboxes exited unexpectedly' : 'starts failed';
+  return count <= 1
+    ? `its last ${one} (${line}) on ${startFailedOn}`
+    : `its last ${count} ${many} (${line}), the latest on ${startFailedOn}`;
 }
 
 export function withNextTry(s: LeaderState, node: RevisionNode | undefined, reason: string): string {

@@ -1,18 +1,23 @@
 /** Chooses the worker for a sandbox, a trial or a task. core/placement has the strategies. */
 import { isSlowToFetch, type FunctionRecord, type FunctionSpec } from '../../model/function.ts';
-import { explainNoRoom, type Candidate, type FitRequest } from '../../placement/filter.ts';
+import { explainNoRoom, type FitRequest } from '../../placement/filter.ts';
 import type { PlacementRequest, Turn } from '../../placement/placement.ts';
 import type { Spread } from '../../placement/spread.ts';
 import { holdersOfParts } from '../cluster/code-copies.ts';
 import { fitRequestOf, isStarting, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import { clonersOf, workerToResume } from '../sandboxes/pausing.ts';
 import type { LeaderState } from '../state.ts';
-import { avoidedBy } from './failures.ts';
+import { avoidedBy, doubtsOf, provenHosts, troublesFor, type Doubt } from './avoidance.ts';
+import type { Trouble } from './host-record.ts';
 import { isSpread, spreadOf, stays } from './spreading.ts';
 
 interface Preferences {
   /** Workers to use only if no other has room. */
   readonly avoided?: FitRequest['avoided'];
+  /** The function's failures. Their workers are used only if no other has room, but before `avoided`. */
+  readonly troubles: readonly Trouble[];
+  /** The hosts where the function works. They are preferred unless that costs spread. */
+  readonly proven?: ReadonlySet<string> | undefined;
   /** The workers that hold a template of the revision. */
   readonly cloners?: readonly WorkerNode[];
   /** The lowest that the worker must have, whatever the specification needs. */
@@ -29,7 +34,7 @@ export function place(
   s: LeaderState,
   spec: FunctionSpec,
   turn: Turn,
-  { avoided, cloners = [], version = 0, spread, first, record }: Preferences,
+  { avoided, troubles, proven, cloners = [], version = 0, spread, first, record }: Preferences,
 ): WorkerNode | string {
   const { placement } = spec.scaling;
   const strategy = placement === 'default' ? s.options.placement : placement;
@@ -43,14 +48,24 @@ export function place(
   };
   const complete = cloners.length > 0 ? cloners : s.cluster.holders.of(spec.sandbox.artifact);
   const holders = complete.length > 0 ? complete : holdersOfParts(s, record, spec.sandbox);
-  const place = (wanted: PlacementRequest): WorkerNode | undefined =>
-    (first && s.placer.place(first, wanted, turn, holders)) ??
-    s.placer.place(s.cluster.roster, wanted, turn, holders);
-  const impaired: ReadonlySet<Candidate> = s.cluster.impaired;
-  const isDoubtful = (worker: Candidate): boolean => impaired.has(worker) || avoided?.has(worker) === true;
-  const sound = impaired.size === 0 ? undefined : place({ avoided: { has: isDoubtful }, ...request });
-  const elsewhere = sound ?? (avoided && place({ avoided, ...request }));
-  return elsewhere ?? place(request) ?? explainNoRoom([...s.cluster.workers.values()], request);
+  const without = (doubts: readonly Doubt[]): WorkerNode | undefined => {
+    const has: Doubt = (worker) => doubts.some((doubt) => doubt(worker));
+    const wanted = doubts.length === 0 ? request : { avoided: { has }, ...request };
+    return (
+      (first && s.placer.place(first, wanted, turn, holders)) ??
+      s.placer.place(s.cluster.roster, wanted, turn, holders)
+    );
+  };
+  const doubts = doubtsOf(s, troubles, proven);
+  if (avoided !== undefined) doubts.push((worker) => avoided.has(worker));
+  let best = without(doubts);
+  while (best === undefined && doubts.shift() !== undefined) best = without(doubts);
+  if (best === undefined) return explainNoRoom([...s.cluster.workers.values()], request);
+  if (proven === undefined || proven.has(best.host) || !isSpread(s, spec)) return best;
+  const known = without([...doubts, ({ host = '' }) => !proven.has(host)]);
+  return known !== undefined && (spread?.crowding(known) ?? 0) <= (spread?.crowding(best) ?? 0)
+    ? known
+    : best;
 }
 
 /** The worker for a revision's next sandbox. A waiting request comes before the spread: it gets a paused sandbox, or a worker with the code. */
@@ -61,7 +76,8 @@ export function placeNext(s: LeaderState, node: RevisionNode): WorkerNode | stri
   if (resuming !== undefined && (spread?.isShared(resuming) !== true || isAwaited(s, node))) return resuming;
   const first = holdersToPrefer(s, node);
   const booting = place(s, node.spec, node.turn, {
-    avoided,
+    troubles: troublesFor(s, node.name, node.spec),
+    proven: node.rolloutFloor > 0 ? provenHosts(s, node.record, node.revision.number) : undefined,
     spread,
     first,
     cloners: clonersOf(s, node),

@@ -14,9 +14,9 @@ import { setMoveReason } from '../sandboxes/move-reasons.ts';
 import { isOrphaned } from '../sandboxes/ownership.ts';
 import type { LeaderState } from '../state.ts';
 import { watchScale } from './agenda.ts';
+import { avoidedBy } from './avoidance.ts';
 import { movesLeft } from './draining.ts';
 import { edit } from './edit.ts';
-import { avoidedBy } from './failures.ts';
 import { start } from './scaling.ts';
 import { isSpread, spreadOf, stays } from './spreading.ts';
 

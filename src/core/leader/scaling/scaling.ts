@@ -308,7 +308,7 @@ function commandStart(
   return placed;
 }
 
-/** Sandboxes that have not started go first, then those in the most crowded failure domain, then spares, then those on the fullest worker. */
+/** Sandboxes that have not started go first, then those in the most crowded failure domain, then those on a returned host, then spares, then those on the fullest worker. */
 function shrink(s: LeaderState, node: RevisionNode, surplus: number): void {
   assert(s.closed, 'SC1: nothing is scaled down before reconciliation closes');
   const candidates = [...node.placed].filter(
@@ -316,6 +316,9 @@ function shrink(s: LeaderState, node: RevisionNode, surplus: number): void {
   );
   candidates.sort((a, b) => b.worker.allocated.sandboxes - a.worker.allocated.sandboxes).reverse();
   candidates.sort((a, b) => Number(s.scaling.spares.has(a)) - Number(s.scaling.spares.has(b)));
+  candidates.sort(
+    (a, b) => Number(s.cluster.returned.has(a.worker)) - Number(s.cluster.returned.has(b.worker)),
+  );
   const startedFirst = (a: Placed, b: Placed): number => Number(isStarting(a)) - Number(isStarting(b));
   const inOrder = inOrderOfKeeping(s, node.spec, candidates.sort(startedFirst)).sort(startedFirst).reverse();
   const why = whyOf(s, node);

@@ -21,7 +21,7 @@ import { isGivingRoom } from '../rollouts/handover.ts';
 import { asOwner, foreign, isOwnedBy } from '../sandboxes/ownership.ts';
 import { isToMove } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
-import { avoidedBy } from './failures.ts';
+import { troublesFor } from './avoidance.ts';
 import { place } from './placing.ts';
 import { scaleOf } from './scale.ts';
 
@@ -45,10 +45,11 @@ export function nextSpare(s: LeaderState, node: RevisionNode): Spare | undefined
     return undefined;
   for (const dataPlane of s.liveDataPlanes()) {
     if (!needsSpare(s, node, dataPlane) || !mayGrow(s, node)) continue;
-    const avoided = new Set<Candidate>([...suspectsOf(s, dataPlane), ...(avoidedBy(s, node)?.keys() ?? [])]);
+    const avoided = new Set<Candidate>(suspectsOf(s, dataPlane));
+    const troubles = troublesFor(s, node.name, node.spec);
     const { sandbox } = node.spec;
     const first = isSlowToFetch(sandbox) ? s.cluster.holders.of(sandbox.artifact) : undefined;
-    const worker = place(s, node.spec, node.turn, { avoided, first });
+    const worker = place(s, node.spec, node.turn, { avoided, troubles, first });
     if (typeof worker !== 'string' && !suspectsWorker(dataPlane, worker))
       return { worker, owner: node.isLimited ? asOwner(dataPlane) : undefined };
   }

@@ -12,7 +12,7 @@ import { moveTrial } from '../rollouts/trials.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { decideNextTick } from './agenda.ts';
-import { avoid, avoidedBy } from './failures.ts';
+import { avoidedBy, noteFailure } from './avoidance.ts';
 
 /** SS2. A worker needs up to six seconds to report its disk. */
 const YOUNG_MS = 8_000;
@@ -40,7 +40,7 @@ function moveStart(s: LeaderState, placed: Sandbox): void {
   if (!isYoung && !reports(placed.worker, 'disk-failed')) return;
   const node = s.revisions.get(placed.revision);
   if (node === undefined || !hasSoundWorker(s, node.spec, avoidedBy(s, node))) return;
-  avoid(s, node, placed.worker);
+  noteFailure(s, node.record, { worker: placed.worker, work: 'contact', spec: node.spec, reason: why });
   withdraw(s, placed, 0, why);
   decideNextTick(s, node.id);
 }

@@ -1,9 +1,10 @@
 /** The revisions that wait for a decision, and the budgets for starts. */
-import type { RevisionId } from '../../../lib/ids.ts';
+import type { FunctionName, FunctionUid, RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import type { Readable } from '../editing.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import { DueRevisions } from './due-revisions.ts';
+import type { HostRecord } from './host-record.ts';
 
 export class ScalingTables {
   /** Revisions whose scale may change without a new event: decided every decideEveryMs, unless they sleep (sleep.ts). */
@@ -26,6 +27,13 @@ export class ScalingTables {
   /** Revisions that had a minimum of two or more at a decision, in the order in which rebalancing.ts checks them. */
   readonly redundant: ReadonlySet<RevisionNode> = new Set();
   readonly nextRebalanceMs: number = 0;
+  /** Of the functions that have had a request or a failure in this term (avoidance.ts). */
+  readonly hostRecords: ReadonlyMap<FunctionName, HostRecord> = new Map();
+  /** Those that may have a suspect or avoided worker, in the order of their next review. */
+  readonly troubled: ReadonlyMap<FunctionName, FunctionUid> = new Map();
+  /** The ids of the hosts that several functions avoid, as of the last review. */
+  readonly blamed: ReadonlySet<string> = new Set();
+  readonly nextReviewMs: number = 0;
   /** Sandboxes that were started as spares (XS3). */
   readonly spares: ReadonlySet<Placed> = new Set();
 }

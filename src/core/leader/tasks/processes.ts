@@ -8,7 +8,8 @@
  *   BP4  an instance on a drained worker is stopped only if another worker has room;
  *   BP5  early exits are restarted with a growing pause, on another worker if possible. Exits that come together count as one;
  *   BP6  a Procfile's line without a count is finished after an early exit with status 0. The leader commits that, so only a count or
- *        another command starts it again.
+ *        another command starts it again;
+ *   BP7  of too many instances, those on a worker that has just returned stop first: it may be lost again.
  */
 import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -17,6 +18,7 @@ import { mainRevision, type FunctionRecord, type ProcessSpec } from '../../model
 import type { SandboxStatus } from '../../model/sandbox.ts';
 import type { PlacedTask, RevisionNode } from '../nodes.ts';
 import { takeStart } from '../scaling/agenda.ts';
+import { hostRecordOf, noteFailure, noteRunning } from '../scaling/avoidance.ts';
 import { inOrderOfKeeping } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
 import type { ProcessRow } from '../types.ts';
@@ -163,7 +165,7 @@ const upMs = (s: LeaderState, { readySinceMs = s.nowMs }: PlacedTask): number =>
 
 function recordOf(node: TaskNode, name: string): ProcessRecord {
   const { processes } = edit(node);
-  const fresh = { failures: 0, backoffUntilMs: 0, reason: '', log: '', avoided: undefined, lack: '' };
+  const fresh = { failures: 0, backoffUntilMs: 0, reason: '', log: '', lack: '' };
   const record = processes.get(name) ?? fresh;
   processes.set(name, record);
   return record;
@@ -177,12 +179,18 @@ function keep(s: LeaderState, node: TaskNode, plan: TaskPlan, count: number): bo
   const alive = all.filter(({ state }) => state !== 'draining');
   const isLeaving = (one: PlacedTask): boolean => one.worker.view.draining || !!whyOutdated(node, one, plan);
   const staying = alive.filter((one) => !isLeaving(one)).sort((a, b) => upMs(s, b) - upMs(s, a));
-  const inOrder = [staying, alive.filter(isLeaving)].flatMap((some) => inOrderOfKeeping(s, plan.spec, some));
+  const hasReturned = (one: PlacedTask): boolean => s.cluster.returned.has(one.worker);
+  const groups = [
+    staying.filter((one) => !hasReturned(one)),
+    staying.filter(hasReturned),
+    alive.filter(isLeaving),
+  ];
+  const inOrder = groups.flatMap((some) => inOrderOfKeeping(s, plan.spec, some));
   for (const surplus of inOrder.splice(count)) stopTask(s, surplus, `the count is ${count}`);
   replace(s, node, plan, inOrder, count);
   for (let missing = count - all.length; missing > 0 && s.nowMs >= record.backoffUntilMs; missing--) {
     if (!takeStart(s)) break;
-    const started = startTask(s, plan, record.avoided);
+    const started = startTask(s, plan);
     if (!('why' in started)) continue;
     edit(record).lack = started.why;
     break;
@@ -217,7 +225,10 @@ function replace(
         continue;
       }
     }
-    if (isSettled(placed)) spare--;
+    if (isSettled(placed)) {
+      spare--;
+      hostRecordOf(s, node.name).workedOn = worker;
+    }
     stopTask(s, placed, outdated ?? `worker ${worker.id} is draining`);
   }
 }
@@ -233,7 +244,9 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
   const isCurrent =
     target && spec && whyOutdated(node, placed, planOf(target, task.name, spec)) === undefined;
   const record = recordOf(node, task.name);
-  if (isCurrent === true && upMs(s, placed) < limits.processProvenMs) {
+  const isEarly = upMs(s, placed) < limits.processProvenMs;
+  if (target && isCurrent === true && (isEarly || reason !== 'exit 0')) noteCrash(s, target, placed, reason);
+  if (isCurrent === true && isEarly) {
     // An instance from an earlier term may have run for days.
     const isAgeKnown = placed.readySinceMs !== s.startedMs;
     if (
@@ -246,7 +259,7 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
       edit(node).uncommitted.set(lineKey(target.spec.scaling, task.name), s.nowMs);
       return s.sandboxEvent('process-exited', placed, finishedReason(node.name, task.name));
     }
-    Object.assign(edit(record), { reason, log: status?.log ?? '', avoided: placed.worker });
+    Object.assign(edit(record), { reason, log: status?.log ?? '' });
     if (s.nowMs >= record.backoffUntilMs) {
       const pauseMs = Math.min(limits.startBackoffMs, FIRST_BACKOFF_MS * 2 ** edit(record).failures++);
       edit(record).backoffUntilMs = s.nowMs + pauseMs;
@@ -254,6 +267,29 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
   }
   const waitMs = Math.ceil(record.backoffUntilMs - s.nowMs);
   s.sandboxEvent('process-exited', placed, waitMs > 0 ? `${reason}; restarting in ${waitMs} ms` : reason);
+}
+
+/** A late exit counts too, because a connection may take minutes to time out. The next instance must then run twice as long. */
+function noteCrash(s: LeaderState, { record, spec }: RevisionNode, placed: PlacedTask, reason: string): void {
+  const provenMs = Math.max(limits.processProvenMs, 2 * upMs(s, placed));
+  noteFailure(s, record, {
+    worker: placed.worker,
+    work: `process ${placed.task.name}`,
+    spec,
+    reason,
+    provenMs,
+  });
+}
+
+/** Enters the current instances that keep running into the function's record of hosts. */
+export function noteRunningProcesses(s: LeaderState, fn: FunctionName): void {
+  const node = s.tasks.byFunction.get(fn);
+  const target = node && targetOf(s, node);
+  if (node === undefined || target === undefined) return;
+  for (const [name, spec] of wantedBy(target))
+    for (const placed of instancesOf(node, name))
+      if (placed.state === 'ready' && whyOutdated(node, placed, planOf(target, name, spec)) === undefined)
+        noteRunning(s, fn, placed, { work: `process ${name}`, spec: target.spec });
 }
 
 /** OU6. @returns the number of instances that will be replaced */

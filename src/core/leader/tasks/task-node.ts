@@ -1,7 +1,7 @@
 /** The leader's record of one function's tasks. */
 import { functionUid, type FunctionName, type FunctionUid, type SandboxId } from '../../../lib/ids.ts';
 import type { Turn } from '../../placement/placement.ts';
-import type { PlacedTask, WorkerNode } from '../nodes.ts';
+import type { PlacedTask } from '../nodes.ts';
 
 /** The early exits of one process, since its revision or its secrets have changed. */
 export interface ProcessRecord {
@@ -9,8 +9,6 @@ export interface ProcessRecord {
   readonly backoffUntilMs: number;
   readonly reason: string;
   readonly log: string;
-  /** The worker of the last failure. */
-  readonly avoided: WorkerNode | undefined;
   /** Why no instance can start or move; empty: nothing is in the way. */
   readonly lack: string;
 }

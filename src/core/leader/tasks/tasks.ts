@@ -10,13 +10,13 @@ import { limits } from '../../../lib/limits.ts';
 import { CAPABILITIES } from '../../model/capabilities.ts';
 import type { EnvVar, FunctionRecord, FunctionSpec } from '../../model/function.ts';
 import { HELD, type Task } from '../../model/task.ts';
-import type { Candidate } from '../../placement/filter.ts';
 import { Spread } from '../../placement/spread.ts';
 import { evictIdleFor } from '../capacity/idle.ts';
 import { quotaLack } from '../capacity/quotas.ts';
 import { fitRequestOf, isEnding, type PlacedTask, type QuotaNode, type WorkerNode } from '../nodes.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { removeSandbox, transition } from '../sandboxes/lifecycle.ts';
+import { provenHosts, troublesFor } from '../scaling/avoidance.ts';
 import { place } from '../scaling/placing.ts';
 import { isSpread } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
@@ -45,12 +45,7 @@ export interface TaskLack {
 }
 
 /** The worker that the task would get. */
-export function workerFor(
-  s: LeaderState,
-  { task, spec }: TaskPlan,
-  avoided?: WorkerNode,
-): WorkerNode | string {
-  const others = avoided && new Set<Candidate>([avoided]);
+export function workerFor(s: LeaderState, { task, spec }: TaskPlan): WorkerNode | string {
   const { placed, turn } = tasksOf(s, task.function);
   const isSibling = (one: PlacedTask): boolean =>
     one.task.name === task.name && !isEnding(one) && !one.worker.view.draining;
@@ -58,17 +53,19 @@ export function workerFor(
     task.kind === 'process' && isSpread(s, spec) ? spec.scaling.processes?.[task.name]?.count : undefined;
   const spread = count === undefined ? undefined : Spread.of(placed, isSibling, count);
   const record = s.revisions.function(task.uid);
-  return place(s, spec, turn, { avoided: others, version: CAPABILITIES.tasks.worker, spread, record });
+  const troubles = troublesFor(s, task.function, spec, `process ${task.name}`);
+  const proven = provenHosts(s, record, task.number, task.kind === 'process');
+  return place(s, spec, turn, { troubles, proven, version: CAPABILITIES.tasks.worker, spread, record });
 }
 
-export function startTask(s: LeaderState, plan: TaskPlan, avoided?: WorkerNode): PlacedTask | TaskLack {
+export function startTask(s: LeaderState, plan: TaskPlan): PlacedTask | TaskLack {
   const { spec, generation, argv, env = [] } = plan;
   const { resources, secretsStamp = 0 } = spec.sandbox;
   const task: Task = { ...plan.task, resources, secretsStamp };
   // A full quota must not block every deployment (QT2).
   const lack = quotaLack(s, s.quotasOf(task.function), resources, task.kind === 'release');
   if (lack !== undefined) return makeRoom(s, plan, lackText(lack, task.name), lack.quota);
-  const worker = workerFor(s, plan, avoided);
+  const worker = workerFor(s, plan);
   if (typeof worker === 'string') return makeRoom(s, plan, lackText({ why: worker }, task.name), undefined);
   const placed = createSandbox(s, worker, {
     kind: 'task',

@@ -516,6 +516,22 @@ export interface DataPlaneReport {
   /** The base URL for callers. Absent: `caller`. */
   readonly advertiseUrl?: string | undefined;
   readonly suspicions?: Suspicions | undefined;
+  readonly results?: SandboxResultList | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SandboxResultList {
+  readonly rows: readonly SandboxResults[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The latest requests at one sandbox that no earlier report had. */
+export interface SandboxResults {
+  readonly sandbox: string;
+  /** In the order of their ends. 0: succeeded, 1: failed, 2: abandoned by its caller after a long wait, 3: status 503 while it may still load. */
+  readonly results: readonly number[];
+  /** How long ago the latest one was sent that did not succeed. */
+  readonly failedAgoMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -740,6 +756,9 @@ export interface ConnectionCheck {
   readonly kind: string;
   readonly id: string;
   readonly address: string;
+  /** Of a worker: the id of its host, and its zone. */
+  readonly host?: string | undefined;
+  readonly zone?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -5280,6 +5299,7 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     storedSeq: undefined,
     advertiseUrl: undefined,
     suspicions: undefined,
+    results: undefined,
     _unknownFields: {},
   };
 }
@@ -5365,6 +5385,9 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     if (message.suspicions !== undefined) {
       Suspicions.encode(message.suspicions, writer.uint32(6882).fork()).join();
+    }
+    if (message.results !== undefined) {
+      SandboxResultList.encode(message.results, writer.uint32(8162).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -5600,6 +5623,174 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.suspicions = Suspicions.decode(reader, reader.uint32());
+            continue;
+          }
+          case 1020: {
+            if (tag !== 8162) {
+              break;
+            }
+
+            message.results = SandboxResultList.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSandboxResultList(): SandboxResultList {
+  return { rows: [], _unknownFields: {} };
+}
+
+export const SandboxResultList: MessageFns<SandboxResultList> = {
+  encode(message: SandboxResultList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      SandboxResults.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SandboxResultList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSandboxResultList() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(SandboxResults.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSandboxResults(): SandboxResults {
+  return { sandbox: "", results: [], failedAgoMs: 0, _unknownFields: {} };
+}
+
+export const SandboxResults: MessageFns<SandboxResults> = {
+  encode(message: SandboxResults, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sandbox !== "") {
+      writer.uint32(10).string(message.sandbox);
+    }
+    if (message.results.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.results) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.failedAgoMs !== 0) {
+      writer.uint32(24).uint64(message.failedAgoMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SandboxResults {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSandboxResults() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.results.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.results.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failedAgoMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -7622,7 +7813,7 @@ export const ConnectionChecks: MessageFns<ConnectionChecks> = {
 };
 
 function createBaseConnectionCheck(): ConnectionCheck {
-  return { kind: "", id: "", address: "", _unknownFields: {} };
+  return { kind: "", id: "", address: "", host: undefined, zone: undefined, _unknownFields: {} };
 }
 
 export const ConnectionCheck: MessageFns<ConnectionCheck> = {
@@ -7635,6 +7826,12 @@ export const ConnectionCheck: MessageFns<ConnectionCheck> = {
     }
     if (message.address !== "") {
       writer.uint32(26).string(message.address);
+    }
+    if (message.host !== undefined) {
+      writer.uint32(8162).string(message.host);
+    }
+    if (message.zone !== undefined) {
+      writer.uint32(8170).string(message.zone);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -7682,6 +7879,22 @@ export const ConnectionCheck: MessageFns<ConnectionCheck> = {
             }
 
             message.address = reader.string();
+            continue;
+          }
+          case 1020: {
+            if (tag !== 8162) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+          case 1021: {
+            if (tag !== 8170) {
+              break;
+            }
+
+            message.zone = reader.string();
             continue;
           }
         }

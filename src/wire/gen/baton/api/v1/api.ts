@@ -234,7 +234,7 @@ export interface DiskUse {
 }
 
 export interface Problem {
-  /** disk, clock, connection, queue, issuer, host, port, certificate, process, spread, receiver or backup. */
+  /** disk, clock, connection, queue, issuer, host, avoided, port, certificate, process, spread, receiver or backup. */
   readonly kind: string;
   /** critical: calls or deployments fail, or data is at risk. Otherwise warning. */
   readonly severity: string;
@@ -686,6 +686,20 @@ export interface ProcessState {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** A worker where a function fails, while it works on another host. */
+export interface AvoidedHost {
+  /** The name of the machine. */
+  readonly host: string;
+  readonly worker: string;
+  /** The failures there, and where the function works. */
+  readonly evidence: string;
+  /** The time since its last failure there. */
+  readonly failedMsAgo: number;
+  /** The time until the worker may be tried again. */
+  readonly retryInMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface FunctionMessage {
   readonly name: string;
   readonly uid: number;
@@ -743,6 +757,8 @@ export interface FunctionMessage {
   readonly hosts?:
     | number
     | undefined;
+  /** Empty in lists. */
+  readonly avoided: readonly AvoidedHost[];
   /** The running canary, or the last one if the traffic has not changed since it ended. Absent in lists. */
   readonly canary?:
     | Canary
@@ -8287,6 +8303,112 @@ export const ProcessState: MessageFns<ProcessState> = {
   },
 };
 
+function createBaseAvoidedHost(): AvoidedHost {
+  return { host: "", worker: "", evidence: "", failedMsAgo: 0, retryInMs: 0, _unknownFields: {} };
+}
+
+export const AvoidedHost: MessageFns<AvoidedHost> = {
+  encode(message: AvoidedHost, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.host !== "") {
+      writer.uint32(10).string(message.host);
+    }
+    if (message.worker !== "") {
+      writer.uint32(18).string(message.worker);
+    }
+    if (message.evidence !== "") {
+      writer.uint32(26).string(message.evidence);
+    }
+    if (message.failedMsAgo !== 0) {
+      writer.uint32(32).uint32(message.failedMsAgo);
+    }
+    if (message.retryInMs !== 0) {
+      writer.uint32(40).uint32(message.retryInMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AvoidedHost {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAvoidedHost() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.evidence = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.failedMsAgo = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.retryInMs = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseFunctionMessage(): FunctionMessage {
   return {
     name: "",
@@ -8312,6 +8434,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     origin: "",
     paused: undefined,
     hosts: undefined,
+    avoided: [],
     canary: undefined,
     processes: [],
     triggers: [],
@@ -8389,6 +8512,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.hosts !== undefined) {
       writer.uint32(168).uint32(message.hosts);
+    }
+    for (const v of message.avoided) {
+      AvoidedHost.encode(v!, writer.uint32(8162).fork()).join();
     }
     if (message.canary !== undefined) {
       Canary.encode(message.canary, writer.uint32(1922).fork()).join();
@@ -8611,6 +8737,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.hosts = reader.uint32();
+            continue;
+          }
+          case 1020: {
+            if (tag !== 8162) {
+              break;
+            }
+
+            message.avoided.push(AvoidedHost.decode(reader, reader.uint32()));
             continue;
           }
           case 240: {

@@ -1,0 +1,19 @@
+/** The problem of `baton status` for a host that several functions avoid. */
+import type { AvoidedRow } from '../../core/leader/types.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+
+const MAX_NAMES = 5;
+
+/** @param rows of one host, one for each function */
+export function avoidedProblem(rows: readonly AvoidedRow[], mayShow: (name: string) => boolean): api.Problem {
+  const workers = [...new Set(rows.map(({ worker }) => worker))].sort().join(', ');
+  const shown = rows.map((row) => row.function).filter(mayShow);
+  const names = shown.sort().slice(0, MAX_NAMES);
+  const evidence = names.length === 0 ? '' : `; baton describe shows the evidence for ${names.join(', ')}`;
+  return {
+    kind: 'avoided',
+    severity: 'warning',
+    message: `several functions avoid ${rows[0]?.host} (${workers}): they fail there, and work on other hosts`,
+    hint: `check that this host reaches their databases and its name server, and run baton doctor on it${evidence}`,
+  };
+}

@@ -1,0 +1,98 @@
+/**
+ * Among equally loaded sandboxes, a data plane prefers those on its own host, and then those in its zone.
+ *
+ *   NX1  a sandbox with recent failures neither wins nor loses by its distance. It looks idle if it fails quickly, and it can be judged
+ *        only if both it and its siblings get requests;
+ *   NX2  one that joins much later than the near one keeps its share until it has worked, because the leader may be trying its host.
+ */
+import type { ConnectionCheck } from '../model/condition.ts';
+import type { Candidates } from './balancing.ts';
+import type { EndpointState } from './endpoint.ts';
+
+const OWN_HOST = 0;
+const OWN_ZONE = 1;
+const FAR = 2;
+/** Bounds the work for each request in a large revision. */
+const MAX_COMPARED = 4;
+/** NX2 */
+const LATE_MS = 30_000;
+/** NX2: the leader's attempt is over after this time. */
+const NEW_MS = 120_000;
+/** Workers with new names come and go. The checks teach the present ones again. */
+const MAX_WORKERS = 16_384;
+
+/** The distances of workers, from the leader's connection checks. A data plane is in the zone of the workers on its host. */
+export class Distances {
+  /** Grows with each change. */
+  version = 0;
+  readonly #host: string | undefined;
+  readonly #workers = new Map<string, ConnectionCheck>();
+  #zone: string | undefined = undefined;
+
+  constructor(host: string | undefined) {
+    this.#host = host;
+  }
+
+  learn(checks: readonly ConnectionCheck[]): void {
+    for (const check of checks) {
+      const { id, host, zone } = check;
+      const known = this.#workers.get(id);
+      if (host === undefined || (known?.host === host && known.zone === zone)) continue;
+      if (this.#workers.size === MAX_WORKERS) this.#workers.clear();
+      this.#workers.set(id, check);
+      if (host === this.#host) this.#zone = zone;
+      this.version++;
+    }
+  }
+
+  of({ endpoint }: EndpointState): number {
+    const worker = this.#workers.get(endpoint.worker);
+    if (worker === undefined) return FAR;
+    if (worker.host === this.#host) return OWN_HOST;
+    return worker.zone && worker.zone === this.#zone ? OWN_ZONE : FAR;
+  }
+}
+
+/** The near endpoints of one revision. */
+export class NearEndpoints {
+  readonly #distances: Distances;
+  /** By distance. */
+  #tiers: EndpointState[][] = [];
+  #version = -1;
+
+  constructor(distances: Distances) {
+    this.#distances = distances;
+  }
+
+  /** The ready endpoints have changed. */
+  reset(): void {
+    this.#version = -1;
+  }
+
+  /** @returns a nearer endpoint that has no more requests than the policy's choice, or that choice */
+  insteadOf(picked: EndpointState, { ready, random }: Candidates): EndpointState {
+    const distances = this.#distances;
+    const distance = distances.of(picked);
+    if (distance === OWN_HOST || picked.outcomes.isFailing) return picked;
+    if (this.#version !== distances.version) {
+      this.#tiers = [OWN_HOST, OWN_ZONE].map((tier) => ready.filter((one) => distances.of(one) === tier));
+      this.#version = distances.version;
+    }
+    for (let tier = OWN_HOST; tier < distance; tier++) {
+      const near = this.#tiers[tier] ?? [];
+      const start = near.length > 1 ? random.below(near.length) : 0;
+      for (let k = 0; k < Math.min(near.length, MAX_COMPARED); k++) {
+        const candidate = near[(start + k) % near.length];
+        if (candidate !== undefined && isAsGood(candidate, picked)) return candidate;
+      }
+    }
+    return picked;
+  }
+}
+
+/** All endpoints of a revision have the same number of slots, so it has a free one too. */
+function isAsGood(near: EndpointState, picked: EndpointState): boolean {
+  if (near.inFlight > picked.inFlight || near.outcomes.isFailing) return false;
+  const isNew = picked.sinceMs - near.sinceMs >= LATE_MS && picked.activeMs - picked.sinceMs < NEW_MS;
+  return picked.outcomes.hasWorked || !isNew;
+}

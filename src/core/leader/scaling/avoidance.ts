@@ -1,0 +1,154 @@
+/** Enters results into the functions' records of hosts (host-record.ts), and turns those into preferences for placements. */
+import type { FunctionName } from '../../../lib/ids.ts';
+import type { SandboxResults } from '../../model/data-plane-report.ts';
+import type { FunctionRecord, FunctionSpec } from '../../model/function.ts';
+import type { Candidate } from '../../placement/filter.ts';
+import { isDoubted } from '../cluster/suspicions.ts';
+import { isEnding, type Placed, type RevisionNode, type Sandbox, type WorkerNode } from '../nodes.ts';
+import type { LeaderState } from '../state.ts';
+import { evidenceOf, placeOf } from '../views/avoided.ts';
+import { edit } from './edit.ts';
+import { HostRecord, type Attempt, type Failure, type Trouble, type Work } from './host-record.ts';
+
+/** Tests whether a worker is a worse choice than others. */
+export type Doubt = (worker: Candidate) => boolean;
+
+export function hostRecordOf(s: LeaderState, name: FunctionName): HostRecord {
+  const known = s.scaling.hostRecords.get(name);
+  if (known !== undefined) return known;
+  const record = new HostRecord((trouble, isAvoided) => {
+    const place = placeOf(trouble.worker);
+    if (isAvoided) s.functionEvent('host-avoided', name, `${place}: ${evidenceOf(trouble)}`);
+    else s.functionEvent('host-recovered', name, `it works on ${place} again`);
+  });
+  edit(s.scaling).hostRecords.set(name, record);
+  return record;
+}
+
+export function forgetHostRecord(s: LeaderState, name: FunctionName): void {
+  edit(s.scaling).hostRecords.delete(name);
+  edit(s.scaling).troubled.delete(name);
+}
+
+/** @param owner the name of the function, and its uid, which is 0 before its first deployment */
+export function noteFailure(
+  s: LeaderState,
+  owner: Pick<FunctionRecord, 'name' | 'uid'>,
+  failure: Failure,
+): void {
+  hostRecordOf(s, owner.name).failed(failure, s.nowMs);
+  edit(s.scaling).troubled.set(owner.name, owner.uid);
+}
+
+/** A function's first trial may have failed on a worker before the function had a uid. */
+export function adoptHostRecord(s: LeaderState, { name, uid }: FunctionRecord): void {
+  if (s.scaling.troubled.has(name)) edit(s.scaling).troubled.set(name, uid);
+}
+
+/** A start or a process has succeeded. */
+export function noteStarted(s: LeaderState, name: FunctionName, attempt: Attempt): void {
+  s.scaling.hostRecords.get(name)?.succeeded(attempt, s.nowMs, () => false);
+}
+
+/** A sandbox counts as a successful start if it began after the failures of this work, and has run long enough. */
+export function noteRunning(
+  s: LeaderState,
+  name: FunctionName,
+  { worker, readySinceMs }: Sandbox,
+  { work, spec }: Omit<Attempt, 'worker'>,
+  hasServed = false,
+): void {
+  const troubles = s.scaling.hostRecords.get(name)?.troubles.filter((one) => one.work === work) ?? [];
+  if (readySinceMs === undefined || troubles.length === 0) return;
+  const isProof = ({ failedMs, last }: Trouble): boolean =>
+    readySinceMs >= failedMs && (hasServed || s.nowMs - readySinceMs >= (last.provenMs ?? 0));
+  if (troubles.every(isProof)) noteStarted(s, name, { worker, work, spec });
+}
+
+export function noteRequests(s: LeaderState, node: RevisionNode, placed: Placed, row: SandboxResults): void {
+  const { worker } = placed;
+  const record = hostRecordOf(s, node.name);
+  const attempt = { worker, work: 'requests', spec: node.spec } as const;
+  const isServing = (other: WorkerNode): boolean =>
+    [...node.placed].some((one) => one.worker === other && one.state === 'ready');
+  // A silent worker has its own verdict (cluster/suspicions.ts), and a sandbox that stops breaks its requests.
+  const isExcused =
+    isDoubted(s, worker) || placed.state === 'draining' || s.nowMs - row.failedAgoMs < record.recoveredMs;
+  const verdict = record.troubleOn(worker, 'requests')?.verdict ?? 'open';
+  const mayLoad = verdict === 'open' && !s.scaling.blamed.has(worker.host);
+  for (const result of row.results) {
+    if (result === 'succeeded') record.succeeded(attempt, s.nowMs, isServing);
+    else if (!isExcused && !(result === 'loading' && mayLoad))
+      noteFailure(s, node.record, { reason: '', isAbandoned: result === 'abandoned', ...attempt });
+  }
+  // One that exits soon after its start may serve a request first.
+  if (s.scaling.troubled.has(node.name) && !node.wasReady && row.results.includes('succeeded'))
+    noteRunning(s, node.name, placed, { work: 'starts', spec: node.spec }, true);
+}
+
+/** The troubles that count against a worker for this start. A failed start of other code or of another process does not, until there is a verdict. */
+export function troublesFor(
+  s: LeaderState,
+  name: FunctionName,
+  spec: FunctionSpec,
+  work: Work = 'starts',
+): Trouble[] {
+  if (!s.scaling.troubled.has(name)) return [];
+  const applies = (one: Trouble): boolean =>
+    one.verdict === 'avoided' ||
+    one.work === 'requests' ||
+    (one.last.spec === spec && (one.work === work || one.work === 'contact'));
+  return hostRecordOf(s, name).troubles.filter((one) => !one.isDue(s.nowMs) && applies(one));
+}
+
+/** Undefined: the revision has no reason to avoid a worker. */
+export function avoidedBy(s: LeaderState, { name, spec }: RevisionNode): ReadonlySet<Candidate> | undefined {
+  const troubles = troublesFor(s, name, spec);
+  return troubles.length === 0 ? undefined : new Set(troubles.map(({ worker }) => worker));
+}
+
+/** The mildest first. @param proven hosts where the function works */
+export function doubtsOf(
+  s: LeaderState,
+  troubles: readonly Trouble[],
+  proven?: ReadonlySet<string>,
+): Doubt[] {
+  const { blamed } = s.scaling;
+  const doubts: Doubt[] = [];
+  const add = (workers: ReadonlySet<Candidate> | ReadonlyMap<Candidate, unknown>): void => {
+    if (workers.size > 0) doubts.push((worker) => workers.has(worker));
+  };
+  if (blamed.size > 0) doubts.push(({ host = '' }) => blamed.has(host) && proven?.has(host) !== true);
+  add(s.cluster.returned);
+  add(s.cluster.impaired);
+  if (troubles.length === 0) return doubts;
+  const hosts = new Set(troubles.map(({ worker }) => worker.host));
+  // On one host, this doubt would apply to all workers, and hide the milder ones.
+  if (s.cluster.roster.some(({ host }) => !hosts.has(host))) doubts.push(({ host = '' }) => hosts.has(host));
+  const rank = ({ verdict }: Trouble): number => Number(verdict === 'avoided');
+  for (const trouble of troubles.toSorted((a, b) => rank(a) - rank(b) || a.failedMs - b.failedMs))
+    doubts.push((worker) => worker === trouble.worker);
+  return doubts;
+}
+
+/** The hosts where the function's earlier revisions run, or where it last worked. @param number of the revision that is to start */
+export function provenHosts(
+  s: LeaderState,
+  record: FunctionRecord | undefined,
+  number: number,
+  isProcess = false,
+): ReadonlySet<string> | undefined {
+  if (record === undefined || (number === 1 && record.revisions.length === 1)) return undefined;
+  const others = s.revisions.touchedOf(record).filter(({ revision }) => revision.number !== number);
+  const tasks = [...(s.tasks.byFunction.get(record.name)?.placed ?? [])];
+  const sandboxes: Sandbox[] = [
+    ...others.flatMap(({ placed }) => [...placed]),
+    ...tasks.filter(({ task }) => task.kind === 'process'),
+  ];
+  const running = sandboxes.filter((one) => one.readySinceMs !== undefined && !isEnding(one));
+  const hosts = new Set(running.map(({ worker }) => worker.host));
+  const last = s.scaling.hostRecords.get(record.name)?.workedOn;
+  // The instance of a process stops before its replacement starts.
+  if (last !== undefined && (hosts.size === 0 || isProcess)) hosts.add(last.host);
+  return hosts.size === 0 ? undefined : hosts;
+}

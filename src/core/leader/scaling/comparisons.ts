@@ -1,0 +1,231 @@
+/**
+ * Starts the sandboxes that a verdict on a host needs (host-record.ts), and moves those on avoided hosts.
+ *
+ *   HQ1  a sandbox on a suspect worker gets a replacement on another host, unless a sibling runs on one already. Both serve until the
+ *        verdict. If the replacement fails too, or the sandbox recovers, the replacement stops;
+ *   HQ2  a revision at its maximum cannot serve from both, so its sandbox moves before the verdict, unless its callers have merely left;
+ *   HQ3  an avoided worker that is due gets one further sandbox of a revision with requests. It stops at its first failure;
+ *   HQ4  these starts use free room only, so they move no other function's sandbox.
+ */
+import type { FunctionName, FunctionUid } from '../../../lib/ids.ts';
+import type { SandboxResults } from '../../model/data-plane-report.ts';
+import { isInUse, keepsCallers } from '../../model/function.ts';
+import { fits, type Candidate } from '../../placement/filter.ts';
+import { quotaLack } from '../capacity/quotas.ts';
+import { fitRequestOf, isEnding, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import { clearMoveReason, setMoveReason } from '../sandboxes/move-reasons.ts';
+import { isOrphaned } from '../sandboxes/ownership.ts';
+import type { PairedMove } from '../sandboxes/tables.ts';
+import { withdraw } from '../sandboxes/withdrawal.ts';
+import type { LeaderState } from '../state.ts';
+import { noteRunningProcesses } from '../tasks/processes.ts';
+import { blamedHosts, placeOf } from '../views/avoided.ts';
+import { decideNextTick, watchScale } from './agenda.ts';
+import { forgetHostRecord, hostRecordOf, noteRequests, noteRunning, troublesFor } from './avoidance.ts';
+import { cancelFailedMoves, isAtMax, movesLeft, whyMoved } from './draining.ts';
+import { edit } from './edit.ts';
+import type { HostRecord, Trouble } from './host-record.ts';
+import { place } from './placing.ts';
+import { start } from './scaling.ts';
+import { inOrderOfKeeping, spreadOf, stays } from './spreading.ts';
+
+const ROUND_MS = 1_000;
+const FUNCTIONS_PER_ROUND = 256;
+/** How long two sandboxes serve side by side at most. */
+const COMPARISON_MS = 120_000;
+/** Older failures and requests cause no start. */
+const RECENT_MS = 30_000;
+
+export function onResults(s: LeaderState, rows: readonly SandboxResults[]): void {
+  const troubled = new Set<RevisionNode>();
+  for (const row of rows) {
+    const placed = s.sandboxes.placed.get(row.sandbox);
+    const node = placed?.kind === 'server' ? s.revisions.peek(placed.revision) : undefined;
+    if (placed?.kind !== 'server' || node === undefined) continue;
+    noteRequests(s, node, placed, row);
+    if (s.scaling.troubled.has(node.name)) troubled.add(node);
+  }
+  if (s.closed) for (const node of troubled) review(s, node);
+}
+
+/** Visits the functions with suspect or avoided workers in turn. */
+export function reviewHosts(s: LeaderState): void {
+  if (!s.closed || s.nowMs < s.scaling.nextReviewMs) return;
+  edit(s.scaling).nextReviewMs = s.nowMs + ROUND_MS;
+  for (const [name, uid] of [...s.scaling.troubled].slice(0, FUNCTIONS_PER_ROUND))
+    reviewFunction(s, name, uid);
+  edit(s.scaling).blamed = new Set(blamedHosts(s).keys());
+}
+
+function reviewFunction(s: LeaderState, name: FunctionName, uid: FunctionUid): void {
+  const record = hostRecordOf(s, name);
+  const fn = s.revisions.function(uid);
+  const nodes = fn === undefined ? [] : s.revisions.touchedOf(fn);
+  record.expire(s.nowMs);
+  noteRunningProcesses(s, name);
+  for (const { placed, spec } of nodes)
+    for (const one of placed) if (!isEnding(one)) noteRunning(s, name, one, { work: 'starts', spec });
+  for (const node of nodes) review(s, node);
+  edit(s.scaling).troubled.delete(name);
+  if (record.troubles.length > 0) edit(s.scaling).troubled.set(name, uid);
+  else if (fn === undefined) forgetHostRecord(s, name);
+}
+
+function review(s: LeaderState, node: RevisionNode): void {
+  const record = hostRecordOf(s, node.name);
+  cancelFailedMoves(s, node);
+  for (const placed of node.placed) {
+    const move = isEnding(placed) ? undefined : s.sandboxes.moving.get(placed);
+    if (move?.kind === 'compared') return settleComparison(s, record, placed, move);
+    if (move?.kind === 'retry') return settleRetry(s, node, placed, move);
+  }
+  for (const trouble of record.troubles) {
+    if (!mayStart(s, node)) return;
+    if (trouble.verdict === 'suspect') {
+      if (compare(s, node, record, trouble)) return;
+    } else if (!trouble.isDue(s.nowMs)) leave(s, node, trouble);
+    else if (retry(s, node, trouble)) return;
+  }
+}
+
+function mayStart(s: LeaderState, node: RevisionNode): boolean {
+  if (node.desired === 0 || !isInUse(node.record, node) || isOrphaned(s, node)) return false;
+  return s.nowMs >= node.backoffUntilMs && movesLeft(s) > 0;
+}
+
+const stayingOf = (s: LeaderState, node: RevisionNode): Placed[] =>
+  [...node.placed].filter((placed) => stays(s, node, placed));
+
+/** The sandboxes whose requests this trouble is about. */
+function failingOf(s: LeaderState, node: RevisionNode, { work, worker, failedMs, last }: Trouble): Placed[] {
+  if (work !== 'requests' || last.spec !== node.spec || s.nowMs - failedMs > RECENT_MS) return [];
+  return stayingOf(s, node).filter(
+    (one) => one.worker === worker && (one.readySinceMs ?? Infinity) <= failedMs,
+  );
+}
+
+/** The siblings on hosts where requests are not known to fail. */
+function soundOf(s: LeaderState, node: RevisionNode): Placed[] {
+  const troubles = hostRecordOf(s, node.name).troubles.filter(({ work }) => work === 'requests');
+  return stayingOf(s, node).filter((one) => troubles.every(({ worker }) => worker.host !== one.worker.host));
+}
+
+/** A worker with room on a host where the function has not failed. A failure without a verdict counts for two pauses. */
+function otherHost(s: LeaderState, node: RevisionNode): WorkerNode | undefined {
+  const troubles = troublesFor(s, node.name, node.spec);
+  const recent = troubles.filter(
+    (one) => one.verdict === 'avoided' || s.nowMs - one.failedMs < 2 * one.pauseMs,
+  );
+  const has = ({ host }: Candidate): boolean => recent.some(({ worker }) => worker.host === host);
+  const preferences = { troubles, avoided: { has }, spread: spreadOf(s, node), record: node.record };
+  const worker = place(s, node.spec, { ...node.turn }, preferences);
+  return typeof worker === 'string' || has(worker) ? undefined : worker;
+}
+
+/** HQ1, HQ2. @returns whether a replacement starts */
+function compare(s: LeaderState, node: RevisionNode, record: HostRecord, trouble: Trouble): boolean {
+  const [placed, ...beside] = failingOf(s, node, trouble);
+  if (placed === undefined || trouble.failuresInARow === 0 || soundOf(s, node).length > 0) return false;
+  // A caller with a session chooses its sandbox, and must not end the sessions of others.
+  if (keepsCallers(node.spec.routing) && trouble.failures < trouble.attempts) return false;
+  if (isAtMax(node) || quotaLack(s, node.quotas, node.spec.sandbox.resources, false) !== undefined) {
+    const failsOnSeveral =
+      stayingOf(s, node).length > beside.length + 1 && record.suspectHosts('requests') > 1;
+    if (failsOnSeveral || trouble.isMostlyAbandoned) return false;
+  }
+  const worker = otherHost(s, node);
+  return (
+    worker !== undefined && record.takeComparison(s.nowMs) && replace(s, node, placed, worker, 'compared')
+  );
+}
+
+function leave(s: LeaderState, node: RevisionNode, trouble: Trouble): void {
+  const onlyFails = trouble.failures === trouble.attempts;
+  if (trouble.failuresInARow === 0 || (keepsCallers(node.spec.routing) && !onlyFails)) return;
+  for (const placed of failingOf(s, node, trouble).slice(0, movesLeft(s))) {
+    const worker = otherHost(s, node);
+    if (worker === undefined || !replace(s, node, placed, worker, 'avoided')) return;
+    // It would fail its share of the requests for as long as the start takes.
+    if (onlyFails && soundOf(s, node).some(({ state }) => state === 'ready'))
+      withdraw(s, placed, placed.graceMs, whyMoved(s, placed));
+  }
+}
+
+/** HQ3. @returns whether a sandbox starts */
+function retry(s: LeaderState, node: RevisionNode, trouble: Trouble): boolean {
+  const { worker, work } = trouble;
+  if ((work !== 'requests' && work !== 'starts') || s.nowMs - node.busyMs > RECENT_MS) return false;
+  if (isAtMax(node) || s.rollouts.open.has(node.record.uid) || keepsCallers(node.spec.routing)) return false;
+  if (s.cluster.impaired.has(worker) || !fits(worker, fitRequestOf(node.spec))) return false;
+  if (quotaLack(s, node.quotas, node.spec.sandbox.resources, false) !== undefined) return false;
+  const staying = stayingOf(s, node);
+  const placed = inOrderOfKeeping(s, node.spec, staying).at(-1);
+  if (placed === undefined || staying.some((one) => one.worker === worker)) return false;
+  trouble.postpone(s.nowMs);
+  return replace(s, node, placed, worker, 'retry');
+}
+
+/** HQ4 */
+function replace(
+  s: LeaderState,
+  node: RevisionNode,
+  placed: Placed,
+  worker: WorkerNode,
+  kind: PairedMove['kind'],
+): boolean {
+  const replacement = start(s, node, true, worker);
+  watchScale(s, node.id);
+  if (replacement === undefined || 'why' in replacement) return false;
+  edit(s.scaling).moves.add(replacement);
+  setMoveReason(s, placed, { kind, replacement });
+  return true;
+}
+
+const isOverdue = (s: LeaderState, { replacement }: PairedMove): boolean =>
+  s.nowMs - (replacement.readySinceMs ?? s.nowMs) >= COMPARISON_MS;
+
+const hasFailed = (record: HostRecord, { worker, readySinceMs = Infinity }: Placed): boolean =>
+  (record.troubleOn(worker, 'requests')?.failedMs ?? -Infinity) >= readySinceMs;
+
+/** HQ1 */
+function settleComparison(s: LeaderState, record: HostRecord, placed: Placed, move: PairedMove): void {
+  const { replacement } = move;
+  const own = record.troubleOn(placed.worker, 'requests');
+  if (own === undefined || own.verdict === 'open')
+    return cancel(s, placed, move, `requests succeed on ${placeOf(placed.worker)} again`);
+  if (own.verdict === 'avoided') return complete(s, placed, { kind: 'avoided', replacement });
+  const failsToo = hasFailed(record, replacement);
+  if (failsToo && record.troubleOn(replacement.worker, 'requests')?.verdict !== 'open')
+    return cancel(s, placed, move, `requests fail on ${placeOf(replacement.worker)} too`);
+  if (!isOverdue(s, move)) return;
+  // A function that is rarely called gets its next request on the other host.
+  if (!failsToo && own.errors === own.attempts) complete(s, placed, { kind: 'avoided', replacement });
+  else cancel(s, placed, move, 'the comparison of two hosts had no result');
+}
+
+/** HQ3. After a success, the sandbox stays only if that spreads the revision over more hosts. */
+function settleRetry(s: LeaderState, node: RevisionNode, placed: Placed, move: PairedMove): void {
+  const { replacement } = move;
+  const record = hostRecordOf(s, node.name);
+  const tried = placeOf(replacement.worker);
+  if (hasFailed(record, replacement)) return cancel(s, placed, move, `requests still fail on ${tried}`);
+  const isAvoided = record.troubles.some(
+    (one) => one.worker === replacement.worker && one.verdict === 'avoided',
+  );
+  if (isAvoided && !isOverdue(s, move)) return;
+  const isCrowded = stayingOf(s, node).some(({ worker }) => worker.host === placed.worker.host);
+  if (isCrowded && !isAvoided) complete(s, placed, { kind: 'crowded', replacement });
+  else cancel(s, placed, move, `the attempt on ${tried} has ended`);
+}
+
+function complete(s: LeaderState, placed: Placed, move: PairedMove): void {
+  setMoveReason(s, placed, move);
+  watchScale(s, placed.revision);
+  decideNextTick(s, placed.revision);
+}
+
+function cancel(s: LeaderState, placed: Placed, { kind, replacement }: PairedMove, why: string): void {
+  clearMoveReason(s, placed, kind);
+  withdraw(s, replacement, replacement.graceMs, why);
+  watchScale(s, placed.revision);
+}

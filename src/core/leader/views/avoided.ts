@@ -1,0 +1,68 @@
+/** The hosts that functions avoid, with the evidence. */
+import type { FunctionName } from '../../../lib/ids.ts';
+import { shortened } from '../../../lib/text.ts';
+import type { WorkerNode } from '../nodes.ts';
+import type { Trouble } from '../scaling/host-record.ts';
+import type { LeaderState } from '../state.ts';
+import type { AvoidedRow } from '../types.ts';
+
+/** Longer than the longest pause between two attempts, so a host stays listed while those fail. */
+const FRESH_MS = 720_000;
+const REASON_CHARACTERS = 120;
+
+const hostNameOf = ({ id, view }: WorkerNode): string => view.info?.condition?.host || id;
+
+/** `alpha (w1)`, or the worker alone until it has reported the name of its host. */
+export function placeOf(worker: WorkerNode): string {
+  const host = hostNameOf(worker);
+  return host === worker.id ? host : `${host} (${worker.id})`;
+}
+
+export function evidenceOf({ work, failures, attempts, last, witness }: Trouble): string {
+  const other = witness === undefined ? 'another host' : placeOf(witness);
+  if (work === 'requests')
+    return `${failures} of ${attempts} requests failed, while they succeed on ${other}`;
+  const times = failures === 1 ? 'once' : `${failures} times`;
+  const reason = shortened(last.reason.split('\n', 1)[0] ?? '', REASON_CHARACTERS);
+  return `${work === 'starts' ? 'its start' : work} failed ${times} (${reason}), but works on ${other}`;
+}
+
+const avoidedOf = (s: LeaderState, name: FunctionName): Trouble[] =>
+  s.scaling.hostRecords.get(name)?.troubles.filter(({ verdict }) => verdict === 'avoided') ?? [];
+
+function rowOf(s: LeaderState, name: FunctionName, trouble: Trouble): AvoidedRow {
+  return {
+    function: name,
+    host: hostNameOf(trouble.worker),
+    worker: trouble.worker.id,
+    evidence: evidenceOf(trouble),
+    failedMsAgo: Math.round(s.nowMs - trouble.failedMs),
+    retryInMs: Math.max(0, Math.round(trouble.retryMs - s.nowMs)),
+  };
+}
+
+export function avoidedRows(s: LeaderState, name: FunctionName): AvoidedRow[] {
+  return avoidedOf(s, name).map((trouble) => rowOf(s, name, trouble));
+}
+
+/** In any work: an attempt for failed requests may fail at its start. */
+function hasFailedLately(s: LeaderState, name: FunctionName, worker: WorkerNode): boolean {
+  const troubles = s.scaling.hostRecords.get(name)?.troubles ?? [];
+  return troubles.some((one) => one.worker === worker && s.nowMs - one.failedMs <= FRESH_MS);
+}
+
+/** By the id of each live host that several functions avoid. */
+export function blamedHosts(s: LeaderState): Map<string, AvoidedRow[]> {
+  const byHost = new Map<string, AvoidedRow[]>();
+  for (const name of s.scaling.troubled.keys())
+    for (const trouble of avoidedOf(s, name)) {
+      const { host, state } = trouble.worker;
+      const rows = byHost.get(host) ?? [];
+      if (state !== 'alive' || !hasFailedLately(s, name, trouble.worker) || rows.at(-1)?.function === name)
+        continue;
+      rows.push(rowOf(s, name, trouble));
+      byHost.set(host, rows);
+    }
+  for (const [host, rows] of byHost) if (rows.length < 2) byHost.delete(host);
+  return byHost;
+}
