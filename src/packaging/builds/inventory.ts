@@ -1,9 +1,9 @@
 /**
  * Lists the files that an installation has made in a work copy, so that each build begins with exactly these and the sources.
  *
- *   IN1  all other files are removed, so no tool finds the record of an earlier build without its output;
- *   IN2  if a listed file has changed, the installation is not used again;
- *   IN3  the output of the project's own hooks is not listed: it depends on the sources, so the hooks run again.
+ *   BI1  all other files are removed, so no tool finds the record of an earlier build without its output;
+ *   BI2  if a listed file has changed, the installation is not used again;
+ *   BI3  the output of the project's own hooks is not listed: it depends on the sources, so the hooks run again.
  */
 import { lstatSync, readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
 import { basename } from 'node:path';
@@ -67,9 +67,9 @@ export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | un
 }
 
 /**
- * Brings the sources up to date, and removes all that is neither a source nor installed (IN1).
+ * Brings the sources up to date, and removes all that is neither a source nor installed (BI1).
  * @param caches paths that stay
- * @returns a listed file that has changed or is gone (IN2)
+ * @returns a listed file that has changed or is gone (BI2)
  */
 export async function restoreInventory(
   mirror: Mirror,
