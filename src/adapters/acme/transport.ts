@@ -8,7 +8,10 @@ import { z } from 'zod';
 import { AcmeError, type AcmeLogin } from '../../ports/acme.ts';
 import { demandSuccess, parsed, typeOf, type Response } from './responses.ts';
 
-const TIMEOUT_MS = 15_000;
+const CONNECT_MS = 15_000;
+const IDLE_MS = 15_000;
+/** ZeroSSL at times takes over a minute: https://github.com/acmesh-official/acme.sh/issues/4645 */
+const RESPONSE_MS = 180_000;
 const MAX_RESPONSE_BYTES = 1_048_576;
 /** Authorities forget a nonce after a while. */
 const NONCE_MS = 30_000;
@@ -60,7 +63,7 @@ export class Transport {
     this.#directoryUrl = directory;
     this.#key = createPrivateKey(key);
     this.#jwk = publicJwkOf(key);
-    this.#agent = new Agent({ keepAlive: true, timeout: TIMEOUT_MS, ...(ca !== '' && { ca }) });
+    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_MS, ...(ca !== '' && { ca }) });
   }
 
   async directory(): Promise<Directory> {
@@ -113,18 +116,28 @@ export class Transport {
       'user-agent': 'baton',
       ...(body !== undefined && { 'content-type': 'application/jose+json' }),
     };
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const late = new AbortController();
+    const { signal } = late;
+    const limit = (awaited: string, ms: number): NodeJS.Timeout =>
+      setTimeout(() => late.abort(`no ${awaited} in ${ms / 1_000} s`), ms).unref();
+    const connecting = limit('connection', CONNECT_MS);
+    const responding = limit('response', RESPONSE_MS);
     try {
       const sent = request(url, { method, headers, signal, agent: this.#agent });
+      // The request is written once the handshake is complete.
+      sent.once('finish', () => clearTimeout(connecting));
       // An error after the headers also ends the body.
       sent.on('error', () => undefined).end(body);
       const [response] = (await once(sent, 'response')) as [IncomingMessage];
       return { status: response.statusCode ?? 0, headers: response.headers, data: await dataOf(response) };
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      const cause = signal.aborted ? `no response in ${TIMEOUT_MS / 1_000} s` : message || code;
+      const cause = signal.aborted ? String(signal.reason) : message || code;
       const reason = `cannot reach the authority at ${new URL(url).host}: ${cause}`;
       throw new AcmeError({ kind: 'outage', reason });
+    } finally {
+      clearTimeout(connecting);
+      clearTimeout(responding);
     }
   }
 }
