@@ -119,6 +119,19 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await shows(card('Audit list'), 'deploy');
   });
 
+  it('opens a failing function with its failed requests and their lines, and a rate that fits its count', async () => {
+    await deploy('broken', {});
+    for (let i = 0; i < 12; i++) await http(`${plane()}/function/broken/fail`);
+    await open('functions/broken');
+    await shows(card('Last failed requests').getByRole('log'), `${MARKUP} /fail`);
+    expect(await page.locator('.card h2').first().innerText()).toBe('Last failed requests');
+    const figure = page.locator('.stat', { hasText: /12 in the last/ });
+    const [, rate, seconds = 60] = /([\d.]+)\/s\s+12 in the last (\d+)?/.exec(await figure.innerText()) ?? [];
+    expect(Math.abs(Number(rate) * Number(seconds) - 12)).toBeLessThan(1);
+    await link('GET /fail').click();
+    await shows(card('Selected request'), 'Call id');
+  });
+
   it('shows the stages and log lines of a request, and markup as text', async () => {
     const callId = (await http(`${plane()}/function/shop/fail`)).headers['x-call-id'];
     await open('functions/shop/requests?show=failed');

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { withQuery, type api } from '../lib/api.ts';
 import { count, counted, duration, failures, inTheLast, percent, rate } from '../lib/format.ts';
-import { trendOf } from '../lib/history.ts';
+import { periodMsOf, perSecondOf, trendOf } from '../lib/history.ts';
 import { usePoll } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
 import { Sparkline } from '../parts/charts.tsx';
@@ -66,8 +66,8 @@ function Summary({ reply }: { reply: api.ListMetricsReply | undefined }): VNode 
         ))}
       </dl>
     );
-  const { functions, active, idle, failing, waiting, requests, errors, rate: perSecond } = reply.summary;
-  const period = inTheLast(reply.windowMs);
+  const { functions, active, idle, failing, waiting, requests, errors } = reply.summary;
+  const period = inTheLast(periodMsOf(reply));
   return (
     <dl class="stats">
       <Stat
@@ -81,7 +81,11 @@ function Summary({ reply }: { reply: api.ListMetricsReply | undefined }): VNode 
         tone={failing > 0 ? 'bad' : 'plain'}
         note={`${count(waiting)} waiting for sandboxes`}
       />
-      <Stat label="Requests" value={rate(perSecond)} note={`${count(requests)} ${period}`} />
+      <Stat
+        label="Requests"
+        value={rate(perSecondOf(reply, requests))}
+        note={`${count(requests)} ${period}`}
+      />
       <Stat
         label="Error rate"
         value={percent(errors / (requests || 1))}
@@ -130,7 +134,7 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
           : row.revision}
       </td>
       <Trend
-        text={figures && rate(metrics?.rate ?? 0)}
+        text={figures && rate(perSecondOf(reply, figures.requests))}
         values={trendOf(reply, history?.requests)}
         tone="accent"
       />

@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { get, withQuery, type api } from '../lib/api.ts';
+import { withoutEarlierProgress } from '../lib/events.ts';
 import { clock, dateTime } from '../lib/format.ts';
 import { useRepeated } from '../lib/poll.ts';
 import { useSteady } from '../lib/steady.ts';
@@ -20,7 +21,8 @@ export function Events({ name }: { name?: string }): VNode {
     async (before) => {
       const query = { function: name, limit: KEPT, after: before?.seq, afterTerm: before?.term };
       const page = await get<api.ListEventsReply>(withQuery('/v1/events', query));
-      return { ...page, rows: [...page.rows.toReversed(), ...(before?.rows ?? [])].slice(0, KEPT) };
+      const rows = withoutEarlierProgress([...page.rows.toReversed(), ...(before?.rows ?? [])]);
+      return { ...page, rows: rows.slice(0, KEPT) };
     },
     () => (name === undefined ? 1_000 : 3_000),
   );

@@ -60,7 +60,7 @@ export function explainBound({ kind, scale, untilMs }: Bound, nowMs: number): st
     case 'watching':
       return `less than one stable window of data: keeping ${scale} for ${time}`;
     case 'last-sandbox':
-      return `scaleToZeroGraceMs keeps ${scale} for ${time}`;
+      return `keeping the last sandbox for ${time}`;
     case 'min':
       return `min ${scale}`;
     case 'max':

@@ -72,7 +72,7 @@ describe('the reason of a scale says', () => {
     over(scaled, 0, 120, 1);
     over(scaled, 120, 209, 0);
     scaled.at(209.4);
-    expect(scaled.reason).toBe('idle; scaleToZeroGraceMs keeps 1 for another 600 ms');
+    expect(scaled.reason).toBe('idle; keeping the last sandbox for another 600 ms');
   });
 
   test('which bound holds it', () => {

@@ -11,11 +11,13 @@ import {
   rate,
   sentence,
 } from '../../lib/format.ts';
+import { periodMsOf, perSecondOf } from '../../lib/history.ts';
 import { href } from '../../lib/router.ts';
 import { Events } from '../../parts/events.tsx';
 import { Card, Facts, Stat } from '../../parts/layout.tsx';
 import { Await } from '../../parts/states.tsx';
 import { Author } from './author.tsx';
+import { Failures } from './failures.tsx';
 import { History } from './history.tsx';
 import { Processes, Runs } from './processes.tsx';
 import type { TabProps } from './tab.ts';
@@ -26,8 +28,10 @@ export function Overview({ fn, metrics }: TabProps): VNode {
   const main = fn.revisions.find(({ number }) => number === fn.revision);
   const deadLetters = metrics.data?.rows[0]?.deadLetters;
   const isWeb = fn.spec?.web !== false;
+  const isFailing = metrics.data?.rows[0]?.state === 'failing';
   return (
     <>
+      {isWeb && isFailing && <Failures name={name} />}
       {isWeb && <Await of={metrics}>{(reply) => <Figures reply={reply} />}</Await>}
       <Processes fn={fn} />
       {isWeb && <History fn={fn} metrics={metrics} />}
@@ -64,7 +68,6 @@ export function Overview({ fn, metrics }: TabProps): VNode {
 function Figures({ reply }: { reply: api.ListMetricsReply }): VNode {
   const {
     recent,
-    rate: perSecond = 0,
     inFlight = 0,
     queued = 0,
     ready = 0,
@@ -80,18 +83,19 @@ function Figures({ reply }: { reply: api.ListMetricsReply }): VNode {
     p99Ms = 0,
     coldStarts = 0,
   } = recent ?? {};
+  const period = inTheLast(periodMsOf(reply));
   return (
     <dl class="stats">
       <Stat
         label="Requests"
-        value={rate(perSecond)}
-        note={`${count(inFlight)} in flight, ${count(queued)} queued`}
+        value={rate(perSecondOf(reply, requests))}
+        note={`${count(requests)} ${period}\n${count(inFlight)} in flight, ${count(queued)} queued`}
       />
       <Stat
         label="Error rate"
         value={percent(errorRate)}
         tone={reply.rows[0]?.state === 'failing' && errors + abandoned > 0 ? 'bad' : 'plain'}
-        note={`${failures(errors, abandoned)} ${inTheLast(reply.windowMs)}`}
+        note={`${failures(errors, abandoned)} ${period}`}
       />
       <Stat
         label="Latency, p99"

@@ -42,9 +42,7 @@ export function Requests({ fn: { name } }: TabProps): VNode {
                     <td class="number muted">{clock(row.wallMs)}</td>
                     <th scope="row">
                       <a href={hrefWith({ call: row.callId })} aria-current={row.callId === call}>
-                        <code>
-                          {row.method} {row.path.replace(`/function/${name}`, '') || '/'}
-                        </code>
+                        <code>{requestLine(row)}</code>
                       </a>
                     </th>
                     <td class="wide number">{row.revision || '–'}</td>
@@ -72,12 +70,16 @@ export function Requests({ fn: { name } }: TabProps): VNode {
   );
 }
 
-function Unanswered({ of: { data } }: { of: Loaded<api.ListRequestsReply> }): VNode | null {
+export function requestLine({ method, path, function: name }: api.RequestRecord): string {
+  return `${method} ${path.replace(`/function/${name}`, '') || '/'}`;
+}
+
+export function Unanswered({ of: { data } }: { of: Loaded<api.ListRequestsReply> }): VNode | null {
   if (!data?.unanswered.length) return null;
   return <Notice tone="warn">No answer from {data.unanswered.join(', ')}: some records are missing.</Notice>;
 }
 
-function Outcome({ request: { status, failed, cold } }: { request: api.RequestRecord }): VNode {
+export function Outcome({ request: { status, failed, cold } }: { request: api.RequestRecord }): VNode {
   const tone = failed && status < 400 ? 'bad' : statusTone(status);
   return (
     <>
