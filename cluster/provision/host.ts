@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { accessSync, constants, existsSync } from 'node:fs';
 import { arch, availableParallelism, homedir, loadavg, platform } from 'node:os';
 import { basename, join } from 'node:path';
+import { download } from '../../src/os/download.ts';
 
 export interface CommandResult {
   readonly code: number;
@@ -33,8 +34,6 @@ export interface Host {
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
 const MAX_OUTPUT = 1_048_576;
-/** Some networks drop what they do not allow. */
-const ANSWER_TIMEOUT_MS = 5_000;
 
 export function thisMachine(signal: AbortSignal = new AbortController().signal): Host {
   const cache = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache');
@@ -68,14 +67,7 @@ export function thisMachine(signal: AbortSignal = new AbortController().signal):
           },
         );
       }),
-    async download(url, timeoutMs) {
-      const silence = new AbortController();
-      const timer = setTimeout(() => silence.abort(new Error(`${url} does not respond`)), ANSWER_TIMEOUT_MS);
-      const response = await fetch(url, {
-        signal: AbortSignal.any([signal, silence.signal, AbortSignal.timeout(timeoutMs)]),
-      }).finally(() => clearTimeout(timer));
-      if (!response.ok) throw new Error(`${url} returned ${response.status}`);
-      return new Uint8Array(await response.arrayBuffer());
-    },
+    download: (url, timeoutMs) =>
+      download(new URL(url), AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])),
   };
 }

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import semver from 'semver';
 import { extract } from 'tar';
 import { z } from 'zod';
-import { BatonError, explain } from '../../lib/errors.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { download, withoutLogin } from '../../os/download.ts';
 import { CacheEntry } from '../builds/cache.ts';
 import { statOf } from '../files/source.ts';
 import { ignoresCaches } from '../builds/cache-use.ts';
@@ -19,10 +20,6 @@ const MIRROR_VARIABLES = [
   'NODE_MIRROR',
 ];
 const INDEX_LIFE_MS = 86_400_000;
-const SILENCE_MS = 30_000;
-/** An archive has about 55 MiB. */
-const MAX_BYTES = 268_435_456;
-const MAX_REDIRECTS = 5;
 const indexSchema = z.array(z.object({ version: z.string() }));
 
 /**
@@ -54,7 +51,7 @@ export async function nodeRelease(major: number, range: string): Promise<string>
 }
 
 async function listedReleases(): Promise<readonly string[]> {
-  const index = String(await download('index.json'));
+  const index = String(await fromMirror('index.json'));
   try {
     return indexSchema.parse(JSON.parse(index)).flatMap(({ version }) => semver.valid(version) ?? []);
   } catch {
@@ -77,7 +74,7 @@ export function nodeHome(release: string, platform: string, notify: (line: strin
     entry.state = {};
     notify(`downloading Node ${release} for ${platform}`);
     const path = `v${release}/${name}.tar.gz`;
-    const sums = String(await download(`v${release}/SHASUMS256.txt`));
+    const sums = String(await fromMirror(`v${release}/SHASUMS256.txt`));
     const [expected] =
       sums
         .split('\n')
@@ -85,7 +82,7 @@ export function nodeHome(release: string, platform: string, notify: (line: strin
         .find(([, file]) => file === `${name}.tar.gz`) ?? [];
     if (expected === undefined)
       throw new BatonError('unavailable', `Node ${release} has no build for ${platform}`);
-    const archive = await download(path);
+    const archive = await fromMirror(path);
     if (createHash('sha256').update(archive).digest('hex') !== expected)
       throw new BatonError('damaged', `${shownUrl(path)} does not match its checksum in SHASUMS256.txt`, {
         hint: 'deploy again, or set NODEJS_ORG_MIRROR to another mirror',
@@ -111,39 +108,5 @@ function mirror(): URL {
   });
 }
 
-/** Without a password. */
-function shownUrl(path: string): string {
-  const { protocol, host, pathname } = new URL(path, mirror());
-  return `${protocol}//${host}${pathname}`;
-}
-
-/** Follows `HTTPS_PROXY` and `NO_PROXY`, which Node's own `fetch` ignores. @throws BatonError `unavailable` */
-async function download(path: string): Promise<Buffer> {
-  const url = new URL(path, mirror());
-  try {
-    if (url.protocol === 'file:') return readFileSync(url);
-    const { EnvHttpProxyAgent, interceptors, request } = await import('undici');
-    const agent = new EnvHttpProxyAgent({
-      headersTimeout: SILENCE_MS,
-      bodyTimeout: SILENCE_MS,
-      maxResponseSize: MAX_BYTES,
-    });
-    const login = Buffer.from(decodeURIComponent(`${url.username}:${url.password}`)).toString('base64');
-    try {
-      const { statusCode, body } = await request(shownUrl(path), {
-        dispatcher: agent.compose(interceptors.redirect({ maxRedirections: MAX_REDIRECTS })),
-        headers: url.username === '' ? {} : { authorization: `Basic ${login}` },
-        // undici 7 fails an assertion if the server closes the connection while a body is paused.
-        highWaterMark: MAX_BYTES,
-      });
-      if (statusCode === 200) return Buffer.from(await body.arrayBuffer());
-      await body.dump();
-      throw new Error(`status ${statusCode}`);
-    } finally {
-      await agent.destroy();
-    }
-  } catch (error) {
-    const cause = explain(error) || (error as NodeJS.ErrnoException).code;
-    throw new BatonError('unavailable', `${shownUrl(path)}: ${cause}`);
-  }
-}
+const shownUrl = (path: string): string => withoutLogin(new URL(path, mirror()));
+const fromMirror = (path: string): Promise<Buffer> => download(new URL(path, mirror()));
