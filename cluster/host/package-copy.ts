@@ -92,7 +92,7 @@ export function copyDependencies(plan: DependencyPlan, target: string): void {
     copyTree(directory, join(target, place), [join(directory, 'node_modules')], linkOrCopy);
 }
 
-function copyTree(from: string, to: string, excluded: readonly string[], copy: typeof copyFile): void {
+export function copyTree(from: string, to: string, excluded: readonly string[], copy: typeof copyFile): void {
   const stat = statSync(from, { throwIfNoEntry: false });
   if (stat === undefined || excluded.includes(from)) return;
   if (!stat.isDirectory()) return copy(from, to);

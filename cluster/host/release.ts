@@ -1,6 +1,6 @@
 /**
  * The installation: a directory for each release, and the link `current`. A release is baton's package with its dependencies, and `bin/` with
- * `baton`, `node` and `nats-server`. So it needs nothing from a home directory or from the cache of npx.
+ * `baton`, `node`, `npm` and `nats-server`. So it needs nothing from a home directory or from the cache of npx.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -21,6 +21,7 @@ import { isAtLeast, provision } from '../provision/provision.ts';
 import { tools } from '../provision/tools.ts';
 import { namesIn, remove, removeIfEmpty, setLink, writeIfChanged } from './files.ts';
 import { attempt, run, type Surroundings } from './machine.ts';
+import { bringInNpm } from './npm.ts';
 import {
   copyDependencies,
   copyFile,
@@ -73,6 +74,7 @@ export async function writeRelease(at: Surroundings, source: string, plan: Depen
   const argv = [node, '--', join(release, 'dist/src/bin/baton.js')].map(shellWord).join(' ');
   writeIfChanged(batonIn(release), `#!/bin/sh\nexec ${argv} "$@"\n`, 0o755);
   await run(at.machine, [batonIn(release), '--version']);
+  await bringInNpm(at, release);
   return release;
 }
 

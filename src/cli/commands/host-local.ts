@@ -11,6 +11,7 @@ import { servicesOf } from '../../../cluster/host/manager.ts';
 import { configFile, hostPaths } from '../../../cluster/host/paths.ts';
 import { memberRecord, receivedFile, recordFile, type HostRecord } from '../../../cluster/host/record.ts';
 import { recoverHost } from '../../../cluster/host/recover.ts';
+import { bringInNpm } from '../../../cluster/host/npm.ts';
 import { bringInNats } from '../../../cluster/host/release.ts';
 import { reloadHost, runHost } from '../../../cluster/host/run.ts';
 import { setHostAddress } from '../../../cluster/host/set-address.ts';
@@ -222,6 +223,7 @@ function addInternalCommands(host: UserCommand): void {
         const record = memberRecord(at.paths);
         checkSettings(at.paths, record);
         if (record.isReplica) await bringInNats(at, packageRoot());
+        await bringInNpm(at, packageRoot());
         await bringInBinaries(at, packageRoot());
       }),
     );
