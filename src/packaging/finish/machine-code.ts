@@ -5,6 +5,7 @@
 import { basename, dirname, extname } from 'node:path';
 import { hasDefault } from '../../lib/defaults.ts';
 import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
+import { OWN_PLATFORM } from '../../os/machine.ts';
 import type { Entry } from '../artifact/archive.ts';
 import type { Plan } from '../artifact/plan.ts';
 import { factOf } from '../files/file-facts.ts';
@@ -42,6 +43,8 @@ interface Compiled {
   /** The directory of its package. Empty for the project's own files. */
   readonly home: string;
   readonly misfit: Misfit | undefined;
+  /** Its package has it for another platform, wherever that package is installed. */
+  readonly isForOthers: boolean;
 }
 
 /** @returns at most one warning @throws BatonError `invalid-argument` that names the file */
@@ -59,6 +62,10 @@ export async function checkMachineCode(
     if (misfit === undefined) continue;
     const use = judge.useOf(file);
     if (use === 'unused') continue;
+    if (use === 'elsewhere') {
+      warnings.push(`warning: ${path} ${misfit.reason}; its package probably loads it only on that platform`);
+      continue;
+    }
     const mayBuild = check.isBuildable && home !== '' && misfit.isOfLibrary !== true;
     const hint = mayBuild ? 'add --build, which installs the packages for the workers' : misfit.hint;
     const mayRefuse = hasDefault(check.release, 'machineCode') || (check.isBuilt && ADDON.test(path));
@@ -84,10 +91,14 @@ async function compiledFiles(entries: readonly Entry[], check: CodeCheck): Promi
   const surroundings = binaries.length === 0 ? undefined : await check.surroundings();
   if (surroundings === undefined) return [];
   const packaged = new Set(entries.flatMap(({ path }) => (LIBRARY.test(path) ? basename(path) : [])));
+  const { platform } = surroundings.workers;
+  const isForeign = (other: string): boolean =>
+    platform === OWN_PLATFORM ? !platform.startsWith(other) : other === 'windows';
   return binaries.map(({ path, binary }) => ({
     path,
     platform: binary.platform,
     home: homeOf(path),
+    isForOthers: check.isBuilt && homeOf(path) !== '' && isForeign(binary.platform),
     misfit: misfitOf(path, binary, surroundings) ?? missingLibrary(binary, surroundings, packaged),
   }));
 }
@@ -141,7 +152,7 @@ class Judge {
     }
   }
 
-  useOf(file: Compiled): 'needed' | 'unknown' | 'unused' {
+  useOf(file: Compiled): 'needed' | 'unknown' | 'elsewhere' | 'unused' {
     const { path, home, platform, misfit } = file;
     const name = nameOf(home);
     const isAddon = ADDON.test(path);
@@ -154,6 +165,7 @@ class Judge {
     if (misfit?.isOfLibrary === true && hasOthers)
       return home === INTERPRETER_DIRECTORY ? 'unused' : 'unknown';
     if (hasOthers && ['.dylib', '.pyd'].includes(extname(path))) return 'unused';
+    if (file.isForOthers && (isAddon || !NAMES_PLATFORM.test(path.slice(home.length)))) return 'elsewhere';
     if (this.#variants.has(name)) return 'needed';
     // A package whose headers for addons are optional, such as ssh2, works without its addon.
     const hasFallback = ['nan', 'node-addon-api'].some((one) => this.#alternatives.get(one)?.includes(name));

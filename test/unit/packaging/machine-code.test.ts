@@ -1,5 +1,6 @@
 /** The workers can run the machine code of an artifact, wherever an installation has put it. */
 import { chmodSync, copyFileSync } from 'node:fs';
+import { create } from 'tar';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { commonMachine } from '../../../src/cli/surroundings.ts';
 import { thisMachinesLibraries } from '../../../src/os/libraries.ts';
@@ -152,4 +153,21 @@ it('counts the oldest glibc, and the libraries that any worker lacks', () => {
     libc: '2.9',
     missing: ['libatomic.so.1', 'libz.so.1'],
   });
+});
+
+it('only warns of an addon for Windows in a package that a build has installed', async () => {
+  folder.write(
+    within('package', {
+      'package.json': '{"name":"a","version":"1.0.0"}',
+      'store-x64.node': 'MZ'.padEnd(200),
+    }),
+  );
+  const manifest = { scripts: { start: 'node server.js' }, dependencies: { a: 'file:a.tgz' } };
+  folder.write(within('app', { 'server.js': 'require("a")', 'package.json': JSON.stringify(manifest) }));
+  await create({ cwd: folder.path, file: folder.at('app/a.tgz'), gzip: true }, ['package']);
+  vi.stubEnv('npm_config_offline', 'true');
+  const { notices } = await finished(folder.at('app'));
+  expect(notices.join()).toMatch(
+    /warning: \S+store-x64.node was compiled for windows.*only on that platform/,
+  );
 });
