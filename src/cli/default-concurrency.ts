@@ -4,7 +4,7 @@
  */
 import { defaultTarget } from '../api/resources/spec.ts';
 import { gainsDefault, hasDefault, type DeploymentDefaults } from '../lib/defaults.ts';
-import { gunicornCapacity } from '../packaging/python/gunicorn.ts';
+import { defaultFlagsIn, gunicornCapacity } from '../packaging/python/gunicorn.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
@@ -33,7 +33,7 @@ export function withDefaultConcurrency({ document, inForce, isGiven, path, defau
   const capacity = gunicornCapacity(document, path);
   if (capacity === undefined) {
     if (!isLimited) return unchanged();
-    if (runsGunicorn(document))
+    if (runsGunicorn(document) && defaultFlagsIn(document) === '')
       return unchanged(`concurrency stays ${before}; if gunicorn now serves more requests at once, raise it`);
     const notice = `concurrency=${before} was the limit for gunicorn, and is no longer set`;
     return { document: { ...document, concurrency: 0 }, notices: [notice] };

@@ -126,6 +126,7 @@ export function withImplied(
     if (!isGiven('concurrency')) complete['concurrency'] ||= 1;
     complete['env'] = withLambdaLimits(document);
   }
+  if (implied?.hasSessions === true && !isGiven('max') && !wantsSeveral(document)) complete['max'] ||= 1;
   const before = document['triggers'] ?? [];
   // Any other form of `triggers` is left to the parser.
   const isList = Array.isArray(before) && before.every(isMap);
@@ -137,6 +138,15 @@ export function withImplied(
       complete['triggers'] = [...own, ...(isReplaced ? [] : implied.schedules)];
   }
   return complete;
+}
+
+/** Whether the requests of one client reach the same sandbox. */
+export function hasAffinity({ affinityHeader, loadBalancing }: Document): boolean {
+  return affinityHeader !== undefined || loadBalancing === 'cookie';
+}
+
+function wantsSeveral(document: Document): boolean {
+  return hasAffinity(document) || ['min', 'initial', 'activation'].some((key) => Number(document[key]) > 1);
 }
 
 /** The handler's context reports these limits. The adapters assume baton's defaults. */

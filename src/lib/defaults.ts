@@ -56,6 +56,14 @@ export const DEFAULTS = {
     release: '0.7',
     text: 'data files and the web files of packages get a time that follows their content',
   },
+  socketServers: {
+    release: '0.7',
+    text: 'a Python application with WebSockets or Socket.IO gets a server for them, and Socket.IO gets max 1',
+  },
+  laterHeaders: {
+    release: '0.7',
+    text: 'without a wrangler file, the header of a later rule replaces that of an earlier one',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

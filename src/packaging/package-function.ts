@@ -72,7 +72,7 @@ export async function planFunction(
     finish,
   }: PackageOptions = {},
 ): Promise<Plan> {
-  const start = chosen?.start ?? (await startAsItIs(path, command, formatKeys));
+  const start = chosen?.start ?? (await startAsItIs(path, command, formatKeys, defaults?.release));
   const source = locate(
     chosen?.directory ?? (start.kind === 'program' ? start.directory : undefined) ?? path,
   );
@@ -112,9 +112,10 @@ async function startAsItIs(
   shown: string,
   command: readonly string[],
   formatKeys?: FormatKeys,
+  release?: string,
 ): Promise<Start> {
   const { path, stat } = locate(shown);
-  if (!stat.isDirectory()) return fileStart(shown, command, formatKeys);
+  if (!stat.isDirectory()) return fileStart(shown, command, formatKeys, release);
   const surroundings = (): Promise<never> => Promise.reject(new Error('only a build has surroundings'));
   const project = new Project(shown, path, { command, formatKeys, build: false, surroundings });
   const { start: output } = await resultOf(await projectPlan(project), project, undefined);
@@ -123,7 +124,12 @@ async function startAsItIs(
 }
 
 /** @throws BatonError `invalid-argument` if the file cannot be run */
-export function fileStart(shown: string, command: readonly string[], formatKeys?: FormatKeys): Start {
+export function fileStart(
+  shown: string,
+  command: readonly string[],
+  formatKeys?: FormatKeys,
+  release?: string,
+): Start {
   const { path, stat } = locate(shown);
   if (command.length > 0) return program(command);
   const lambda = lambdaFileStart(shown, path, formatKeys?.lambda?.handler);
@@ -131,9 +137,8 @@ export function fileStart(shown: string, command: readonly string[], formatKeys?
   if (isModuleFile(path)) return { kind: 'module', entry: path };
   if (extname(path) === '.py') {
     const [directory, name] = [dirname(path), basename(path)];
-    return program(
-      pythonStart(directory, pythonSources(directory, name), name)?.command ?? fileCommand(name),
-    );
+    const start = pythonStart(directory, pythonSources(directory, name), { only: name, release });
+    return { ...start, ...program(start?.command ?? fileCommand(name)) };
   }
   if ((stat.mode & 0o111) === 0)
     throw invalidPath(

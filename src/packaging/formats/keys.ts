@@ -23,6 +23,8 @@ export interface Implied {
   /** From wrangler's file or serverless.yml. They are packaged with its code, as defaults for `env`. */
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   readonly isLambda?: boolean;
+  /** It serves Socket.IO, whose sessions are in the memory of one process. */
+  readonly hasSessions?: boolean;
   /** A Lambda handler has the AWS SDK, or reads the region itself. */
   readonly needsRegion?: boolean;
 }

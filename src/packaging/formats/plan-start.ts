@@ -49,6 +49,8 @@ export async function planStart(
     );
   if (start.command.some((word) => word.includes(` ${WSGI_SERVER} `)))
     return planWithWsgiServer(shown, code, start.command, isInPlace);
+  if (start.hasSessions === true)
+    return { ...planProgram(shown, code, start.command, isInPlace), implied: { hasSessions: true } };
   if (start.lambda === undefined) return planProgram(shown, code, start.command, isInPlace);
   const { config, variables, notices } = lambdaOf(shown, start.lambda, options);
   const script = isInPlace ? pythonAdapter('lambda.py') : PYTHON_ADAPTER;

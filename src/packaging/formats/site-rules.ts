@@ -62,6 +62,8 @@ export function readSiteRules(
       `baton cannot check ${protection}, so ${path} returns 404; remove it, and set the key access (docs/functions/access.md)`,
     );
   };
+  const isCloudflare = wranglerFile(home) !== undefined;
+  const replaces = !isCloudflare && hasDefault(release, 'laterHeaders');
   let block: { readonly path: string; readonly headers: HeaderRule['headers'][number][] } | undefined;
   apply([...linesIn(directory, '_headers'), ...ofToml.headers], ({ place, text }) => {
     if (text.startsWith('/') || isUrl(text)) {
@@ -71,7 +73,6 @@ export function readSiteRules(
     else if (text.toLowerCase().startsWith('basic-auth')) hide(place, block.path, 'Basic-Auth');
     else block.headers.push(headerOf(text));
   });
-  const isCloudflare = wranglerFile(home) !== undefined;
   apply([...linesIn(directory, '_redirects'), ...ofToml.redirects], ({ place, text }) => {
     const words = wordsOf(text);
     const [from = '', to = '', code, condition] = words;
@@ -90,9 +91,19 @@ export function readSiteRules(
   const more =
     warnings.length > MAX_WARNINGS ? [`${warnings.length - MAX_WARNINGS} more rules are not applied`] : [];
   return {
-    rules: headers.length + redirects.length === 0 ? undefined : { headers, redirects },
+    rules:
+      headers.length + redirects.length === 0
+        ? undefined
+        : { headers: replaces ? headers.map(replacing) : headers, redirects },
     notices: [...warnings.slice(0, MAX_WARNINGS), ...more].map((warning) => `warning: ${warning}`),
   };
+}
+
+/** Netlify replaces the header of an earlier rule, where Cloudflare adds to it. */
+function replacing(rule: HeaderRule): HeaderRule {
+  const names = new Set(rule.headers.map(([name]) => name));
+  const removals = [...names].map((name) => [name, null] as const);
+  return { ...rule, headers: [...removals, ...rule.headers] };
 }
 
 function linesIn(directory: string, name: string): readonly Line[] {

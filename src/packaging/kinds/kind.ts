@@ -85,6 +85,8 @@ export type Start =
       readonly directory?: string;
       /** The build's output contains the development dependencies that it imports. */
       readonly isBundled?: boolean;
+      /** It serves Socket.IO, whose sessions are in the memory of one process. */
+      readonly hasSessions?: boolean;
     };
 
 export function program(command: readonly string[]): Start & { readonly kind: 'program' } {

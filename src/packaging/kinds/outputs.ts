@@ -92,7 +92,11 @@ function startOf(
     }
     case 'python': {
       const django = output.isDjango && isCopy ? djangoCommand(directory) : undefined;
-      return { ...program(django ?? []), ...(django === undefined && pythonStart(directory, built.python)) };
+      return {
+        ...program(django ?? []),
+        ...(django === undefined &&
+          pythonStart(directory, built.python, { release: built.request.defaults?.release })),
+      };
     }
     case 'functions-framework':
       return pythonFrameworkStart(directory);

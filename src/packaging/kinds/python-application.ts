@@ -1,6 +1,6 @@
 /** Flask, FastAPI, Django and plain Python scripts. */
 import { pythonSteps } from '../builds/python-steps.ts';
-import { pythonRun } from '../python/python.ts';
+import { pythonRun, servedSockets } from '../python/python.ts';
 import type { PythonEntry } from '../python/sources.ts';
 import type { Finding, Row } from './kind.ts';
 import { startLineOf } from './node.ts';
@@ -19,15 +19,18 @@ export const pythonApplication: Row<Finding & { readonly entry: PythonEntry }> =
     return { kind: 'python', reason: `${entry.file} has the application`, entry: bare ?? entry };
   },
   async plan(project, { entry }) {
+    const release = project.request.defaults?.release;
     // As it would run with gunicorn, which a build installs.
-    const { server, line } = pythonRun(project.directory, entry, () => true);
+    const { server, line, flags } = pythonRun(project.directory, entry, () => true, { release });
     const isDjango = project.has('manage.py') && server === 'gunicorn';
     const servers = [...(server === undefined ? [] : [server]), ...(isDjango ? ['whitenoise'] : [])];
+    // uvicorn alone rejects WebSockets.
+    if (server === 'uvicorn' && servedSockets(entry, release) !== undefined) servers.push('wsproto');
     return {
       name: isDjango ? 'Django' : 'Python application',
       steps: await pythonSteps(project, { servers, line: server === 'uvicorn' ? 'python -m uvicorn' : '' }),
       output: { type: 'python', isDjango },
-      start: `python ${line}`,
+      start: ['python', line, flags ?? []].flat().join(' '),
     };
   },
 };

@@ -1,5 +1,6 @@
 /** Warns of a deployment that passes its trial, although a part of the project does not run. */
 import { isProcessName } from '../../lib/ids.ts';
+import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { withScripts } from '../tasks/lines.ts';
 import type { ProjectPlan } from './kind.ts';
 import type { KindName } from './names.ts';
@@ -22,6 +23,7 @@ export function projectWarnings(
 ): readonly string[] {
   return [
     ...procfileWarnings(project, plan),
+    ...socketWarnings(project, plan),
     ...doubleWarnings(project, plan),
     ...(kind === 'site' ? workspaceWarnings(project, plan) : []),
   ];
@@ -56,6 +58,25 @@ function doubleWarnings(project: Project, { output, start }: ProjectPlan): reado
   if (name === undefined || !project.has(file)) return [];
   return [
     `warning: ${file} runs as the process ${name} and as the web server; if it serves no requests, add --no-web`,
+  ];
+}
+
+/** The pages of such an application work under the gunicorn that baton chose, but its sockets do not. */
+function socketWarnings(project: Project, { output }: ProjectPlan): readonly string[] {
+  const entry = output.type === 'python' ? project.python.entry : undefined;
+  if (entry?.type !== 'wsgi') return [];
+  const requirements = requirementsOf(project.directory);
+  const asgi = entry.file.replace(/wsgi\.py$/, 'asgi.py');
+  if (
+    requirements === undefined ||
+    !namesOf(requirements).includes('channels') ||
+    asgi === entry.file ||
+    !project.has(asgi)
+  )
+    return [];
+  const application = `${entry.module.replace(/wsgi$/, 'asgi')}:application`;
+  return [
+    `warning: gunicorn does not serve the WebSockets of Django Channels; give an ASGI server for ${application} after "--", or in a Procfile`,
   ];
 }
 

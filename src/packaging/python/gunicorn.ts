@@ -9,6 +9,16 @@ export const GUNICORN = '-m gunicorn --timeout 0 --bind "$HOST:$PORT"';
 const CONFIG_FILE = 'gunicorn.conf.py';
 const WORKER_SETTINGS = /^[^#\n]*\b(?:workers|threads|worker_class|import \*)/m;
 
+/** A shell command. The function's own flags follow these, and so replace them. */
+export function withDefaultFlags(flags: string): string {
+  return `export GUNICORN_CMD_ARGS="${flags} $GUNICORN_CMD_ARGS"`;
+}
+
+/** Those of {@link withDefaultFlags}; empty if the command has none. */
+export function defaultFlagsIn({ command = [] }: Readonly<Record<string, unknown>>): string {
+  return /GUNICORN_CMD_ARGS="(\S+) \$GUNICORN_CMD_ARGS"/.exec(String(command))?.[1] ?? '';
+}
+
 /**
  * The number of requests that it serves at once: its workers times their threads.
  * @param directory the function's; undefined: it is not at hand, and is taken to have no configuration file
@@ -21,7 +31,7 @@ export function gunicornCapacity(
   const command = (document['command'] ?? []) as readonly string[];
   if (!command.some((word) => word.includes(GUNICORN)) || configuresWorkers(directory)) return undefined;
   const env = (document['env'] ?? {}) as Readonly<Record<string, string | number | undefined>>;
-  const flags = String(env['GUNICORN_CMD_ARGS'] ?? '');
+  const flags = `${defaultFlagsIn(document)} ${env['GUNICORN_CMD_ARGS'] ?? ''}`;
   const option = (names: string): string | undefined =>
     [...flags.matchAll(new RegExp(`(?:^|\\s)(?:${names})[=\\s]*['"]?([^\\s'"]+)`, 'g'))].at(-1)?.[1];
   const workerClass = option('-k|--worker-class') ?? 'sync';
@@ -31,7 +41,7 @@ export function gunicornCapacity(
   return Number.isInteger(capacity) && capacity > 0 ? capacity : undefined;
 }
 
-function configuresWorkers(directory: string | undefined): boolean {
+export function configuresWorkers(directory: string | undefined): boolean {
   const file = directory && join(directory, CONFIG_FILE);
   return file !== undefined && existsSync(file) && WORKER_SETTINGS.test(readSourceText(file));
 }

@@ -21,6 +21,8 @@ FACTORIES = {"create_app", "make_app"}
 CALLABLES = {"app", "application"}
 SIGNATURES = {(ast.FunctionDef, 2): "wsgi", (ast.AsyncFunctionDef, 3): "asgi"}
 HANDLERS = ["lambda_handler", "handler"]
+SOCKET_IO_SERVERS = {"SocketIO", "Server", "AsyncServer"}
+WEBSOCKET_ROUTES = {"websocket", "websocket_route", "WebSocketRoute", "add_api_websocket_route", "add_websocket_route"}
 SERVER_CALLS = {"serve_forever", "serve", "listen", "make_server", "start_server", "run_app", "run_simple"}
 IMPORT_ERRORS = {"ImportError", "ModuleNotFoundError"}
 MAX_REPAIRS = 50
@@ -152,6 +154,23 @@ def own_files(file: str, names: list[str]) -> list[str]:
     return list(dict.fromkeys(found))
 
 
+def socket_protocol(nodes: list[ast.AST], calls: list[ast.Call]) -> str | None:
+    """The long-lived connections that it serves. The package socketio also has clients."""
+    modules = set(imports(nodes))
+    if modules & {"flask_socketio", "socketio"} and any(name_of(call) in SOCKET_IO_SERVERS for call in calls):
+        return "Socket.IO"
+    if "flask_sock" in modules or any(name_of(call) in WEBSOCKET_ROUTES for call in calls):
+        return "WebSocket"
+    return None
+
+
+def async_mode(tree: ast.Module, calls: list[ast.Call]) -> str | None:
+    variables = dict(assignments(tree))
+    given = [one.value for call in calls for one in call.keywords if one.arg == "async_mode"]
+    values = [variables.get(one.id) if isinstance(one, ast.Name) else one for one in given]
+    return next((one.value for one in values if isinstance(one, ast.Constant) and isinstance(one.value, str)), None)
+
+
 def examine(tree: ast.Module, nodes: list[ast.AST], own: list[str]) -> dict[str, object]:
     calls = [node for node in nodes if isinstance(node, ast.Call)]
     interfaces = {INTERFACES.get(name_of(node), "") for node in nodes}
@@ -164,6 +183,8 @@ def examine(tree: ast.Module, nodes: list[ast.AST], own: list[str]) -> dict[str,
         "application": application(tree),
         "bareApplication": bare_application(tree, nodes),
         "handler": lambda_handler(tree, calls),
+        "socketProtocol": socket_protocol(nodes, calls),
+        "asyncMode": async_mode(tree, calls),
         "readsPort": reads_port(nodes),
         "startsServer": any(map(starts_server, calls)),
         "hasMainBlock": any(isinstance(node, ast.Constant) and node.value == "__main__" for node in nodes),

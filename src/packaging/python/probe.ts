@@ -13,6 +13,11 @@ const MAX_OUTPUT_BYTES = 64 * 1_048_576;
 
 export type Interface = 'wsgi' | 'asgi';
 
+export interface Sockets {
+  readonly protocol: 'Socket.IO' | 'WebSocket';
+  readonly asyncMode: string | undefined;
+}
+
 export interface PythonModule {
   /** Dotted names. `from a import b` gives both `a` and `a.b`, and a relative name keeps its dots. */
   readonly imports: readonly string[];
@@ -36,6 +41,10 @@ export interface PythonModule {
   readonly bareApplication: { readonly name: string; readonly interface: Interface } | null;
   /** The name of its Lambda handler. */
   readonly handler: string | null;
+  /** Of the long-lived connections that it serves. */
+  readonly socketProtocol: Sockets['protocol'] | null;
+  /** A constant that it passes as Socket.IO's `async_mode`. */
+  readonly asyncMode: string | null;
   readonly readsPort: boolean;
   readonly startsServer: boolean;
   readonly hasMainBlock: boolean;

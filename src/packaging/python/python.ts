@@ -3,10 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
+import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
 import { ADAPTER_DIRECTORY } from '../../lib/formats.ts';
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
-import { GUNICORN } from './gunicorn.ts';
+import { configuresWorkers, GUNICORN, withDefaultFlags } from './gunicorn.ts';
 import { ancestorsOf } from '../files/left-out.ts';
+import type { Sockets } from './probe.ts';
+import { eventletLine, socketServer } from './sockets.ts';
 import { ENVIRONMENTS, type PythonEntry, type PythonSources } from './sources.ts';
 
 /** Prints which of the named packages are missing. The names in requirements.txt are those of distributions. */
@@ -17,7 +20,7 @@ for name in sys.argv[1:]:
     except Exception: print(name)`;
 
 const UNEXAMINED =
-  'warning: python3 is not installed here, so the code was not examined; if it needs gunicorn or uvicorn, install Python or give the command after "--"';
+  'warning: python3 is not installed here, so the code was not examined; if it does not start a server itself, install Python or give the command after "--"';
 
 /** The name of src/runtime/formats/wsgi_server.py in an artifact. */
 export const WSGI_SERVER: string = `${ADAPTER_DIRECTORY}/wsgi.py`;
@@ -25,23 +28,28 @@ export const WSGI_SERVER: string = `${ADAPTER_DIRECTORY}/wsgi.py`;
 export interface PythonStart {
   readonly command: readonly string[];
   readonly notices: readonly string[];
+  readonly hasSessions?: boolean;
 }
 
-/**
- * @param only a script that is deployed alone, without what lies beside it
- * @returns undefined if there is no Python application in the directory
- */
+interface PythonOptions {
+  /** A script that is deployed alone, without what lies beside it. */
+  readonly only?: string | undefined;
+  /** Of the function's defaults. */
+  readonly release?: string | undefined;
+}
+
+/** @returns undefined if there is no Python application in the directory */
 export function pythonStart(
   directory: string,
   { bare, entry: found, isExamined }: PythonSources,
-  only?: string,
+  { only, release }: PythonOptions = {},
 ): PythonStart | undefined {
   const entry = bare ?? found;
   if (entry === undefined) return undefined;
   const environment = only === undefined ? pythonEnvironment(directory) : undefined;
   const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
   const isInstalled = (name: string): boolean => missingPackages(directory, python, [name]).length === 0;
-  const run = pythonRun(directory, entry, isInstalled, only === undefined);
+  const run = pythonRun(directory, entry, isInstalled, { only, release });
   const requirements = only === undefined ? requirementsOf(directory) : undefined;
   const listed = requirements === undefined ? [] : namesOf(requirements);
   const missing = missingPackages(directory, python, [...new Set([...listed, ...run.needs])]);
@@ -55,8 +63,15 @@ export function pythonStart(
   const build = environment === undefined && requirements !== undefined ? 'add --build, or ' : '';
   const notices = missing.length === 0 ? [] : [`${missing.join(', ')} not installed; ${build}run: ${fix}`];
   if (!isExamined) notices.push(UNEXAMINED);
-  const command = run.isScript ? [python, run.line] : ['sh', '-c', `exec ${python} ${run.line}`];
-  return { command, notices };
+  const setup = run.flags === undefined ? '' : `${withDefaultFlags(run.flags)}; `;
+  const command = run.isScript ? [python, run.line] : ['sh', '-c', `${setup}exec ${python} ${run.line}`];
+  const hasSessions = servedSockets(entry, release)?.protocol === 'Socket.IO';
+  return { command, notices, ...(hasSessions && { hasSessions }) };
+}
+
+/** Undefined also if the function's defaults ignore them. */
+export function servedSockets(entry: PythonEntry, release: string = LATEST_DEFAULTS): Sockets | undefined {
+  return 'module' in entry && hasDefault(release, 'socketServers') ? entry.sockets : undefined;
 }
 
 /** The relative path of the virtual environment in a directory, or of its uv workspace: https://docs.astral.sh/uv/concepts/projects/workspaces/ */
@@ -76,16 +91,17 @@ export interface PythonRun {
   readonly isScript?: boolean;
   /** The production server in the line. */
   readonly server?: string;
+  /** gunicorn's, unless the function gives others. */
+  readonly flags?: string;
   /** The package that serves the application. */
   readonly needs: readonly string[];
 }
 
-/** @param isDirectory the whole directory is deployed, with its manage.py */
 export function pythonRun(
   directory: string,
   entry: PythonEntry,
   isInstalled: (name: string) => boolean,
-  isDirectory = true,
+  { only, release }: PythonOptions = {},
 ): PythonRun {
   const development = { line: 'manage.py runserver --noreload "$HOST:$PORT"', needs: ['django'] };
   if (entry.type === 'django') return development;
@@ -95,10 +111,15 @@ export function pythonRun(
     const line = `-m uvicorn ${entry.isFactory ? '--factory ' : ''}--host "$HOST" --port "$PORT" ${object}`;
     return { server: 'uvicorn', line, needs: ['uvicorn'] };
   }
+  const call = entry.isFactory ? '()' : '';
+  const sockets = configuresWorkers(directory) ? undefined : servedSockets(entry, release);
+  const suited = sockets && socketServer(sockets, directory, pythonEnvironment(directory));
+  if (suited === 'eventlet')
+    return { server: suited, line: eventletLine(entry.module, entry.name + call), needs: [suited] };
   if (isInstalled('gunicorn'))
-    return { server: 'gunicorn', line: `${GUNICORN} '${object}${entry.isFactory ? '()' : ''}'`, needs: [] };
+    return { server: 'gunicorn', line: `${GUNICORN} '${object}${call}'`, needs: [], ...suited };
   if (entry.isBare === true) return { line: `${WSGI_SERVER} ${object}`, needs: [] };
-  if (isDirectory && existsSync(join(directory, 'manage.py'))) return development;
+  if (only === undefined && existsSync(join(directory, 'manage.py'))) return development;
   return { line: `-m flask --app ${object} run --host "$HOST" --port "$PORT"`, needs: ['flask'] };
 }
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { entriesOf } from '../files/own-files.ts';
-import { PythonModules, type Interface } from './probe.ts';
+import { PythonModules, type Interface, type PythonModule, type Sockets } from './probe.ts';
 
 const USUAL = ['main.py', 'app.py', 'wsgi.py', 'asgi.py', 'application.py', 'server.py'];
 const IN_PACKAGES = ['main.py', 'app.py', 'wsgi.py', '__init__.py'];
@@ -20,6 +20,7 @@ export interface Application {
   readonly isFactory: boolean;
   /** It is a plain function, without a framework. */
   readonly isBare?: boolean;
+  readonly sockets?: Sockets;
 }
 
 export type PythonEntry =
@@ -109,7 +110,15 @@ function applicationIn(modules: PythonModules, file: string): Application | unde
     .replace(/^src\/(?=.*\/)/, '')
     .replace(/(?:\/__init__)?\.py$/, '')
     .replaceAll('/', '.');
-  return { type, file, module, name, isFactory };
+  const sockets = socketsOf(modules.loadedBy(file));
+  return { type, file, module, name, isFactory, ...(sockets && { sockets }) };
+}
+
+function socketsOf(loaded: readonly PythonModule[]): Sockets | undefined {
+  const protocol = (['Socket.IO', 'WebSocket'] as const).find((one) =>
+    loaded.some(({ socketProtocol }) => socketProtocol === one),
+  );
+  return protocol && { protocol, asyncMode: loaded.flatMap(({ asyncMode }) => asyncMode ?? [])[0] };
 }
 
 /** @param script it would run otherwise. If it has a main block, or another file has the function, it may start a server in an unknown way */

@@ -71,13 +71,32 @@ it('combines the rules of _headers, and keeps a missing file out of caches', asy
   });
   const { headers } = await get('/a.bin');
   expect(headers).toMatchObject({
-    'x-robots-tag': 'noindex, nofollow',
+    'x-robots-tag': 'nofollow',
     'content-type': 'font/ttf',
     'cache-control': 'max-age=60',
   });
   expect(headers).not.toHaveProperty('x-frame-options');
   expect((await get('/')).headers).toMatchObject({ 'x-frame-options': 'DENY' });
   expect((await get('/b.bin')).headers).toMatchObject({ 'cache-control': 'no-store' });
+});
+
+it.each([
+  ['replaces an earlier one’s, as on Netlify', {}, '0.7', '<b>, <c>'],
+  ['is added with older defaults', {}, '0.6', '<a>, <b>, <c>'],
+  [
+    'is added beside a wrangler file',
+    { 'wrangler.json': '{ "assets": { "directory": "." } }' },
+    '0.7',
+    '<a>, <b>, <c>',
+  ],
+])('the header of a later rule %s', async (_, files, release, link) => {
+  const path = project({
+    ...PAGES,
+    ...files,
+    _headers: '/*\n  Link: <a>\n/docs/*\n  Link: <b>\n  Link: <c>',
+  });
+  const get = await served(await packageFunction(path, [], [], { defaults: { release } }));
+  expect((await get('/docs/')).headers).toMatchObject({ link });
 });
 
 it('warns of each line that it does not apply', async () => {

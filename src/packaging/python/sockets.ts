@@ -1,0 +1,53 @@
+/**
+ * Servers for applications with WebSockets or Socket.IO. An open connection would occupy gunicorn's only thread:
+ * https://flask-socketio.readthedocs.io/en/latest/deployment.html
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
+import { entriesOf } from '../files/own-files.ts';
+import type { Sockets } from './probe.ts';
+
+/** gunicorn starts them on demand. */
+const THREADS = 100;
+
+/**
+ * Socket.IO uses the first library that is installed, unless the application names one. The server must use the same.
+ * @param environment the relative path of the virtual environment, which may be for another platform
+ * @returns gunicorn's flags; `eventlet`: that library's own server, since gunicorn has dropped its worker
+ */
+export function socketServer(
+  { protocol, asyncMode }: Sockets,
+  directory: string,
+  environment: string | undefined,
+): { readonly flags: string } | 'eventlet' {
+  const has = (name: string): boolean => hasPackage(directory, environment, name);
+  const mode = protocol === 'Socket.IO' ? (asyncMode ?? ['eventlet', 'gevent'].find(has)) : undefined;
+  if (mode === 'eventlet') return mode;
+  if (mode !== 'gevent') return { flags: `--threads=${THREADS}` };
+  const worker = has('gevent-websocket') ? 'geventwebsocket.gunicorn.workers.GeventWebSocketWorker' : mode;
+  return { flags: `--worker-class=${worker}` };
+}
+
+/** The arguments of Python. @param application an expression in the module */
+export function eventletLine(module: string, application: string): string {
+  const statements = [
+    'import eventlet',
+    'eventlet.monkey_patch()',
+    'import sys, eventlet.wsgi',
+    `import ${module} as module`,
+    `eventlet.wsgi.server(eventlet.listen((sys.argv[1], int(sys.argv[2]))), module.${application}, log_output=False)`,
+  ];
+  return `-c '${statements.join('; ')}' "$HOST" "$PORT"`;
+}
+
+function hasPackage(directory: string, environment: string | undefined, name: string): boolean {
+  if (environment === undefined) {
+    const requirements = requirementsOf(directory);
+    return requirements !== undefined && namesOf(requirements).includes(name);
+  }
+  const lib = join(directory, environment, 'lib');
+  return entriesOf(lib).some((python) =>
+    existsSync(join(lib, python.name, 'site-packages', name.replace('-', ''))),
+  );
+}
