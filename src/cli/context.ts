@@ -11,6 +11,7 @@ import { BatonError } from '../lib/errors.ts';
 import { within } from '../lib/waiting.ts';
 import type { ClientTls } from '../tls/trust.ts';
 import { usage } from './flags.ts';
+import { LastWarnings } from './last-warnings.ts';
 import {
   escaping,
   jsonText,
@@ -55,6 +56,7 @@ export class Context {
   readonly version: string;
   /** The artifacts that this command has deployed. */
   readonly uploads: { readonly sentBytes: number; readonly totalBytes: number }[] = [];
+  readonly warnings: LastWarnings;
   #selected: Target | undefined;
   #local: { readonly text: string; readonly cluster: LocalCluster } | undefined;
   #isRefreshed = false;
@@ -62,6 +64,7 @@ export class Context {
 
   constructor(terminal: Terminal, command: Command) {
     this.terminal = terminal;
+    this.warnings = new LastWarnings(terminal);
     this.flags = command.optsWithGlobals<GlobalFlags>();
     this.version = command.parent?.version() ?? '';
     this.format = formatOf(this.flags);
@@ -103,7 +106,9 @@ export class Context {
     return this.flags.token ?? process.env['BATON_TOKEN'] ?? this.localCluster()?.tokens.api;
   }
 
-  progress = (line: string): void => this.terminal.err(`${line}\n`);
+  progress = (line: string): void => {
+    if (!this.warnings.hold(line)) this.terminal.err(`${line}\n`);
+  };
 
   /** For commands that start and stop processes on this machine. They use the directory, whatever the default context is. */
   demandLocal(): void {

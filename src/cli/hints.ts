@@ -5,6 +5,7 @@ import type { Hints } from '../packaging/kinds/hints.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Context } from './context.ts';
 import { concurrencyHint } from './default-concurrency.ts';
+import { hasAffinity } from './format-keys.ts';
 import { djangoFormsHint } from './host-warnings.ts';
 import { recordHints, shownHints } from './shown-hints.ts';
 import { printable } from './terminal.ts';
@@ -30,28 +31,51 @@ export interface Advised {
   readonly reply: Reply;
   readonly document: Document;
   readonly path?: string | undefined;
-  readonly packaged?: Pick<Packaged, 'hints' | 'kind' | 'hostSettings'> | undefined;
+  readonly packaged?:
+    Pick<Packaged, 'hints' | 'kind' | 'hostSettings' | 'imageCommand' | 'implied'> | undefined;
   /** Those of the command. */
   readonly hints?: Hints;
 }
 
-/** Hints over the limit wait for the next deployment. */
-export function tellHints({ progress }: Pick<Context, 'progress'>, functions: readonly Advised[]): void {
-  let room = MAX_HINTS;
-  for (const advised of functions) {
-    const { name, generation, unchanged, urls } = advised.reply;
-    const hints = Object.entries(hintsOf(advised)).filter(([, text]) => text !== undefined);
-    const key = urls.toSorted()[0] ?? name;
-    // Without a record, as in CI, the earlier deployments are taken to have printed them. Changed code may have a new warning.
-    const presumed = hints
-      .filter(([, text]) => unchanged || !text?.startsWith('warning:'))
-      .map(([topic]) => topic);
-    const shown = generation === 1 && !unchanged ? [] : (shownHints(key) ?? presumed);
-    const fresh = hints.filter(([topic]) => !shown.includes(topic)).slice(0, room);
-    room -= fresh.length;
-    for (const [, text] of fresh) progress(printable(`${name}: ${text}`));
-    recordHints(key, [...shown, ...fresh.map(([topic]) => topic)]);
+interface Output extends Pick<Context, 'progress'> {
+  readonly warnings: { readonly hasAny: boolean };
+}
+
+type Hint = readonly [topic: string, text: string];
+
+const isWarning = ([, text]: Hint): boolean => text.startsWith('warning:');
+
+/** Warnings have no limit, and displace the other hints. Those that are left out wait for the next deployment. */
+export function tellHints({ progress, warnings }: Output, functions: readonly Advised[]): void {
+  const all = functions.map(pendingHints);
+  let room = warnings.hasAny || all.some(({ fresh }) => fresh.some(isWarning)) ? 0 : MAX_HINTS;
+  for (const { name, key, shown, fresh } of all) {
+    const plain = fresh.filter((hint) => !isWarning(hint)).slice(0, room);
+    room -= plain.length;
+    const printed = [...plain, ...fresh.filter(isWarning)];
+    for (const [, text] of printed) progress(printable(`${name}: ${text}`));
+    recordHints(key, [...shown, ...printed.map(([topic]) => topic)]);
   }
+}
+
+interface Pending {
+  readonly name: string;
+  /** Of its record. */
+  readonly key: string;
+  readonly shown: readonly string[];
+  readonly fresh: readonly Hint[];
+}
+
+function pendingHints(advised: Advised): Pending {
+  const { name, generation, unchanged, urls } = advised.reply;
+  const hints = Object.entries(hintsOf(advised)).filter(
+    (hint): hint is [string, string] => hint[1] !== undefined,
+  );
+  const key = urls.toSorted()[0] ?? name;
+  // Without a record, as in CI, the earlier deployments are taken to have printed them. Changed code may have a new warning.
+  const presumed = hints.filter((hint) => unchanged || !isWarning(hint)).map(([topic]) => topic);
+  const shown = generation === 1 && !unchanged ? [] : (shownHints(key) ?? presumed);
+  return { name, key, shown, fresh: hints.filter(([topic]) => !shown.includes(topic)) };
 }
 
 /** A missing migration or a build in the start command may be the cause of a failed trial. */
@@ -71,6 +95,7 @@ function hintsOf({ reply, document, path, packaged, hints }: Advised): Hints {
   const { affinity, ...ofCode } = packaged?.hints ?? {};
   if (document['web'] === false) return { ...ofCode, ...hints };
   return {
+    ...(packaged?.implied?.hasSessions === true && sessionHints(document)),
     idle: idleHint(document),
     forms: djangoFormsHint(packaged?.hostSettings, reply),
     affinity:
@@ -79,9 +104,17 @@ function hintsOf({ reply, document, path, packaged, hints }: Advised): Hints {
     ...hints,
     concurrency: concurrencyHint(document, path),
     resolver: packaged?.kind === 'site' ? undefined : resolverHint(reply),
-    pausing: pausingHint(reply, document),
+    pausing: pausingHint(reply, document, packaged?.imageCommand),
     clones: clonesHint(reply),
   };
+}
+
+function sessionHints(document: Document): Hints {
+  if (hasAffinity(document)) return {};
+  const several = 'more sandboxes need a message queue and --set loadBalancing=cookie';
+  return Number(document['max']) === 1
+    ? { sessions: `Socket.IO keeps its sessions in memory, so it has max=1; ${several}` }
+    : { lostSessions: `warning: Socket.IO keeps its sessions in memory, and needs --max 1; ${several}` };
 }
 
 function idleHint({ runtime, min = 0, ready }: Document): string | undefined {
@@ -97,17 +130,19 @@ function resolverHint({ applicationUrl, urls: [byPath] }: Reply): string | undef
 }
 
 /** Any value of the key, 0 included, shows that the user has decided. */
-function pausingHint({ trialStartMs = 0, notCloned }: Reply, document: Document): string | undefined {
+function pausingHint(
+  { trialStartMs = 0, notCloned }: Reply,
+  document: Document,
+  ofImage: readonly string[] = [],
+): string | undefined {
   if (trialStartMs <= SLOW_START_MS || document['keepPausedMs'] !== undefined) return undefined;
   // The trial has waited for its template, and later starts do not.
   if (String(document['clone']) === 'true' && notCloned === undefined) return undefined;
-  // gunicorn takes a pause for a hung worker, and kills it. A script or an image may start it unseen.
-  const command = ((document['command'] ?? []) as readonly string[]).join(' ');
+  // gunicorn takes a pause for a hung worker, and kills it.
+  const command = [document['command'], ofImage, document['args']].flat().join(' ');
   const hasNoTimeout = /(?:--timeout|-t)[ =]0\b/.test(command);
   if (command.includes('gunicorn') && !hasNoTimeout) return undefined;
-  const isSafe = hasNoTimeout || document['runtime'] === 'javascript' || command.split(' ').includes('node');
-  const caveat = isSafe ? '' : 'gunicorn then needs --timeout 0; ';
-  return `a cold start takes ${trialStartMs} ms; keepPaused pauses idle sandboxes, which then resume in milliseconds: --set keepPaused=1h (${caveat}docs/functions/scaling.md)`;
+  return `a cold start takes ${trialStartMs} ms; keepPaused pauses idle sandboxes, which then resume in milliseconds: --set keepPaused=1h (docs/functions/scaling.md)`;
 }
 
 /** A worker reports `isClonable` only for a function without the key. */

@@ -48,7 +48,7 @@ export function byteProgress({ terminal }: Context, work: string): (done: number
     );
 }
 
-/** The last line of a deployment. An image in a registry has no bytes to send. */
+/** Only warnings follow it. An image in a registry has no bytes to send. */
 export function summaryLine({ uploads }: Context, elapsedMs: number): string {
   const sent = uploads.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
   const total = uploads.reduce((sum, { totalBytes }) => sum + totalBytes, 0);

@@ -30,6 +30,8 @@ export interface Packaged extends Artifact {
   readonly isBuilt?: boolean;
   /** It was taken as it is, and lists packages that `--build` would install. */
   readonly isBuildable?: boolean;
+  /** The artifact has the project's `.env` file. */
+  readonly hasDotenv?: boolean;
   /** Keys that follow from its format, unless the user sets them. */
   readonly implied?: Implied | undefined;
   /** Undefined: it is an image that was not built here. */
@@ -53,7 +55,11 @@ export function packagedCode(packaged: PackagedFunction, origin: string): Packag
   return packagedPlan(packaged, wholeArtifact(packaged), origin);
 }
 
-export function packagedPlan(plan: Omit<Plan, 'entries'>, artifact: Artifact, origin: string): Packaged {
+export function packagedPlan(
+  plan: Omit<Plan, 'entries'> & Partial<Plan>,
+  artifact: Artifact,
+  origin: string,
+): Packaged {
   const { runtime, entry, command, interpreter, sources, notices, directory, implied, taskSetup } = plan;
   const keys = {
     runtime,
@@ -63,5 +69,6 @@ export function packagedPlan(plan: Omit<Plan, 'entries'>, artifact: Artifact, or
     image: undefined,
     ...(interpreter !== undefined && { interpreter }),
   };
-  return { ...artifact, keys, sources, origin, notices, directory, implied, taskSetup };
+  const hasDotenv = plan.entries?.some(({ path }) => path === '.env') === true;
+  return { ...artifact, keys, sources, origin, notices, directory, implied, taskSetup, hasDotenv };
 }

@@ -54,6 +54,18 @@ it('a deployment sends only the parts that the cluster lacks', async () => {
   });
 });
 
+it('a warning is the last line, and displaces the hints', async () => {
+  folder.write({
+    'warned/package.json': JSON.stringify({
+      scripts: { start: 'node server.js', migrate: 'node migrate.js' },
+    }),
+    'warned/server.js': `require('http').createServer((_, out) => out.end()).listen(process.env.PORT);`,
+  });
+  const { progress } = await deployed('warned');
+  expect(progress).toMatch(/deployed in .*\nwarned: warning: nothing migrates .*\n$/);
+  expect(progress).not.toContain('stops when idle');
+});
+
 it('a Node project is installed once, and built at each deployment', async () => {
   const server = (text: string): string =>
     `require('http').createServer((_, out) => out.end(require('greeting') + '${text}')).listen(process.env.PORT);`;

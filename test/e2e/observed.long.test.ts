@@ -30,7 +30,8 @@ describe.runIf(canIsolate)('a program in a jail', () => {
   it('reports the discarded files of its release command and of a run', async () => {
     folder.write({ 'writer/server.js': server('process.env.PORT') });
     const deployed = await cluster.run('deploy', folder.at('writer'), '--release', 'echo a > shop.db');
-    expect(deployed.stderr).toContain('are discarded: "shop.db"');
+    expect(deployed.stderr).toMatch(/\ndeployed in .*\n\S+: warning: .*are discarded: "shop.db".*\n$/);
+    expect(deployed.stderr).not.toContain('stops when idle');
     const ran = await baton('--dir', cluster.dir, 'run', 'writer', '--', 'touch', 'dump', '/tmp/a');
     expect(ran.stderr).toContain('are discarded: "dump";');
   });

@@ -34,6 +34,7 @@ export { SHORT_KEYS } from '../resources/keys.ts';
 export { parseLifetime } from '../resources/token.ts';
 export { canonicalDocument } from '../resources/written.ts';
 export { EVENT_KINDS, eventKindOf } from '../../core/leader/event-kinds.ts';
+export { DISCARDED } from '../../core/model/task.ts';
 export { ROLES } from '../../core/model/token.ts';
 export type * from '../../wire/gen/baton/api/v1/api.ts';
 

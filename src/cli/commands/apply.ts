@@ -41,7 +41,7 @@ export function addApplyCommand(program: UserCommand): void {
       '-y, --yes',
       'do not ask before removing variables, giving staged secrets to unchanged code, or replacing functions that were deployed from elsewhere',
     )
-    .runs(apply);
+    .runs((context, flags: ApplyFlags) => context.warnings.after(() => apply(context, flags)));
 }
 
 /** All documents are checked before the first function is changed. */

@@ -138,7 +138,9 @@ Examples:
 `,
     )
     .runs((context, _path: string, _argv: string[], flags: DeployFlags, of: Command) =>
-      withCacheUse(cacheUseOf(flags), () => deploy(context, flags, pathAndCommand(of))),
+      context.warnings.after(() =>
+        withCacheUse(cacheUseOf(flags), () => deploy(context, flags, pathAndCommand(of))),
+      ),
     );
 }
 
@@ -194,6 +196,8 @@ async function printOutcome(
   if (flags.wait === false || answers.every(({ canary }) => canary === undefined))
     return context.value(answers.length === 1 ? answers[0] : answers, () => text);
   if (!context.isStructured) context.terminal.out(text);
+  // A canary takes minutes, and a warning may be a reason to cancel it.
+  context.warnings.print();
   const canaries = await followCanaries(
     context,
     deployed.map(({ reply }) => reply),

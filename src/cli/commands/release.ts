@@ -1,12 +1,13 @@
 /** Sends a deployment. Its release command runs first, with its output here, and its processes are waited for afterwards. */
 import { systemClock } from '../../adapters/system/clock.ts';
-import type {
-  ApiClient,
-  ProcessState,
-  PutFunctionReply,
-  PutOptions,
-  ReadRunReply,
-  Run,
+import {
+  DISCARDED,
+  type ApiClient,
+  type ProcessState,
+  type PutFunctionReply,
+  type PutOptions,
+  type ReadRunReply,
+  type Run,
 } from '../../api/client/client.ts';
 import { readToEnd } from '../../api/client/run-streams.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -23,6 +24,8 @@ import { tellCauses } from '../hints.ts';
 import type { Hints } from '../../packaging/kinds/hints.ts';
 
 const WAIT_EVERY_MS = 500;
+const LOST_FILES =
+  'the application will not see the files that the release command wrote, because they are discarded';
 
 type Document = Readonly<Record<string, unknown>>;
 
@@ -111,15 +114,18 @@ async function release(
   context.terminal.ticker?.show(`${name}: starting`);
 }
 
-function show(context: Context, { id }: Run, { output, skipped }: ReadRunReply): void {
+function show(context: Context, { id, function: name }: Run, { output, skipped }: ReadRunReply): void {
   if (skipped > 0) context.progress(`  … ${counted(skipped, 'line')} more in baton logs --sandbox ${id}`);
-  const lines = output.map(
-    ({ data }) =>
-      `  ${printable(
-        Buffer.from(data)
-          .toString()
-          .replace(/\r?\n$/, ''),
-      )}`,
+  const lines = output.map(({ data }) =>
+    printable(
+      Buffer.from(data)
+        .toString()
+        .replace(/\r?\n$/, ''),
+    ),
   );
-  if (lines.length > 0) context.progress(lines.join('\n'));
+  const discarded = lines.find((line) => line.startsWith(DISCARDED));
+  const own = lines.filter((line) => line !== discarded);
+  if (own.length > 0) context.progress(own.map((line) => `  ${line}`).join('\n'));
+  if (discarded !== undefined)
+    context.progress(`${name}: warning: ${discarded.replace(DISCARDED, LOST_FILES)}`);
 }

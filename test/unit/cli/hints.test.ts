@@ -18,7 +18,7 @@ beforeEach(() => {
   };
 });
 
-function linesFor(facts: Partial<Advised['reply']>, keys = {}, hints = {}): string[] {
+function linesFor(facts: Partial<Advised['reply']>, keys = {}, hints = {}, hasAny = false): string[] {
   const lines: string[] = [];
   const reply = {
     name: 'api',
@@ -29,7 +29,9 @@ function linesFor(facts: Partial<Advised['reply']>, keys = {}, hints = {}): stri
     ...facts,
   };
   const document = { runtime: 'javascript', ...keys };
-  tellHints({ progress: (line) => void lines.push(line) }, [{ reply, document, packaged: { hints } }]);
+  tellHints({ progress: (line) => void lines.push(line), warnings: { hasAny } }, [
+    { reply, document, packaged: { hints } },
+  ]);
   return lines;
 }
 
@@ -68,9 +70,19 @@ test('a deployment suggests keepPaused after a slow trial start', () => {
   expect(linesFor({ trialStartMs: 301 })).toEqual([
     expect.stringMatching(/^api: a cold start takes 301 ms; .*--set keepPaused=1h/),
   ]);
-  expect(linesFor({ trialStartMs: 301 }, { runtime: 'image' }).join()).toContain(
-    'gunicorn then needs --timeout 0',
-  );
+});
+
+test('no hint names gunicorn to another program', () => {
+  const lines = linesFor({ trialStartMs: 301 }, { ...PROGRAM, command: ['java', '-jar', 'app.jar'] }).join();
+  expect(lines).toContain('keepPaused');
+  expect(lines).not.toContain('gunicorn');
+});
+
+test('a warning displaces the hints, which wait for a deployment without one', () => {
+  const hints = { a: 'a', b: 'b', c: 'c', d: 'warning: d' };
+  expect(linesFor({}, {}, hints)).toEqual(['api: warning: d']);
+  expect(linesFor({ generation: 2 }, {}, hints, true), 'after a warning of packaging').toEqual([]);
+  expect(linesFor({ generation: 3 }, {}, hints)).toEqual(['api: a', 'api: b', 'api: c']);
 });
 
 test.each([

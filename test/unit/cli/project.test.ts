@@ -106,11 +106,10 @@ describe('the variables of a project', () => {
   it('keep a placeholder as written, with a warning that hides the rest of the value', async () => {
     write('baton.yaml', 'path: api.py\nenv:\n  URL: db://secret@${DB_HOST:-x}/a\n  PRICE: $5\n');
     expect((await baton('deploy')).err).toBe(
-      'api: warning: env.URL: ${DB_HOST} is not expanded; set the value with the key envFile, --env-file or --env URL=VALUE\n' +
-        IDLE,
+      'api: warning: env.URL: ${DB_HOST} is not expanded; set the value with the key envFile, --env-file or --env URL=VALUE\n',
     );
     expect(variablesOf('api')).toContain('URL=db://secret@${DB_HOST:-x}/a');
-    expect((await baton('deploy', '--env', 'URL=db://a')).err).toBe('');
+    expect((await baton('deploy', '--env', 'URL=db://a')).err).toBe(IDLE);
   });
 });
 
@@ -239,6 +238,17 @@ it('a short key sets and restores the same setting as the long one', async () =>
 
 describe('a .env beside a function', () => {
   const NOTE = 'api: variables in .env are not set: SECRET; --env-file .env sets them\n';
+
+  it('is not mentioned to a program that loads it', async () => {
+    write('shop/.env', 'SECRET=s\n');
+    write('shop/server.js', '');
+    const deployed = async (name: string, flag: string): Promise<string> => {
+      write('baton.yaml', `name: ${name}\npath: shop\ncommand: [node, ${flag}, server.js]\n`);
+      return (await baton('deploy')).err;
+    };
+    expect(await deployed('plain', '--no-warnings')).toContain('are not set');
+    expect(await deployed('loading', '--env-file=.env')).toMatch(/loading: it stops when idle.*\n$/);
+  });
 
   it('is not deployed, but told; --env-file takes it', async () => {
     write('.env', 'SECRET=s\n');
