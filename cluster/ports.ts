@@ -1,7 +1,7 @@
 /** Free ports below the system's ephemeral range, so that a restarted process finds its port free. */
 import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
 import { BatonError } from '../src/lib/errors.ts';
+import { isPortFree } from '../src/os/ports.ts';
 
 const DEFAULT_RANGE = '10000-19999';
 /** For the first data plane of a new cluster. */
@@ -22,29 +22,10 @@ export function portRange(): { readonly from: number; readonly to: number } {
   );
 }
 
-export async function isPortFree(host: string, port: number): Promise<boolean> {
-  return (await listenFailure(host, port)) === undefined;
-}
-
-/** @returns the code of the error; undefined: the port is free */
-export function listenFailure(host: string, port: number): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? 'unknown'));
-    probe.listen({ host, port, exclusive: true }, () => probe.close(() => resolve(undefined)));
-  });
-}
-
 /** Not if `BATON_PORT_RANGE` confines the cluster, nor if another program would get the requests for localhost:8080. */
 export async function canTakeUsualPort(host: string): Promise<boolean> {
   if (process.env['BATON_PORT_RANGE'] || !(await isPortFree(host, USUAL_PORT))) return false;
-  // Any other failure means that this host has no IPv6. macOS lets a listener on one address hide one on all addresses.
-  const failures = [
-    await listenFailure('::1', USUAL_PORT),
-    await listenFailure('::', USUAL_PORT),
-    await listenFailure('0.0.0.0', USUAL_PORT),
-  ];
-  return !failures.includes('EADDRINUSE');
+  return isPortFree('0.0.0.0', USUAL_PORT);
 }
 
 /** @param taken ports that are reserved, also before a process listens */

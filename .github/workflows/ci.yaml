@@ -40,6 +40,34 @@ jobs:
       - if: matrix.part == 'system'
         run: sudo env "PATH=$PATH" CI=true bash .ci/run system
 
+  # The commands of the README.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run demo
+      - name: A local cluster
+        if: ${{ !cancelled() }}
+        shell: bash
+        run: |
+          npx baton up --detach
+          url=$(npx baton deploy examples/hello.ts --json | jq -r '.urls[0]')
+          curl --fail "$url"
+          npx baton down
+      - if: ${{ !cancelled() }}
+        run: npm test
+      - name: Secret files, a killed worker and another time zone
+        if: ${{ !cancelled() }}
+        run: npx vitest run test/e2e/macos.test.ts
+
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 10

@@ -13,7 +13,7 @@ import { joinHostPort } from '../../src/lib/host-port.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { listenProblem } from '../../src/os/port-owner.ts';
 import { PORTS } from '../deployment/site.ts';
-import { isPortFree, listenFailure } from '../ports.ts';
+import { isPortFree, listenFailure } from '../../src/os/ports.ts';
 import { packageRoot } from '../package-root.ts';
 import { isAtLeast } from '../provision/provision.ts';
 import type { Surroundings } from './machine.ts';

@@ -9,7 +9,7 @@ import type { Progress } from '../provision/provision.ts';
 import { clientIdentity } from './certificates.ts';
 import { loadHostAccess } from './host-access.ts';
 import { membersOf, prepareMember, type Member } from './members.ts';
-import { isPortFree } from '../ports.ts';
+import { isPortFree } from '../../src/os/ports.ts';
 import { assignPublicPorts } from './public-ports.ts';
 import { logTail, processOf, startDetached, stopProcess } from '../processes.ts';
 import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';

@@ -6,7 +6,8 @@ import type { LocalCluster } from '../../src/config/cluster.ts';
 import { portField } from '../../src/config/common.ts';
 import { load } from '../../src/config/parse.ts';
 import { writeAtomically } from '../../src/os/atomic-file.ts';
-import { freePorts, isPortFree } from '../ports.ts';
+import { isPortFree } from '../../src/os/ports.ts';
+import { freePorts } from '../ports.ts';
 import { loadHostAccess, ownPorts } from './host-access.ts';
 
 const FILE = 'public-ports.json';

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';
 import type { Progress } from '../provision/provision.ts';
 import { changedHostAccess, loadHostAccess, ownPorts, writeHostAccess } from './host-access.ts';
-import { freePorts, isPortFree, USUAL_PORT } from '../ports.ts';
+import { isPortFree } from '../../src/os/ports.ts';
+import { freePorts, USUAL_PORT } from '../ports.ts';
 import { processOf } from '../processes.ts';
 import { checkTopology, topologyDefaults, writeTopology, type TopologyOptions } from './topology.ts';
 

@@ -2,7 +2,8 @@
 
 import json
 import os
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -31,6 +32,13 @@ class Handler(BaseHTTPRequestHandler):
         print(format % args, flush=True)
 
 
+class Server(ThreadingTCPServer):
+    """Unlike http.server's own, it listens without a DNS lookup, which takes half a minute on some Macs."""
+
+    allow_reuse_address = True
+    daemon_threads = True
+
+
 if __name__ == "__main__":
     address = (os.environ.get("HOST", "127.0.0.1"), int(os.environ["PORT"]))
-    ThreadingHTTPServer(address, Handler).serve_forever()
+    Server(address, Handler).serve_forever()

@@ -1,9 +1,6 @@
 /** Chooses a backup in a bucket, downloads it and verifies it, for `baton restore`. */
-import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import {
   backupsAmong,
   chooseBackup,
@@ -20,6 +17,7 @@ import { sizeText } from '../lib/quantities.ts';
 import type { Context } from './context.ts';
 import { ageText } from './output.ts';
 import { nowAndThen } from './progress.ts';
+import { temporaryPath, writeFailure } from '../packaging/artifact/temporary-file.ts';
 
 export interface OpenBackup {
   /** Its path or URL. */
@@ -29,7 +27,7 @@ export interface OpenBackup {
 
 /** It has no name, so nothing is left however the program ends. */
 export async function openTemporary(): Promise<FileHandle> {
-  const path = join(tmpdir(), `baton-restore-${randomUUID()}`);
+  const path = temporaryPath('backup');
   const file = await open(path, 'ax+', 0o600);
   rmSync(path);
   return file;
@@ -91,10 +89,7 @@ async function download(
   let done = 0;
   for await (const piece of bucket.read(key)) {
     await file.appendFile(piece).catch((cause: unknown) => {
-      throw new BatonError('io', `cannot write to ${tmpdir()}`, {
-        cause,
-        hint: `set TMPDIR to a directory with ${sizeText(bytes)} of room`,
-      });
+      throw writeFailure('backup', cause, `${sizeText(bytes)} of room`);
     });
     done += piece.length;
     if (done > bytes) break;

@@ -1,6 +1,5 @@
 /** `baton dev` runs control plane, data plane and worker in one process with an in-memory bus, and deploys the function after each change. */
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { systemLogger } from '../adapters/system/logger.ts';
@@ -12,6 +11,7 @@ import type { StartDevCluster } from './cluster.ts';
 import { DevLoop, prepareInPlace } from './dev-loop.ts';
 import { followEnds } from './dev-output.ts';
 import { DevPlan } from './dev-plan.ts';
+import { largeTemporaryDirectory } from '../os/temporary.ts';
 
 /** Longer than requests in flight may take to finish. */
 const STOP_LIMIT_MS = 10_000;
@@ -35,7 +35,7 @@ export async function runDev(
   const plan = new DevPlan(command, flags);
   // Package first, so that errors are reported before the cluster starts.
   for (const described of await plan.read()) await prepareInPlace(described, terminal);
-  const directory = mkdtempSync(join(tmpdir(), 'baton-dev-'));
+  const directory = mkdtempSync(join(largeTemporaryDirectory(), 'baton-dev-'));
   // Runs however the process ends, except after SIGKILL.
   process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
   const signal = untilInterrupted();

@@ -1,6 +1,6 @@
 /** A process is identified by its pid and its start time, because the system reuses pids. */
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { psSync } from './ps.ts';
 
 export interface StartedProcess {
   readonly pid: number;
@@ -25,15 +25,18 @@ export function inProc(pid: number | 'self'): StartedProcess | undefined {
 /** Undefined when there is no such process. */
 export function startTime(pid: number): string | undefined {
   if (process.platform === 'linux') return inProc(pid)?.startedAt;
-  try {
-    return execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim() || undefined;
-  } catch {
-    return undefined;
-  }
+  return psSync(startColumn(pid)) || undefined;
 }
 
-export function isAlive(started: StartedProcess): boolean {
-  return startTime(started.pid) === started.startedAt;
+const startColumn = (pid: number): readonly string[] => ['-o', 'lstart=', '-p', String(pid)];
+
+export function isAlive({ pid, startedAt }: StartedProcess): boolean {
+  const present = startTime(pid);
+  if (present === undefined) return false;
+  // Up to 0.6, the time was stored in the zone and language of the shell.
+  return (
+    present === startedAt || (process.platform !== 'linux' && psSync(startColumn(pid), {}) === startedAt)
+  );
 }
 
 /** An empty start time, on systems without one, matches no process. */

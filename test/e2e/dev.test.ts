@@ -1,11 +1,11 @@
 /** `baton dev` as somebody uses it who writes a function: an edit, a mistake, Ctrl-C. */
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DevProcess } from './dev-process.ts';
 import { http, until } from './harness.ts';
+import { largeTemporaryDirectory } from '../../src/os/temporary.ts';
 
 /** Answers with what it imports, and below /generation with what it knows of its own. */
 const NUMBERED = `import { word } from './helper.ts';
@@ -13,7 +13,7 @@ export default (request, env, ctx) =>
   request.url.endsWith('/generation') ? [env.BATON_GENERATION, ctx.generation] : word;`;
 
 describe('baton dev', () => {
-  const dir = mkdtempSync(join(tmpdir(), 'baton-dev-test-'));
+  const dir = mkdtempSync(join(largeTemporaryDirectory(), 'baton-dev-test-'));
   const [file, helper, scratch] = [join(dir, 'now.ts'), join(dir, 'helper.ts'), join(dir, 'scratch')];
   let dev: DevProcess;
   let url: string;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { PortKeeper } from '../../cluster/host/port-keeper.ts';
-import { isPortFree } from '../../cluster/ports.ts';
+import { isPortFree } from '../../src/os/ports.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { KeptPorts } from '../../src/os/kept-ports.ts';
 import { SocketFront } from '../../src/proxy/server/front.ts';

@@ -1,9 +1,9 @@
-/** The machine's uptime and the id of its boot, from Linux; other systems have no such id. */
+/** The machine's uptime and the id of its boot. */
 import { uptime } from 'node:os';
+import { bootId } from '../../os/boot.ts';
 import type { Uptime } from '../../ports/system.ts';
-import { readIfThere } from './node-files.ts';
 
 export const systemUptime: Uptime = {
-  boot: readIfThere('/proc/sys/kernel/random/boot_id')?.toString('utf8').trim(),
+  boot: bootId() || undefined,
   now: () => uptime() * 1_000,
 };

@@ -1,12 +1,11 @@
 /** A temporary file for an archive. It has no name, so the system frees it however this process ends. */
-import { createHash, randomUUID } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { closeSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Uploaded } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { digest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { temporaryPath, writeFailure } from './temporary-file.ts';
 import { fileContent } from './file-content.ts';
 
 export interface Archive {
@@ -22,7 +21,7 @@ export class ArchiveFile {
 
   /** @throws BatonError `io` */
   constructor() {
-    const path = join(tmpdir(), `baton-package-${randomUUID()}`);
+    const path = temporaryPath('artifact');
     this.#descriptor = writing(() => openSync(path, 'wx+', 0o600));
     unlinkSync(path);
   }
@@ -61,9 +60,6 @@ function writing<T>(write: () => T): T {
   try {
     return write();
   } catch (cause) {
-    throw new BatonError('io', `cannot write the artifact to ${tmpdir()}`, {
-      hint: 'set TMPDIR to a directory with enough space',
-      cause,
-    });
+    throw writeFailure('artifact', cause);
   }
 }

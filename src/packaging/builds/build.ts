@@ -1,6 +1,8 @@
 /** Runs the steps of a recipe in a work copy of the project. */
 import { mkdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { bootId } from '../../os/boot.ts';
+import { largeTemporaryDirectory } from '../../os/temporary.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import type { Project, Surroundings } from '../kinds/project.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
@@ -8,7 +10,7 @@ import { codeIn, NamedFiles } from '../files/named-files.ts';
 import { statOf } from '../files/source.ts';
 import { explainWithheld, masked, passedSecrets } from './build-secrets.ts';
 import { trimCache } from './cache-space.ts';
-import { bootId, cacheDirectory, CacheEntry, digestOf } from './cache.ts';
+import { cacheDirectory, CacheEntry, digestOf } from './cache.ts';
 import { emptyToolCaches, ignoresCaches } from './cache-use.ts';
 import { install, installInPlace } from './installation.ts';
 import { Mirror } from './mirror.ts';
@@ -222,6 +224,8 @@ function environmentOf(
     PATH: [...programs, ...interpreters.map(({ home }) => join(home, 'bin')), process.env['PATH']].join(
       delimiter,
     ),
+    // pip unpacks whole packages there.
+    TMPDIR: largeTemporaryDirectory(),
     GIT_CEILING_DIRECTORIES: entry,
     PYTHONDONTWRITEBYTECODE: '1',
   };

@@ -5,16 +5,13 @@ import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { writeAtomically } from '../../os/atomic-file.ts';
-import { textOf } from '../../os/kernel-files.ts';
+import { bootId } from '../../os/boot.ts';
 import { withLock } from '../../os/lock.ts';
 import { syncTree } from '../../os/sync-tree.ts';
 import { emptyEntry, freeDisk, isDiskFull, isRunning, LOCK, markUsed, STATE } from './cache-space.ts';
 import { takeRenewal } from './cache-use.ts';
 
 const LOCK_PATIENCE_MS = 1_800_000;
-
-/** Empty on other systems than Linux. */
-export const bootId = (): string => textOf('/proc/sys/kernel/random/boot_id').trim();
 
 export interface BuildState {
   /** The boot in which it was written. Undefined: by 0.5 or earlier, which did not sync installations. */

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
 import { statOf } from '../files/source.ts';
 import { takeRenewal } from './cache-use.ts';
-import { bootId, type CacheEntry } from './cache.ts';
+import { bootId } from '../../os/boot.ts';
+import type { CacheEntry } from './cache.ts';
 import { changedInstallerVariable, variableDigests, type VariableDigests } from './installer-variables.ts';
 import {
   firstChanged,

@@ -10,14 +10,15 @@ import {
   rmSync,
   statSync,
 } from 'node:fs';
-import { hostname, tmpdir } from 'node:os';
-import { join, relative, resolve } from 'node:path';
+import { hostname } from 'node:os';
+import { dirname, join, relative, resolve } from 'node:path';
 import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { create } from 'tar';
-import { BatonError } from '../../lib/errors.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
+import { largeTemporaryDirectory } from '../../os/temporary.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../sandbox/images/skopeo.ts';
 import { bytesOf, fileAt, type Entry } from '../artifact/archive.ts';
 import { fileContent } from '../artifact/file-content.ts';
@@ -34,6 +35,7 @@ const LOOK_MS = 100;
 const SMALL_BLOB_BYTES = 65_536;
 /** The limit on an image counts compressed layers, so a larger archive needs them. */
 const MAX_PLAIN_BYTES = limits.imageBytes * 0.9;
+const DISK_FULL = /no space left on device|quota exceeded/i;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
@@ -58,7 +60,7 @@ export async function localImage(
     process.kill(process.pid, signal);
   };
   for (const signal of SIGNALS) process.once(signal, onSignal);
-  const directory = mkdtempSync(join(tmpdir(), 'baton-image-'));
+  const directory = mkdtempSync(join(largeTemporaryDirectory(), 'baton-image-'));
   let made: Artifact;
   let configuration: string;
   try {
@@ -86,6 +88,11 @@ export async function localImage(
         hint: 'deploy again',
       });
     made = parts ?? (await pack(layout, join(directory, 'image.tar')));
+  } catch (error) {
+    if (!DISK_FULL.test(explain(error))) throw error;
+    throw new BatonError('io', `${written}: ${dirname(directory)} has no space left for its layers`, {
+      hint: 'set TMPDIR to a directory on a disk with room for twice the uncompressed image',
+    });
   } finally {
     rmSync(directory, { recursive: true, force: true });
     for (const signal of SIGNALS) process.off(signal, onSignal);
@@ -156,6 +163,7 @@ function tooLarge(written: string): BatonError {
 }
 
 function unreadable(written: string, output: string): BatonError {
+  if (DISK_FULL.test(output)) return new BatonError('io', output);
   const error = skopeoError(output, written, '');
   if (error.code === 'unsupported') return error;
   const fields = { path: 'image' };

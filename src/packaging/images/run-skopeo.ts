@@ -1,5 +1,6 @@
 /** Runs skopeo, which reads registries, directories and archives of images. */
 import { execFile } from 'node:child_process';
+import { largeTemporaryDirectory } from '../../os/temporary.ts';
 import { toolMissing } from '../../sandbox/images/skopeo.ts';
 
 const TIMEOUT_MS = 300_000;
@@ -16,7 +17,8 @@ export function runSkopeo(words: readonly string[], signal?: AbortSignal): Promi
   return new Promise((resolve, reject) => {
     execFile(
       'skopeo',
-      words,
+      // It unpacks archives there.
+      ['--tmpdir', largeTemporaryDirectory(), ...words],
       { timeout: TIMEOUT_MS, maxBuffer: MAX_OUTPUT, ...(signal && { signal }) },
       (error, stdout, stderr) => {
         if (error?.code === 'ENOENT') reject(toolMissing('skopeo'));

@@ -123,11 +123,11 @@ export function demandInterpreter(shown: string, file: string): void {
   if (line.startsWith(`${BYTE_ORDER_MARK}#!`))
     refuse(
       'begins with a byte order mark, so its interpreter is not found',
-      `remove it: sed -i '1s/^\\xEF\\xBB\\xBF//' ${shown}`,
+      `remove it: perl -pi -e 's/^\\xEF\\xBB\\xBF//' ${shown}`,
     );
   if (line.startsWith('#!') && line.endsWith('\r'))
     refuse(
       `${JSON.stringify(line.slice(0, -1))} ends in a carriage return: no interpreter has that name`,
-      `save it with Unix line endings: sed -i 's/\\r$//' ${shown}`,
+      `save it with Unix line endings: perl -pi -e 's/\\r$//' ${shown}`,
     );
 }

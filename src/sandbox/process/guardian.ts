@@ -6,13 +6,16 @@
  *   GU2  where a cgroup can be made, it also has the children that clear their environment;
  *   GU3  each incarnation of a worker has its own mark, so the guardian of an earlier one cannot kill sandboxes of a later one or of
  *        another worker. An incarnation whose guardian runs is left alone, even under the same directory: many containers use the same
- *        path.
+ *        path;
+ *   GU4  without /proc, no mark can be read. The guardian then gets the process groups of the sandboxes through its pipe.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { ProcessGroups, survivingGroups } from '../../os/process-groups.ts';
+import { memoryDirectory } from '../../os/temporary.ts';
 import type { Logger } from '../../ports/system.ts';
 import { cgroupMembers, cgroupsLike, makeCgroup, removeCgroup } from './cgroup.ts';
 import { commandLines, killWhere } from './proc.ts';
@@ -20,8 +23,7 @@ import { commandLines, killWhere } from './proc.ts';
 export const MARK = 'BATON_WORKER_LIFE';
 /** Short, because a mark and a sandbox's id of up to 63 characters have to follow it in a socket's path. */
 const SOCKETS = tmpdir().length > 9 ? '/tmp' : tmpdir();
-/** A tmpfs on Linux hosts and in containers. */
-const MEMORY = '/dev/shm';
+const MEMORY = memoryDirectory();
 
 /**
  * $1 mark, $2 cgroup folder or "", $3 folder of sockets, $4 folder of secret files. It ignores signals that a terminal sends to the whole group. A process between
@@ -29,7 +31,9 @@ const MEMORY = '/dev/shm';
  * last of its processes has been reaped.
  */
 const SCRIPT = `trap '' INT TERM HUP QUIT PIPE
-while read -r _; do :; done
+groups=
+while read -r line; do groups=$line; done
+for group in $groups; do kill -9 $group; done
 rounds=0
 quiet=0
 while [ $rounds -lt 200 ] && [ $quiet -lt 2 ]; do
@@ -70,6 +74,7 @@ export class Guardian {
   readonly #options: GuardianOptions;
   readonly #directoryMark: string;
   readonly #cgroup: string | undefined;
+  readonly #groups: ProcessGroups | undefined;
   #shell: ChildProcess;
   #isReleased = false;
   /** Sandboxes whose remaining processes the next search looks for. */
@@ -81,7 +86,8 @@ export class Guardian {
     this.#directoryMark = createHash('sha256').update(resolve(options.directory)).digest('hex').slice(0, 10);
     this.mark = `${this.#directoryMark}.${randomBytes(4).toString('hex')}`;
     this.sockets = join(SOCKETS, `baton-${this.mark}`);
-    this.memory = join(MEMORY, `baton-${this.mark}`);
+    this.memory = MEMORY === undefined ? join(this.sockets, '.secrets') : join(MEMORY, `baton-${this.mark}`);
+    this.#groups = ProcessGroups.ifNeeded(this.sockets);
     this.#cgroup = makeCgroup(`baton-${this.mark}`);
     this.#shell = this.#watch();
     mkdirSync(this.sockets, { mode: 0o700 });
@@ -92,6 +98,22 @@ export class Guardian {
     if (this.#cgroup === undefined) return command;
     const enter = 'echo $$ > "$1/cgroup.procs" 2>/dev/null; shift; exec "$@"';
     return ['/bin/sh', '-c', enter, 'baton-sandbox', this.#cgroup, ...command];
+  }
+
+  /** GU4 */
+  addGroup(group: number): void {
+    this.#groups?.add(group);
+    this.#sendGroups();
+  }
+
+  /** Once it was killed, because the system reuses its number. */
+  deleteGroup(group: number): void {
+    this.#groups?.delete(group);
+    this.#sendGroups();
+  }
+
+  #sendGroups(): void {
+    if (this.#groups !== undefined) this.#shell.stdin?.write(`${this.#groups.targets}\n`);
   }
 
   /** Tells by its mark whether an incarnation was one in this directory, and has no guardian any more (GU3). */
@@ -109,10 +131,12 @@ export class Guardian {
       for (const pid of cgroupMembers(folder)) killOne(pid);
       removeCgroup(folder);
     }
-    for (const parent of [SOCKETS, MEMORY].filter((folder) => existsSync(folder)))
+    for (const parent of [SOCKETS, MEMORY ?? []].flat().filter((folder) => existsSync(folder)))
       for (const name of readdirSync(parent))
-        if (name.startsWith('baton-') && isOver(name.slice('baton-'.length)))
+        if (name.startsWith('baton-') && isOver(name.slice('baton-'.length))) {
+          for (const group of survivingGroups(join(parent, name))) killOne(-group);
           rmSync(join(parent, name), { recursive: true, force: true });
+        }
   }
 
   /**
@@ -172,6 +196,7 @@ export class Guardian {
       if (this.#isReleased) return;
       this.#options.logger?.warn({}, 'the guardian process was killed; starting a new one');
       this.#shell = this.#watch();
+      this.#sendGroups();
     });
     shell.unref();
     (shell.stdin as unknown as { unref?: () => void } | null)?.unref?.();

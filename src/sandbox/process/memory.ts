@@ -1,7 +1,6 @@
 /** How much memory processes use together with their children, on hosts where nothing limits it. */
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
-import { promisify } from 'node:util';
+import { ps } from '../../os/ps.ts';
 
 /** Processes looked at before other work gets its turn. */
 const SLICE = 64;
@@ -87,12 +86,8 @@ function fieldsOf(file: string): (name: string) => number {
 }
 
 async function fromPs(): Promise<readonly Process[]> {
-  const { stdout } = await promisify(execFile)('ps', ['-A', '-o', 'pid=,ppid=,pgid=,rss=']);
-  return stdout
-    .trim()
-    .split('\n')
-    .map((line) => {
-      const [pid = 0, parent = 0, group = 0, residentKiB = 0] = line.trim().split(/\s+/).map(Number);
-      return { pid, parent, group, residentKiB };
-    });
+  return (await ps(['-A', '-o', 'pid=,ppid=,pgid=,rss='])).split('\n').map((line) => {
+    const [pid = 0, parent = 0, group = 0, residentKiB = 0] = line.trim().split(/\s+/).map(Number);
+    return { pid, parent, group, residentKiB };
+  });
 }

@@ -135,7 +135,9 @@ class PlainPlace implements Place {
 
   async bring(request: StartRequest): Promise<void> {
     if (request.secrets?.some(({ asFile }) => asFile) !== true) return;
-    ensureOwnDirectory(this.#places.guardian.memory);
+    const { sockets, memory } = this.#places.guardian;
+    // On macOS, the first contains the second.
+    for (const directory of [sockets, memory]) ensureOwnDirectory(directory);
     this.#secrets = this.#places.secretsOf(request.sandbox);
     writeSecretFiles(request, this.#secrets);
   }
@@ -158,6 +160,7 @@ class PlainPlace implements Place {
             output,
             ...(hasChannel ? ['pipe' as const] : []),
           ]);
+    if (this.#child.pid !== undefined) this.#places.guardian.addGroup(this.#child.pid);
     return this.#child;
   }
 
@@ -233,6 +236,7 @@ class PlainPlace implements Place {
   async close(sandbox: SandboxId | undefined): Promise<void> {
     this.#isOver = true;
     this.signal('SIGKILL');
+    if (this.#child?.pid !== undefined) this.#places.guardian.deleteGroup(this.#child.pid);
     if (sandbox !== undefined) {
       await this.#places.guardian.sweepSandbox(sandbox);
       rmSync(join(this.#places.guardian.sockets, sandbox), { force: true });

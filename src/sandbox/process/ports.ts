@@ -7,12 +7,12 @@
  *        quarantine, because it is unknown when they were released.
  */
 import { mkdir } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { writeAtomicallyAsync } from '../../os/atomic-file.ts';
+import { isPortFree } from '../../os/ports.ts';
 import { syncPath } from '../../os/sync-tree.ts';
 import type { Clock, Random } from '../../ports/system.ts';
 import { readIfThere } from '../../adapters/system/node-files.ts';
@@ -72,7 +72,7 @@ export class PortCursor {
       this.#barredUntil.set(offset, Number.POSITIVE_INFINITY);
       if (!this.#blocks.has(Math.floor(offset / BLOCK))) await this.#nameInTurn(offset);
       const port = this.range.from + offset;
-      if (host === undefined || (await isFree(port, host))) return port;
+      if (host === undefined || (await isPortFree(host, port))) return port;
       this.#barredUntil.delete(offset);
     }
     throw new BatonError('no-capacity', 'no port is free for another program', {
@@ -158,19 +158,4 @@ function isOffset(candidate: unknown): candidate is number {
   return (
     typeof candidate === 'number' && Number.isSafeInteger(candidate) && candidate >= 0 && candidate < 65_536
   );
-}
-
-async function isFree(port: number, host: string): Promise<boolean> {
-  if ((await listenFailure(port, host)) !== undefined) return false;
-  // A program may listen there alone. Any other failure means that this host has no IPv6.
-  return host !== '0.0.0.0' || (await listenFailure(port, '::1')) !== 'EADDRINUSE';
-}
-
-/** Undefined: one can listen there. */
-function listenFailure(port: number, host: string): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? 'unknown'));
-    probe.listen({ port, host, exclusive: true }, () => probe.close(() => resolve(undefined)));
-  });
 }

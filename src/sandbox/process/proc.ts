@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { textOf } from '../../os/kernel-files.ts';
+import { psSync } from '../../os/ps.ts';
 
 const MAX_ROUNDS = 10;
 /** Processes looked at before other work gets its turn. */
@@ -106,8 +107,12 @@ export function isGroupAlive(group: number): boolean {
   );
 }
 
-/** argv of every process that this user may read. */
+/** argv of every process that this user may read. `ps` also splits an argument at its spaces. */
 export function commandLines(): (readonly string[])[] {
+  if (process.platform !== 'linux')
+    return psSync(['-A', '-ww', '-o', 'args='])
+      .split('\n')
+      .map((line) => line.split(' '));
   return listProcesses().flatMap((pid) => {
     try {
       return [readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')];

@@ -7,10 +7,9 @@
  *   SG4  a shell with a trap is a real program. A command in its foreground defers the trap, so children with a handler get the signal later;
  *   SG5  the key `signalChildren` and older defaults send it to the children of a running program too (child-signals.ts).
  */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { until } from '../../lib/waiting.ts';
+import { ps } from '../../os/ps.ts';
 import { childSteps, type ChildSignals } from './child-signals.ts';
 import { rootsOfGroup, send } from './proc.ts';
 import { nameOf, treesAt, treesIn, type TreeProcess } from './process-tree.ts';
@@ -102,9 +101,6 @@ export function stopGroup(group: number, isOver: () => boolean, children?: Child
 }
 
 /** For systems without /proc. */
-export function listedGroup(group: number): Promise<readonly TreeProcess[]> {
-  return promisify(execFile)('/bin/ps', ['-A', '-o', 'pid,ppid,pgid,comm']).then(
-    ({ stdout }) => treesIn(stdout, group),
-    () => [],
-  );
+export async function listedGroup(group: number): Promise<readonly TreeProcess[]> {
+  return treesIn(await ps(['-A', '-ww', '-o', 'pid,ppid,pgid,comm']), group);
 }

@@ -2,7 +2,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { commandLines } from '../../../src/sandbox/process/proc.ts';
@@ -11,6 +10,7 @@ import { packageImage } from '../../../src/packaging/images/package-image.ts';
 import { platformOf } from '../../../src/packaging/images/platform.ts';
 import { prepare } from '../../../src/cli/prepare.ts';
 import { explain } from '../../../src/lib/errors.ts';
+import { largeTemporaryDirectory } from '../../../src/os/temporary.ts';
 import { writeImage } from '../../fixtures/container-image.ts';
 import { missingForImages } from './registry.ts';
 
@@ -21,7 +21,7 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
   let layout: string;
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'baton-local-'));
+    directory = mkdtempSync(join(largeTemporaryDirectory(), 'baton-local-'));
     layout = join(directory, 'layout');
     await writeImage(layout);
   });

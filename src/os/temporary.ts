@@ -1,0 +1,33 @@
+/** The system's directories for temporary files. */
+import { accessSync, constants, statfsSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** TMPFS_MAGIC and RAMFS_MAGIC of statfs(2). */
+const IN_MEMORY = new Set([0x01_02_19_94, 0x85_84_58_f6]);
+
+/**
+ * For data without a small bound. /tmp is often memory or a small partition, and /var/tmp is meant for such data (file-hierarchy(7)).
+ * `TMPDIR` comes first if it names another directory on a disk, as it does on macOS.
+ */
+export function largeTemporaryDirectory(): string {
+  const chosen = tmpdir() === '/tmp' ? [] : [tmpdir()];
+  const caches = (): string => process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache');
+  return (
+    [...chosen, '/var/tmp'].find(isWritableDisk) ?? [tmpdir(), caches()].find(isWritableDisk) ?? tmpdir()
+  );
+}
+
+function isWritableDisk(directory: string): boolean {
+  try {
+    accessSync(directory, constants.W_OK);
+    return !IN_MEMORY.has(statfsSync(directory).type);
+  } catch {
+    return false;
+  }
+}
+
+/** A file system in memory that every user can write to. macOS has none. */
+export function memoryDirectory(): string | undefined {
+  return process.platform === 'linux' ? '/dev/shm' : undefined;
+}

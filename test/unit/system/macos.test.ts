@@ -1,0 +1,45 @@
+/** The branches of src/os for macOS, on any system. */
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { isPortFree } from '../../../src/os/ports.ts';
+import { survivingGroups } from '../../../src/os/process-groups.ts';
+import { isAlive, thisProcess } from '../../../src/os/process-identity.ts';
+import { psSync } from '../../../src/os/ps.ts';
+import { Folder } from '../cli/folder.ts';
+
+const { platform, pid } = process;
+
+beforeEach(() => void Object.defineProperty(process, 'platform', { value: 'darwin' }));
+afterEach(() => {
+  Object.defineProperty(process, 'platform', { value: platform });
+  vi.unstubAllEnvs();
+});
+
+it('recognizes a process in another time zone, and by the local time that 0.6 stored', () => {
+  const started = thisProcess();
+  vi.stubEnv('TZ', 'NPT-5:45');
+  const local = psSync(['-o', 'lstart=', '-p', String(pid)], {});
+  expect(local).not.toBe(started.startedAt);
+  const times = [started.startedAt, local, 'Thu Jan  1 00:00:00 1970'];
+  expect(times.map((startedAt) => isAlive({ pid, startedAt }))).toEqual([true, true, false]);
+});
+
+it('does not take a later process with the same pid for a recorded group', () => {
+  const folder = new Folder();
+  onTestFinished(() => folder.remove());
+  const survivorsOf = (startedMs: number): readonly number[] => {
+    folder.write({ '.groups': JSON.stringify([[pid, startedMs]]) });
+    return survivingGroups(folder.path);
+  };
+  const startedMs = Date.parse(`${thisProcess().startedAt} UTC`);
+  expect([survivorsOf(startedMs + 900), survivorsOf(startedMs - 60_000)]).toEqual([[pid], []]);
+});
+
+it('finds a listener that does not collide with the first probe', async () => {
+  // On Linux, two loopback addresses collide as little as these two do on macOS.
+  const other = createServer().listen({ host: platform === 'linux' ? '127.0.0.2' : '0.0.0.0', port: 0 });
+  await once(other, 'listening');
+  onTestFinished(() => void other.close());
+  expect(await isPortFree('127.0.0.1', (other.address() as AddressInfo).port)).toBe(false);
+});
