@@ -27,7 +27,7 @@ import { askQueuedInventories } from './cluster/inventories.ts';
 import { heardProcesses, type HeardProcess } from './cluster/known-processes.ts';
 import { mayPullEndpoints, noteSettings, shutOutOutdated } from './cluster/outdated-data-planes.ts';
 import { takeChecks } from './cluster/reachability.ts';
-import { expireReturns } from './cluster/returns.ts';
+import { expireReturns, trustAgain } from './cluster/returns.ts';
 import { expectReport, storedSeq } from './cluster/stored-seq.ts';
 import { isDataPlaneLost, silentPeers } from './cluster/suspicions.ts';
 import { tendCodeCopies } from './cluster/code-copies.ts';
@@ -349,6 +349,7 @@ export class Leader {
   cordon(worker: WorkerId, { on, drain }: Cordon, nowMs: number): boolean {
     const s = this.#at(nowMs);
     const node = s.cluster.workers.get(worker);
+    if (node !== undefined && !on) trustAgain(s, node);
     return node !== undefined && s.command(node, { kind: 'cordon', on, drain }) > 0;
   }
 

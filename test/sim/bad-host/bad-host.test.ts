@@ -128,6 +128,9 @@ it.each(['one leader', 'a new leader'])(
         );
       }
       expect(site.database.commands).toHaveLength(2);
+      await site.cluster.api('setCordon', { worker: site.victim, on: false });
+      await site.deploy('next', { min: 1 });
+      expect(await site.workersOf('next')).toEqual([site.victim]);
     });
   },
 );

@@ -16,6 +16,11 @@ export function noteReturn(s: LeaderState, node: WorkerNode): void {
   if (!roster.some(hasStayed)) edit(s.cluster).returned.set(node, s.nowMs);
 }
 
+/** An operator has uncordoned it, as after maintenance. */
+export function trustAgain(s: LeaderState, node: WorkerNode): void {
+  edit(s.cluster).returned.delete(node);
+}
+
 export function expireReturns(s: LeaderState): void {
   for (const [node, atMs] of s.cluster.returned)
     if (s.nowMs - atMs >= RETURNED_MS) edit(s.cluster).returned.delete(node);

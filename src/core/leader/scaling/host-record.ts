@@ -104,7 +104,9 @@ class Episode {
 
   /** HZ4. Call this when an attempt begins or fails. */
   postpone(nowMs: number): void {
-    if (nowMs >= this.retryMs && this.verdict !== 'open') this.pauseMs *= 2;
+    // Starts that fail everywhere have their own backoff (failures.ts).
+    const grows = this.verdict === 'avoided' || (this.verdict === 'suspect' && this.work === 'requests');
+    if (grows && nowMs >= this.retryMs) this.pauseMs *= 2;
     this.retryMs = nowMs + Math.min(PAUSE_MS.most, this.pauseMs);
   }
 }
