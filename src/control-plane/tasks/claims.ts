@@ -130,7 +130,7 @@ async function hold(term: Leadership, requestId: RequestId, plan: TaskPlan): Pro
     if (worker !== undefined && (state === 'held' || term.raft.state.hasDecided(requestId)))
       return { id: sandbox, worker };
     throw new BatonError('trial-failed', `${what} could not start: ${reason || 'it was stopped'}`, {
-      hint: 'nothing has run',
+      hint: worker === undefined ? 'nothing has run' : `nothing has run; it was placed on worker ${worker}`,
     });
   };
   const everyMs = (waitedMs: number): number => (waitedMs < 1_000 ? POLL_MS : PLACE_EVERY_MS);

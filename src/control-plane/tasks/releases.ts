@@ -157,7 +157,7 @@ export class Releases {
     const isLate = end.reason.startsWith('timed out');
     throw new BatonError('trial-failed', `the release command of ${name} failed: ${end.reason}`, {
       fields: { release: sandbox, outcome: 'failed', log: end.log },
-      hint: isLate ? `${unchanged}; if it needs longer, raise releaseTimeout` : unchanged,
+      hint: `${unchanged}${isLate ? '; if it needs longer, raise releaseTimeout' : ''}; it ran on worker ${worker}`,
     });
   }
 

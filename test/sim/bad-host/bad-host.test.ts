@@ -77,6 +77,17 @@ it('a new revision and its release command prefer the host of the last one to th
   });
 });
 
+it('a failed release command is not repeated, and the next deployment uses another host', async () => {
+  const site = new Site();
+  await site.run({ shop: { min: 1 } }, async () => {
+    site.database.faults.set(site.victim, 'refused');
+    await expect(site.deploy('shop', { release: 'migrate' })).rejects.toThrow('exit 1');
+    await site.cluster.sleep(2_000);
+    await site.deploy('shop', { release: 'migrate' });
+    expect(site.database.commands.map(({ worker }) => worker === site.victim)).toEqual([true, false]);
+  });
+});
+
 it.each([
   ['only half of its requests need the database', 'refused', 1, (n: number) => (n % 2 ? 'db' : 'static')],
   ['its callers leave before its timeout', 'hanging', 1, () => 'db'],

@@ -97,7 +97,7 @@ export function troublesFor(
   const applies = (one: Trouble): boolean =>
     one.verdict === 'avoided' ||
     one.work === 'requests' ||
-    (one.last.spec === spec && (one.work === work || one.work === 'contact'));
+    ((one.last.spec ?? spec) === spec && (one.work === work || one.work === 'contact'));
   return hostRecordOf(s, name).troubles.filter((one) => !one.isDue(s.nowMs) && applies(one));
 }
 

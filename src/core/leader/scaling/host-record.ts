@@ -12,8 +12,11 @@ import { TokenBucket } from '../../../lib/token-bucket.ts';
 import type { FunctionSpec } from '../../model/function.ts';
 import type { WorkerNode } from '../nodes.ts';
 
-/** `contact`: a data plane cannot use a sandbox, or a start waits for a disk. Other checks name those faults, so they stay suspicions. */
-export type Work = 'requests' | 'starts' | 'contact' | `process ${string}`;
+/**
+ * Two kinds have no successes, so they stay suspicions. `contact`: a data plane cannot use a sandbox, or a start waits for a disk; other
+ * checks name those faults. `release`: a release command, which is never repeated.
+ */
+export type Work = 'requests' | 'starts' | 'contact' | 'release' | `process ${string}`;
 
 /** HZ1: failed requests in a row. Each false alarm adds one, for a function that fails now and then on every host. */
 const STREAK = { least: 3, most: 20, forgottenMs: 600_000 } as const;
@@ -27,7 +30,7 @@ const REORDER_MS = 500;
 /** HZ2: the successes elsewhere must be less likely than this at the suspect's failure rate. */
 const CHANCE = 1e-6;
 /** HZ4 */
-const PAUSE_MS = { requests: 180_000, others: 60_000, most: 600_000 } as const;
+const PAUSE_MS = { requests: 180_000, release: 600_000, others: 60_000, most: 600_000 } as const;
 /** HZ4: an attempt may fail a request, so a function that is rarely called first needs this many successes elsewhere. */
 const SUCCESSES_PER_ATTEMPT = 20;
 const FORGOTTEN_MS = { due: 900_000, any: 86_400_000 } as const;
@@ -39,8 +42,8 @@ const MAX_AVOIDED = 8;
 export interface Attempt {
   readonly worker: WorkerNode;
   readonly work: Work;
-  /** Compared by identity: one revision with one set of secrets, or the plan of a trial. */
-  readonly spec: FunctionSpec;
+  /** Compared by identity: one revision with one set of secrets, or the plan of a trial. A release command has none. */
+  readonly spec: FunctionSpec | undefined;
 }
 
 export interface Failure extends Attempt {
@@ -75,7 +78,8 @@ class Episode {
     this.last = first;
     this.sinceMs = nowMs;
     this.failedMs = nowMs;
-    this.pauseMs = first.work === 'requests' ? PAUSE_MS.requests : PAUSE_MS.others;
+    this.pauseMs =
+      first.work === 'requests' || first.work === 'release' ? PAUSE_MS[first.work] : PAUSE_MS.others;
   }
 
   get worker(): WorkerNode {

@@ -22,6 +22,7 @@ import { hostRecordOf, noteFailure, noteRunning } from '../scaling/avoidance.ts'
 import { inOrderOfKeeping } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
 import type { ProcessRow } from '../types.ts';
+import { placeOf } from '../views/avoided.ts';
 import { tasksOf } from './agenda.ts';
 import { edit } from './edit.ts';
 import type { ProcessRecord, TaskNode } from './task-node.ts';
@@ -266,7 +267,8 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
     }
   }
   const waitMs = Math.ceil(record.backoffUntilMs - s.nowMs);
-  s.sandboxEvent('process-exited', placed, waitMs > 0 ? `${reason}; restarting in ${waitMs} ms` : reason);
+  const exit = `${reason} on ${placeOf(placed.worker)}`;
+  s.sandboxEvent('process-exited', placed, waitMs > 0 ? `${exit}; restarting in ${waitMs} ms` : exit);
 }
 
 /** A late exit counts too, because a connection may take minutes to time out. The next instance must then run twice as long. */

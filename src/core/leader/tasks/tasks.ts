@@ -16,7 +16,7 @@ import { quotaLack } from '../capacity/quotas.ts';
 import { fitRequestOf, isEnding, type PlacedTask, type QuotaNode, type WorkerNode } from '../nodes.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { removeSandbox, transition } from '../sandboxes/lifecycle.ts';
-import { provenHosts, troublesFor } from '../scaling/avoidance.ts';
+import { noteFailure, provenHosts, troublesFor } from '../scaling/avoidance.ts';
 import { place } from '../scaling/placing.ts';
 import { isSpread } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
@@ -53,7 +53,12 @@ export function workerFor(s: LeaderState, { task, spec }: TaskPlan): WorkerNode 
     task.kind === 'process' && isSpread(s, spec) ? spec.scaling.processes?.[task.name]?.count : undefined;
   const spread = count === undefined ? undefined : Spread.of(placed, isSibling, count);
   const record = s.revisions.function(task.uid);
-  const troubles = troublesFor(s, task.function, spec, `process ${task.name}`);
+  const troubles = troublesFor(
+    s,
+    task.function,
+    spec,
+    task.kind === 'release' ? 'release' : `process ${task.name}`,
+  );
   const proven = provenHosts(s, record, task.number, task.kind === 'process');
   return place(s, spec, turn, { troubles, proven, version: CAPABILITIES.tasks.worker, spread, record });
 }
@@ -121,6 +126,14 @@ export function stopTask(s: LeaderState, placed: PlacedTask, why: string): void 
 
 /** TA3. @param isLost its worker has not reported how it ended */
 export function forgetTask(s: LeaderState, placed: PlacedTask, reason: string, isLost: boolean): void {
+  const { task, worker } = placed;
+  // The user's next deployment tries another host.
+  if (task.kind === 'release' && !isLost && reason !== 'exit 0')
+    noteFailure(
+      s,
+      { name: task.function, uid: task.uid },
+      { worker, work: 'release', spec: undefined, reason },
+    );
   const row = runRow(placed);
   if (row !== undefined) {
     edit(s.tasks).endedRuns.delete(row.id);
