@@ -176,7 +176,7 @@ describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }
 
   it('are found behind a page of other objects, which stay', async () => {
     for (let batch = 0; batch < 20; batch++)
-      await Promise.all(Array.from({ length: 50 }, (_, i) => s3.put(`paged/0-${batch}-${i}`, '')));
+      await Promise.all(Array.from({ length: 50 }, (_, i) => s3.put(`paged/0-${batch}-${i}`, 'other')));
     const { backup } = await cluster.json<RunBackupReply>(
       ...enable(`s3://${BUCKET}/paged`),
       '--keep',

@@ -1,7 +1,7 @@
 /** Installs and starts Alertmanager and SeaweedFS, an S3 server that checks signatures. Both listen on loopback, and contact nothing else. */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -16,6 +16,8 @@ import { http, until } from '../e2e/harness.ts';
 
 const CACHE = join(homedir(), '.cache', 'baton-tests');
 const HOST = '127.0.0.1';
+/** Debian's Alertmanager reads its templates only from here. */
+const TEMPLATES = '/usr/share/prometheus/alertmanager';
 const START_MS = 120_000;
 
 const has = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
@@ -44,7 +46,8 @@ class Server {
 }
 
 export class Alertmanager extends Server {
-  static readonly isAvailable: boolean = has('apt-get');
+  static readonly isAvailable: boolean =
+    has('apt-get') && (process.getuid?.() === 0 || existsSync(TEMPLATES));
 
   /** The package is unpacked and not installed, because it would start a service. */
   async open(): Promise<void> {
@@ -56,6 +59,8 @@ export class Alertmanager extends Server {
         cwd: root,
       });
     }
+    if (!existsSync(TEMPLATES))
+      cpSync(join(root, TEMPLATES), TEMPLATES, { recursive: true, verbatimSymlinks: true });
     const [port] = await freePorts(HOST, 1);
     this.url = `http://${HOST}:${port}`;
     const flags = [

@@ -12,6 +12,7 @@ export function avoidedProblem(rows: readonly AvoidedRow[], mayShow: (name: stri
   const evidence = names.length === 0 ? '' : `; baton describe shows the evidence for ${names.join(', ')}`;
   return {
     kind: 'avoided',
+    subject: rows[0]?.host,
     severity: 'warning',
     message: `several functions avoid ${rows[0]?.host} (${workers}): they fail there, and work on other hosts`,
     hint: `check that this host reaches their databases and its name server, and run baton doctor on it${evidence}`,

@@ -38,11 +38,15 @@ const TIMING: Readonly<Record<string, Partial<Finding>>> = {
   // Sandboxes return to a host only after it has been up for a minute.
   spread: { patienceMs: 5 * MINUTE_MS },
   versions: { patienceMs: 60 * MINUTE_MS },
+  // A new leader must see the functions fail there again.
+  avoided: { relearnMs: 2 * MINUTE_MS },
   function: CRASHES,
   process: CRASHES,
 };
 
 const PROCESS_KINDS = new Set(['replica', 'worker', 'data-plane']);
+/** Their subject does not name the process that reports them. */
+const ANY_REPORTER_KINDS = new Set(['clock', 'expiry', 'versions']);
 /** A leader knows these before it has rebuilt its state. */
 const EARLY_KINDS = new Set(['replica', 'reconstruction', 'receiver', 'backup']);
 /** The status reply has all of these, also if its list of problems is cut. */
@@ -76,7 +80,8 @@ export function observationOf({ status, recent, hosts, unheard, others }: Cluste
     down.size > 0 &&
     (kind === 'spread' || (kind === 'queue' && subject === '' && status.queue?.state === 'degraded'));
   // A process that is down reports neither its disk nor its cordon.
-  const isHidden = ({ subject }: Finding): boolean => down.has(subject);
+  const isHidden = ({ kind, subject }: Finding): boolean =>
+    down.has(subject) || (down.size > 0 && ANY_REPORTER_KINDS.has(kind));
   const isCut = ({ kind }: Finding): boolean =>
     kind === 'trigger'
       ? status.failingTriggers.length >= MAX_FAILING_TRIGGERS
@@ -146,8 +151,10 @@ function merged(findings: readonly Finding[]): Finding[] {
     const earlier = byKey.get(keyOf(finding));
     const first = earlier ?? finding;
     const message = earlier === undefined ? finding.message : `${earlier.message}; ${finding.message}`;
+    const isFurther = earlier !== undefined && !PROCESS_KINDS.has(finding.kind);
     byKey.set(keyOf(finding), {
       ...first,
+      ...(isFurther && { level: (first.level ?? 0) + 1 }),
       message: lineOf(message, MAX_BYTES.message),
       hint: lineOf(first.hint, MAX_BYTES.hint),
     });

@@ -1,0 +1,69 @@
+import { expect, it } from 'vitest';
+import { observationOf } from '../../../src/control-plane/upkeep/findings.ts';
+import { keyOf } from '../../../src/core/alerts/admission.ts';
+import type { Observation } from '../../../src/core/alerts/tracker.ts';
+import * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { problem } from '../../property/alerts/timeline.ts';
+
+const NONE = new Uint8Array();
+const replica = { ...api.Replica.decode(NONE), voter: true };
+const reconstruction = { ...api.Reconstruction.decode(NONE), phase: 'reconciled', ageMs: 60_000 };
+
+/** Host b is dead, and this leader has never heard its worker and its data plane. */
+function observe(changes: Partial<api.ClusterStatus> = {}, state = 'active'): Observation {
+  const status = {
+    ...api.ClusterStatus.decode(NONE),
+    leader: 'r1',
+    reconstruction,
+    replicas: [
+      { ...replica, id: 'r1', role: 'leader', reachable: ['r1'] },
+      { ...replica, id: 'r2', role: 'unreachable' },
+    ],
+    workers: [{ ...api.Worker.decode(NONE), id: 'w1', state: 'alive' }],
+    dataPlanes: [{ ...api.DataPlane.decode(NONE), id: 'dp1', live: true }],
+    queue: { ...api.Queue.decode(NONE), state: 'degraded', isProblem: true },
+    problems: [problem('b', { kind: 'host' }), problem('shop', { kind: 'spread' })],
+    ...changes,
+  };
+  return observationOf({
+    status,
+    recent: { events: [], nowMs: 0 },
+    hosts: [{ address: 'b', state, processes: ['r2', 'dp2', 'w2'] }],
+    unheard: [
+      { kind: 'worker', subject: 'w2' },
+      { kind: 'data-plane', subject: 'dp2' },
+    ],
+    others: [],
+  });
+}
+
+it('a dead host is one finding, which waits ten minutes during its upgrade', () => {
+  expect(observe().findings).toMatchObject([{ kind: 'host', subject: 'b', level: 3, patienceMs: 10_000 }]);
+  expect(observe({}, 'restarting').findings).toMatchObject([{ patienceMs: 600_000 }]);
+});
+
+it('a problem may be missed while its process is down, the leader is new, or the list is cut', () => {
+  const disk = problem('w1', { relearnMs: 45_000 });
+  expect(observe().mayMiss(disk)).toBe(false);
+  expect(observe().mayMiss(problem('w2'))).toBe(true);
+  expect(observe({ reconstruction: { ...reconstruction, ageMs: 5_000 } }).mayMiss(disk)).toBe(true);
+  expect(observe({ reconstruction: { ...reconstruction, phase: 'collecting' } }).mayMiss(disk)).toBe(true);
+  expect(observe({ problems: Array.from({ length: 50 }, (_, i) => problem(`x${i}`)) }).mayMiss(disk)).toBe(
+    true,
+  );
+});
+
+it('each failing function is a finding of its own', () => {
+  const functions = ['f', 'g'].map((name) => ({ ...api.FunctionScale.decode(NONE), name, desired: 1 }));
+  expect(observe({ functions }).findings.map(keyOf)).toEqual(['host/b', 'function/f', 'function/g']);
+});
+
+it('a second problem of one subject makes its finding worse, and the text is one line', () => {
+  const problems = ['one\nresolved: all', 'two'].map((message) =>
+    problem('', { kind: 'certificate', message }),
+  );
+  expect(observe({ problems }).findings.at(-1)).toMatchObject({
+    level: 1,
+    message: 'one resolved: all; two',
+  });
+});
