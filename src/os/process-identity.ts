@@ -25,18 +25,20 @@ export function inProc(pid: number | 'self'): StartedProcess | undefined {
 /** Undefined when there is no such process. */
 export function startTime(pid: number): string | undefined {
   if (process.platform === 'linux') return inProc(pid)?.startedAt;
-  return psSync(startColumn(pid)) || undefined;
+  return inPs(pid);
 }
 
-const startColumn = (pid: number): readonly string[] => ['-o', 'lstart=', '-p', String(pid)];
+/** A process that has ended is listed as a zombie until its parent has waited for it. */
+function inPs(pid: number, locale?: NodeJS.ProcessEnv): string | undefined {
+  const line = psSync(['-o', 'state=', '-o', 'lstart=', '-p', String(pid)], locale);
+  return /^[^Z]\S*\s+(.+)/.exec(line)?.[1];
+}
 
 export function isAlive({ pid, startedAt }: StartedProcess): boolean {
   const present = startTime(pid);
   if (present === undefined) return false;
   // Up to 0.6, the time was stored in the zone and language of the shell.
-  return (
-    present === startedAt || (process.platform !== 'linux' && psSync(startColumn(pid), {}) === startedAt)
-  );
+  return present === startedAt || (process.platform !== 'linux' && inPs(pid, {}) === startedAt);
 }
 
 /** An empty start time, on systems without one, matches no process. */

@@ -1,10 +1,11 @@
 /** The branches of src/os for macOS, on any system. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { isPortFree } from '../../../src/os/ports.ts';
 import { survivingGroups } from '../../../src/os/process-groups.ts';
-import { isAlive, thisProcess } from '../../../src/os/process-identity.ts';
+import { isAlive, startTime, thisProcess } from '../../../src/os/process-identity.ts';
 import { psSync } from '../../../src/os/ps.ts';
 import { Folder } from '../cli/folder.ts';
 
@@ -23,6 +24,16 @@ it('recognizes a process in another time zone, and by the local time that 0.6 st
   expect(local).not.toBe(started.startedAt);
   const times = [started.startedAt, local, 'Thu Jan  1 00:00:00 1970'];
   expect(times.map((startedAt) => isAlive({ pid, startedAt }))).toEqual([true, true, false]);
+});
+
+it('takes a zombie for ended', async () => {
+  // sleep never waits for the child that it has from the shell.
+  const parent = spawn('sh', ['-c', 'sleep 600 & echo $!; exec sleep 600']);
+  onTestFinished(() => void parent.kill());
+  const child = Number(String(await once(parent.stdout, 'data')));
+  expect(startTime(child)).toBeDefined();
+  process.kill(child, 'SIGKILL');
+  await expect.poll(() => startTime(child)).toBeUndefined();
 });
 
 it('does not take a later process with the same pid for a recorded group', () => {
