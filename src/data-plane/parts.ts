@@ -19,7 +19,6 @@ import { ForwardedCalls } from './invocation/forwarded-calls.ts';
 import { Confirmation } from './leader/confirmation.ts';
 import { DemandSender } from './leader/demand.ts';
 import { EffectRunner } from './invocation/effect-runner.ts';
-import { Endings } from './invocation/endings.ts';
 import { AbandonedRequests } from './invocation/abandoned-requests.ts';
 import { SandboxChecks } from './invocation/sandbox-check.ts';
 import { NestedCalls } from './leader/nested-calls.ts';
@@ -67,7 +66,6 @@ export class Parts {
   readonly #peers: PeerWatch;
   readonly #sandboxChecks: SandboxChecks;
   readonly #abandoned: AbandonedRequests;
-  readonly #endings: Endings;
   readonly startupGate: StartupGate;
   readonly confirmation: Confirmation;
   readonly #forwardedCalls = new ForwardedCalls();
@@ -81,7 +79,6 @@ export class Parts {
     const { clock, random, bus, logger } = ports;
     this.#config = config;
     this.#ports = ports;
-    this.#endings = new Endings(clock);
     this.#self = new OwnIncarnation(config.id, clock.wall(), random.uint32());
     this.startupGate = new StartupGate(clock, limits.queuePerFunction);
     const names = subjects(config.cluster);
@@ -145,7 +142,6 @@ export class Parts {
       onAllSpecs: () => this.confirmation.onAllSpecs(),
       onApplied: () => this.reporter?.soon(),
       onEffects: () => this.run(),
-      onEnded: (sandbox, why) => this.#endings.tell(sandbox, why),
       onBeacon: (beacon) => {
         this.#dispatcher.distances.learn(beacon.checks?.rows ?? []);
         this.#peers.onBeacon(beacon);
@@ -251,7 +247,6 @@ export class Parts {
       startDelays: this.#startDelays,
       isCutOff: () => this.link.isLeaseOver,
       reachedQuota: (name, arrivedMs) => this.tables.quotas.explain(name, arrivedMs),
-      endings: this.#endings,
       forwardedCalls: this.#forwardedCalls,
       peerToken: this.#config.peerToken,
       peerScheme: this.#config.peerScheme,

@@ -36,6 +36,8 @@ export interface UpstreamRequest {
    * its caller has left before its answer begins, so that the end of the request can be seen.
    */
   readonly hidesLeaving?: boolean;
+  /** It takes no connection that has been idle for more than a moment: the sandbox may be closing that one. */
+  readonly avoidsIdle?: boolean;
 }
 
 /**
@@ -98,8 +100,8 @@ export interface Upstream {
   send(request: UpstreamRequest, handlers: UpstreamHandlers): Exchange;
   /** Calls back later, at most once. Undefined: peers are never suspected. */
   probe?(target: ConnectionCheck, onResult: (result: ProbeResult) => void): void;
-  /** Later requests and probes get a new connection to a worker's entry. Open requests keep theirs. */
-  reconnect?(target: ConnectionCheck): void;
+  /** Later requests and probes get a new connection to a worker's entry. Open requests keep theirs, unless that stays silent for `lostMs`. */
+  reconnect?(target: ConnectionCheck, lostMs: number): void;
   /** The endpoint is gone: its idle connections are closed. */
   forget(address: SandboxAddress): void;
   close(): Promise<void>;

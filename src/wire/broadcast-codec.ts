@@ -75,7 +75,10 @@ function changeTo(change: EndpointChange): wire.EndpointChange {
     case 'put':
       return { change: { $case: 'put', value: change.endpoint }, times: change.times };
     case 'withdraw':
-      return { change: { $case: 'withdraw', value: { why: undefined, ...change } }, times: undefined };
+      return {
+        change: { $case: 'withdraw', value: { why: undefined, hasExited: undefined, ...change } },
+        times: undefined,
+      };
     case 'owner':
       return { change: { $case: 'owner', value: change }, times: undefined };
     default:
@@ -100,6 +103,7 @@ function changeFrom(message: wire.EndpointChange): EndpointChange {
         sandbox: sandboxId(change.value.sandbox),
         revision: revisionId(change.value.revision),
         ...(change.value.why !== undefined && { why: change.value.why }),
+        ...(change.value.hasExited === true && { hasExited: true }),
       };
     case 'owner': {
       const { revision, owner } = change.value;

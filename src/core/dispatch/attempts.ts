@@ -4,7 +4,7 @@
  *
  *   AT1  a request gets one response or error, unless its caller leaves. The first response wins, and cancels the other attempt;
  *   AT2  each slot is freed once, by `free` or `requeue`, when its exchange is over;
- *   AT3  a request that is not safe is sent again only if no sandbox has received a byte of it;
+ *   AT3  a request that is not safe is sent again only if no sandbox has received a byte of it, or if it is idempotent and that one has exited;
  *   AT4  a verdict cancels no attempt that was sent, and at most two are open.
  */
 import { assert, unreachable } from '../../lib/assert.ts';
@@ -16,6 +16,7 @@ import {
   type Budget,
   type Cause,
   type Failure,
+  type MethodKind,
   type RetryRow,
   type Sent,
 } from './retry-table.ts';
@@ -57,15 +58,15 @@ export interface RevisionBudgets {
 type Phase = 'queued' | 'sent' | 'silent' | 'pausing' | 'retrying' | 'responding' | 'over';
 
 export class Attempts {
-  readonly #isSafe: boolean;
+  readonly #method: MethodKind;
   readonly #budgets: RevisionBudgets;
   readonly #phases: Phase[] = ['queued'];
   /** The sends that a sandbox may have received. */
   #runs = 0;
   #failures: Partial<Record<Failure, number>> | undefined = undefined;
 
-  constructor(isSafe: boolean, budgets: RevisionBudgets) {
-    this.#isSafe = isSafe;
+  constructor(method: MethodKind, budgets: RevisionBudgets) {
+    this.#method = method;
     this.#budgets = budgets;
   }
 
@@ -131,8 +132,8 @@ export class Attempts {
       return this.#budgets.withdraw(budget);
     };
     const row = RETRY_TABLE.find(
-      ({ causes = [cause], isSafe = this.#isSafe, sent: rowSent = sent, budgets = [] }) =>
-        causes.includes(cause) && isSafe === this.#isSafe && rowSent === sent && budgets.every(allows),
+      ({ causes = [cause], method = this.#method, sent: rowSent = sent, budgets = [] }) =>
+        causes.includes(cause) && method === this.#method && rowSent === sent && budgets.every(allows),
     );
     assert(row !== undefined, 'the last row matches everything');
     return row.action;

@@ -5,6 +5,7 @@
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
+import type { Ending } from '../model/broadcast.ts';
 import type { ConnectionCheck } from '../model/condition.ts';
 import type { RevisionLoad } from '../model/data-plane-report.ts';
 import type { RoutingSpec } from '../model/function.ts';
@@ -114,13 +115,14 @@ export class Dispatcher<T> {
   }
 
   /** An unknown sandbox gets a `drained` effect too: the leader waits until every data plane reports that nothing is in flight there. */
-  withdrawEndpoint(sandbox: SandboxId, nowMs: number): void {
+  withdrawEndpoint(sandbox: SandboxId, nowMs: number, ending?: Ending): void {
     const endpoint = this.#sandboxes.get(sandbox);
     if (endpoint === undefined) {
       this.effects.push({ kind: 'drained', sandbox });
       return;
     }
     endpoint.phase = 'withdrawing';
+    endpoint.ending = ending;
     this.#ejected.forget(endpoint);
     this.#refresh(endpoint, nowMs);
     this.#withdrawn.add(endpoint, nowMs);
@@ -197,7 +199,8 @@ export class Dispatcher<T> {
   /** The attempt failed: the request returns to its place in the queue, keeps its deadline, and prefers another endpoint. */
   requeue(ticket: Ticket<T>, nowMs: number): void {
     const { state, endpoint, failedAt = [] } = ticket;
-    assert(state === 'dispatched' && endpoint !== undefined, 'only a dispatched ticket goes back');
+    if (state === 'forwarded') return this.#returnToQueue(ticket, nowMs);
+    assert(state === 'dispatched' && endpoint !== undefined, 'only a ticket that was sent goes back');
     ticket.failedAt = [...failedAt.slice(-1), endpoint];
     this.#giveBack(ticket, nowMs);
     this.#returnToQueue(ticket, nowMs);
@@ -238,12 +241,6 @@ export class Dispatcher<T> {
     return isBack;
   }
 
-  /** The attempt at the owner failed: the request returns to the queue. */
-  forwardRefused(ticket: Ticket<T>, nowMs: number): void {
-    assert(ticket.state === 'forwarded', 'only a forwarded ticket comes back from its hop');
-    this.#returnToQueue(ticket, nowMs);
-  }
-
   /** The caller disconnected. @returns true: the ticket was queued and has ended; false: it was sent, and the caller must end the exchange */
   cancel(ticket: Ticket<T>, nowMs: number): boolean {
     if (ticket.state !== 'queued') return false;
@@ -276,8 +273,7 @@ export class Dispatcher<T> {
   // --- time -------------------------------------------------------------------------------------------------------
 
   nextWakeMs(): number | undefined {
-    const deadlineMs = this.#deadlines.nextMs() ?? Number.POSITIVE_INFINITY;
-    const next = Math.min(deadlineMs, this.#ejected.nextMs());
+    const next = Math.min(this.#deadlines.nextMs(), this.#ejected.nextMs());
     return next === Number.POSITIVE_INFINITY ? undefined : next;
   }
 

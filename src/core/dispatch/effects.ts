@@ -14,7 +14,7 @@ export type RejectReason = 'queue-full' | 'no-capacity' | 'rerouted' | 'not-owne
 export type DispatchEffect<T> =
   /** Send the request to the endpoint. It holds the slot until `done`, `requeue` or `refused`. */
   | { readonly kind: 'dispatch'; readonly ticket: Ticket<T>; readonly endpoint: EndpointState }
-  /** Forward the request to the data plane that owns the revision. Ends with `done` or `forwardRefused`. */
+  /** Forward the request to the data plane that owns the revision. Ends with `done` or `requeue`. */
   | { readonly kind: 'forward'; readonly ticket: Ticket<T>; readonly owner: RevisionOwner }
   | { readonly kind: 'reject'; readonly ticket: Ticket<T>; readonly reason: RejectReason }
   /** The queue has begun or grown: send a demand message to the leader. */

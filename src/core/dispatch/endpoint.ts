@@ -1,6 +1,7 @@
 /** A data plane's state of one endpoint. Only the dispatcher changes it. */
 import { limits } from '../../lib/limits.ts';
 import { prng } from '../../lib/prng.ts';
+import type { Ending } from '../model/broadcast.ts';
 import type { Endpoint } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
 import { Outcomes } from './outliers.ts';
@@ -36,6 +37,8 @@ export class EndpointState {
   readyIndex = -1;
   freeIndex = -1;
   isQuarantined = false;
+  /** From its withdrawal. */
+  ending: Ending | undefined = undefined;
   /** Grows with each response, and with each counted timeout. */
   answers = 0;
   /** When it last sent a response or a piece of its body, or reacted to a check or to an abandoned request. */

@@ -20,7 +20,7 @@ const RECONNECT_MS = { first: 1_000, every: 4_000 } as const;
 /** It is the leader's `suspicionMs`, once a beacon has announced that. */
 export const UNREACHABLE_MS = { least: 1_000, unannounced: 3_000 } as const;
 /** An unreachable peer is lost by then, or as soon as the leader has no messages from it either. */
-const LOST_MS = 20_000;
+export const LOST_MS = 20_000;
 /** A peer that has not returned by then may have left the cluster. */
 export const FORGOTTEN_MS = 300_000;
 /** A distant peer gets two of its round trips more, up to this time. */

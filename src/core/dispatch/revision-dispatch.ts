@@ -162,7 +162,7 @@ export class RevisionDispatch<T> {
     deadlines.remove(ticket);
   }
 
-  /** DI7, for a ticket that has to wait, and is in no deadline bucket. */
+  /** DI7, for a ticket that has to wait, and is not among the deadlines. */
   extend(ticket: Ticket<T>): void {
     if (this.ownerVerdict === 'suspect' || this.#suspects.size > 0)
       ticket.deadlineMs = ticket.extendedDeadlineMs;

@@ -41,8 +41,6 @@ export class Ticket<T> {
   demandedMs: number | undefined = undefined;
   previous: Ticket<T> | undefined = undefined;
   next: Ticket<T> | undefined = undefined;
-  /** Its bucket in deadlines.ts; -1: none. */
-  bucket = -1;
 
   constructor(
     payload: T,

@@ -11,6 +11,7 @@
  */
 import type { RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import {
+  type Ending,
   prevSeqOf,
   type Beacon,
   type EndpointBatch,
@@ -287,7 +288,7 @@ export class EndpointReplica {
   }
 
   #apply(change: EndpointChange, changes: EndpointChange[], earlySeq?: number): void {
-    if (change.kind === 'withdraw') return this.#remove(change.sandbox, changes, change.why);
+    if (change.kind === 'withdraw') return this.#remove(change.sandbox, changes, change);
     if (change.kind === 'owner') return this.#setOwner(change.revision, change.owner, changes);
     const { endpoint } = change;
     const before = this.#entries.get(endpoint.sandbox);
@@ -303,7 +304,7 @@ export class EndpointReplica {
     if (isNews) changes.push(change);
   }
 
-  #remove(sandbox: SandboxId, changes: EndpointChange[], why?: string): void {
+  #remove(sandbox: SandboxId, changes: EndpointChange[], ending?: Ending): void {
     const entry = this.#entries.get(sandbox);
     if (entry === undefined) return;
     if (entry.period === this.#period) {
@@ -313,7 +314,7 @@ export class EndpointReplica {
     this.#entries.delete(sandbox);
     this.#unlist(entry.endpoint);
     const { revision } = entry.endpoint;
-    changes.push({ kind: 'withdraw', sandbox, revision, ...(why !== undefined && { why }) });
+    changes.push({ ...ending, kind: 'withdraw', sandbox, revision });
   }
 
   #setOwner(revision: RevisionId, owner: RevisionOwner | undefined, changes: EndpointChange[]): void {

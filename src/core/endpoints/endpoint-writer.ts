@@ -7,7 +7,13 @@
  */
 import { assert } from '../../lib/assert.ts';
 import type { DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
-import type { EndpointBatch, EndpointChange, EndpointSnapshot, TableDigest } from '../model/broadcast.ts';
+import type {
+  Ending,
+  EndpointBatch,
+  EndpointChange,
+  EndpointSnapshot,
+  TableDigest,
+} from '../model/broadcast.ts';
 import type { Fence } from '../model/fence.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
@@ -92,18 +98,15 @@ export class EndpointWriter {
     if (this.#deferred.has(revision)) this.#isDue = true;
   }
 
-  /**
-   * Also for entries that only data planes hold: they drop the entry with this id.
-   * @param why it ended by itself
-   */
-  withdraw(sandbox: SandboxId, revision: RevisionId, why?: string): void {
+  /** Also for entries that only data planes hold: they drop the entry with this id. */
+  withdraw(sandbox: SandboxId, revision: RevisionId, ending?: Ending): void {
     const before = this.#endpoints.get(sandbox);
     if (before !== undefined) {
       this.#digest.removeEndpoint(before);
       this.#endpoints.delete(sandbox);
     }
     if (!this.#complete) this.#withdrawn.set(sandbox, revision);
-    this.#add({ kind: 'withdraw', sandbox, revision, ...(why !== undefined && { why }) });
+    this.#add({ kind: 'withdraw', sandbox, revision, ...ending });
   }
 
   /** The next batch that begins skips a number. Data planes up to release 0.4 then need a snapshot before they apply another batch. */

@@ -48,16 +48,18 @@ export interface Beacon {
   readonly grpc: string;
 }
 
+/** The end of a withdrawn sandbox. Empty if the leader stops it. */
+export interface Ending {
+  /** For the callers whose requests it had. */
+  readonly why?: string | undefined;
+  /** Its worker has reported its exit. A sandbox on a worker that is only silent may still run. */
+  readonly hasExited?: boolean | undefined;
+}
+
 export type EndpointChange =
   /** `times`: of its start, only when it is published for the first time, and only if they are known. */
   | { readonly kind: 'put'; readonly endpoint: Endpoint; readonly times?: StartTimes | undefined }
-  /** `why`: it ended by itself. Callers whose requests it had are told. */
-  | {
-      readonly kind: 'withdraw';
-      readonly sandbox: SandboxId;
-      readonly revision: RevisionId;
-      readonly why?: string | undefined;
-    }
+  | ({ readonly kind: 'withdraw'; readonly sandbox: SandboxId; readonly revision: RevisionId } & Ending)
   /** Published before the revision's first endpoint. `owner` undefined: the revision has no owner any more. */
   | { readonly kind: 'owner'; readonly revision: RevisionId; readonly owner: RevisionOwner | undefined };
 

@@ -3,6 +3,7 @@ import type { AttemptEvent } from '../../core/dispatch/attempts.ts';
 import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
 import type { RejectReason } from '../../core/dispatch/effects.ts';
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
+import type { MethodKind } from '../../core/dispatch/retry-table.ts';
 import type { StartDelays } from '../../core/dispatch/start-delays.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { RequestMeter } from '../../core/metrics/request-meter.ts';
@@ -13,7 +14,6 @@ import type { TablePosition } from '../http/peer-hop.ts';
 import type { PeerWatch } from '../peers/peer-watch.ts';
 import type { RequestObserver } from '../requests/observed-request.ts';
 import type { AbandonedRequests } from './abandoned-requests.ts';
-import type { Endings } from './endings.ts';
 import type { ForwardedCalls } from './forwarded-calls.ts';
 import type { InvocationOptions } from './invocation-options.ts';
 import type { OnceBody } from './once-body.ts';
@@ -30,7 +30,6 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
   /** Explains a wait for a quota. Undefined: there was none. */
   readonly reachedQuota: (name: string, arrivedMs: number) => string | undefined;
   readonly isCutOff: () => boolean;
-  readonly endings: Endings;
   readonly forwardedCalls: ForwardedCalls;
   readonly peerToken: string;
   readonly peerScheme: string;
@@ -50,9 +49,9 @@ export interface OpenRequest {
   readonly options: InvocationOptions;
   readonly body: OnceBody | undefined;
   readonly reply: Reply;
-  /** It belongs to an asynchronous call. Its queue repeats it, so it never counts as safe. */
+  /** It belongs to an asynchronous call. Its queue repeats it, so its method counts as `other`. */
   readonly isBackground: boolean;
-  readonly isSafe: boolean;
+  readonly method: MethodKind;
   /** Undefined: its caller is still there. */
   readonly howGone: Gone | undefined;
   /** The ticket has left the queue, with a slot or for this owner. */

@@ -6,7 +6,7 @@ import {
   type AttemptEvent,
 } from '../../core/dispatch/attempts.ts';
 import type { RejectReason } from '../../core/dispatch/effects.ts';
-import { ERRORS, SAFE_METHODS } from '../../core/dispatch/retry-table.ts';
+import { ERRORS, kindOfMethod, type MethodKind } from '../../core/dispatch/retry-table.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { RevisionOwner } from '../../core/model/sandbox.ts';
 import { unreachable } from '../../lib/assert.ts';
@@ -28,7 +28,7 @@ export class Invocation implements OpenRequest {
   readonly body: OnceBody | undefined;
   readonly reply: Reply;
   readonly isBackground: boolean;
-  readonly isSafe: boolean;
+  readonly method: MethodKind;
   howGone: Gone | undefined = undefined;
   readonly #attempts: Attempts;
   /** Both by the number of the attempt. */
@@ -42,10 +42,10 @@ export class Invocation implements OpenRequest {
     this.context = context;
     this.options = options;
     this.isBackground = (viaPeer ? headerOf(request.headers, ATTEMPT_HEADER) : holds) !== undefined;
-    this.isSafe = SAFE_METHODS.has(request.method) && !this.isBackground;
+    this.method = this.isBackground ? 'other' : kindOfMethod(request.method);
     this.body = request.body === undefined ? undefined : new OnceBody(request.body);
     this.reply = new Reply(context, options, this.isBackground);
-    this.#attempts = new Attempts(this.isSafe, this);
+    this.#attempts = new Attempts(this.method, this);
   }
 
   /** @param queueMs how long the request may wait for a slot */
@@ -148,8 +148,10 @@ export class Invocation implements OpenRequest {
     const { clock, reachedQuota, isCutOff } = this.context;
     const { name, deadlineMs } = this.options;
     if (reason === 'not-owner') return this.#fail(reason);
+    // Another Invocation would not know that a write has run.
+    const hasWritten = this.method !== 'safe' && this.#attempts.mayHaveRun;
     if (reason === 'rerouted')
-      return this.body?.isCopied === true ? this.#fail('no-capacity') : this.reply.reroute();
+      return hasWritten || this.body?.isCopied === true ? this.#fail('no-capacity') : this.reply.reroute();
     const why = reason === 'no-capacity' && deadlineMs <= clock.now() ? 'deadline-exceeded' : reason;
     const cause = isCutOff() ? 'this data plane has no contact with a leader' : reachedQuota(name, arrivedMs);
     this.#fail(why, cause && `${ANSWERS[why].message}; ${cause}`);

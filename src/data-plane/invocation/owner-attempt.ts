@@ -3,8 +3,6 @@ import { ownerTarget } from '../../core/dispatch/peers.ts';
 import type { Failure, Sent } from '../../core/dispatch/retry-table.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { RevisionOwner } from '../../core/model/sandbox.ts';
-import type { ByteSource } from '../../ports/byte-stream.ts';
-import type { HeaderList } from '../../ports/http-front.ts';
 import { AFFINITY_HEADER } from '../http/affinity.ts';
 import { headerOf } from '../http/headers.ts';
 import { hopHeaders } from '../http/peer-hop.ts';
@@ -12,6 +10,7 @@ import { timingWish } from '../http/server-timing.ts';
 import { REPORT_HEADER } from '../requests/owner-report.ts';
 import { Attempt } from './attempt.ts';
 import type { OpenRequest } from './context.ts';
+import type { Response } from './reply.ts';
 
 export class OwnerAttempt extends Attempt {
   constructor(id: number, ticket: Ticket<OpenRequest>, owner: RevisionOwner) {
@@ -33,15 +32,10 @@ export class OwnerAttempt extends Attempt {
     ]);
   }
 
-  requeue(): void {
-    const { dispatcher, clock } = this.invocation.context;
-    dispatcher.forwardRefused(this.ticket, clock.now());
-  }
-
-  override onResponse(status: number, headers: HeaderList, body: ByteSource): void {
-    const error = headerOf(headers, 'x-baton-error');
-    if (error !== 'not-owner') return super.onResponse(status, headers, body, error !== undefined);
-    body.cancel();
+  protected override responded(response: Response): void {
+    const error = headerOf(response.headers, 'x-baton-error');
+    if (error !== 'not-owner') return super.responded(response, error !== undefined);
+    response.body.cancel();
     this.report(error, this.invocation.body?.rewind() === false ? 'body' : 'nothing');
   }
 

@@ -2,14 +2,18 @@
 import { takeColdStart } from '../../core/dispatch/cold-start.ts';
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
+import type { Ending } from '../../core/model/broadcast.ts';
 import type { ColdStart } from '../../core/model/timing.ts';
 import { assert } from '../../lib/assert.ts';
-import type { ByteSource } from '../../ports/byte-stream.ts';
-import type { HeaderList } from '../../ports/http-front.ts';
+import { holdsWithin } from '../../lib/waiting.ts';
 import type { UpstreamFailure } from '../../ports/upstream.ts';
 import { Attempt } from './attempt.ts';
 import type { OpenRequest } from './context.ts';
+import type { Response } from './reply.ts';
 import { outcomeOf, reactionMs, type SentRequest } from './sandbox-check.ts';
+
+/** For the worker's report of an exit. A sandbox may have closed the connection and live on, and there may be no leader. */
+const EXIT_REPORT_MS = { forMessage: 250, forRetry: 1_000 } as const;
 
 export class SandboxAttempt extends Attempt implements SentRequest {
   readonly endpoint: EndpointState;
@@ -18,7 +22,8 @@ export class SandboxAttempt extends Attempt implements SentRequest {
   readonly #timeoutMs: number;
   /** With a concurrency limit, the slot of an unfinished request is watched (`quarantine`), and not its sandbox. */
   readonly #isLimited: boolean;
-  #hasResponse = false;
+  /** A PUT or DELETE without a body. After a lost connection, its failure is reported once it is known whether the sandbox has exited. */
+  readonly #isRepeatableWrite: boolean;
   /** The timeout of a call is reported once the sandbox has stopped working on it. */
   #onStopped: (() => void) | undefined = undefined;
 
@@ -34,6 +39,7 @@ export class SandboxAttempt extends Attempt implements SentRequest {
     this.answersBefore = endpoint.answers;
     this.#timeoutMs = revision.routing.timeoutMs;
     this.#isLimited = revision.routing.concurrency > 0;
+    this.#isRepeatableWrite = payload.method === 'idempotent' && payload.body === undefined;
     if (request.isGrpc === true) dispatcher.streams(ticket, nowMs);
     if (payload.isBackground && viaPeer) forwardedCalls.began(this, nowMs + this.#timeoutMs);
     this.start(dispatcher.peers.targetOf(endpoint.endpoint), {
@@ -41,33 +47,34 @@ export class SandboxAttempt extends Attempt implements SentRequest {
       headTimeoutMs: this.#timeoutMs,
       lingerMs: this.#isLimited ? reactionMs(this.#timeoutMs) : 0,
       hidesLeaving: this.#isLimited && revision.isProgram,
+      avoidsIdle: this.#isRepeatableWrite,
     });
   }
 
-  requeue(): void {
+  override requeue(): void {
     const { dispatcher, clock, metrics } = this.invocation.context;
     metrics.retries.inc(this.failure === 'recalled' ? 'unreachable' : this.failure);
     if (this.failure === 'refused') dispatcher.refused(this.ticket, clock.now());
-    else dispatcher.requeue(this.ticket, clock.now());
+    else super.requeue();
   }
 
   override cancel(): void {
     const { context, options, howGone, isBackground } = this.invocation;
-    const isAwaited = !this.#hasResponse && this.failure === undefined;
-    if (howGone !== 'left' || !isAwaited || isBackground) return super.cancel();
+    if (howGone !== 'left' || !this.awaitsResponse || isBackground) return super.cancel();
     context.checks.record(this, 'abandoned');
     if (this.#isLimited || this.exchange === undefined) return super.cancel();
     // At an outlier the request runs on: its response or timeout shows whether the sandbox is broken (OL3). A gRPC call has no timeout.
-    if (!this.endpoint.outcomes.isOutlier || options.request.isGrpc === true)
-      context.abandoned.add(this, this.exchange, this.#timeoutMs);
+    if (this.endpoint.outcomes.isOutlier && options.request.isGrpc !== true) return;
+    this.awaitsResponse = false;
+    context.abandoned.add(this, this.exchange, this.#timeoutMs);
   }
 
   override explain(onMessage: (message?: string) => void): void {
-    const { context, isBackground } = this.invocation;
     const onExit = (why?: string): void => onMessage(why && `the sandbox exited before it responded: ${why}`);
     super.explain((message) => {
-      if (this.failure === 'lost') context.endings.ask(this.endpoint.endpoint.sandbox, onExit);
-      else if (this.failure === 'timeout' && isBackground) this.#onStopped = onMessage;
+      if (this.failure === 'lost')
+        void this.#ending(EXIT_REPORT_MS.forMessage).then(({ why }) => onExit(why));
+      else if (this.failure === 'timeout' && this.invocation.isBackground) this.#onStopped = onMessage;
       else onMessage(message);
     });
   }
@@ -77,19 +84,20 @@ export class SandboxAttempt extends Attempt implements SentRequest {
     dispatcher.slowBody(this.ticket, clock.now());
   }
 
-  onActivity(): void {
+  override onActivity(mayBeOld?: boolean): void {
+    super.onActivity(mayBeOld);
     this.endpoint.activeMs = this.invocation.context.clock.now();
   }
 
-  override onResponse(status: number, headers: HeaderList, body: ByteSource): void {
+  protected override responded(response: Response): void {
     const { dispatcher, clock, run, checks } = this.invocation.context;
-    this.#hasResponse = true;
+    const { status, headers } = response;
     if (dispatcher.answered(this.ticket, clock.now())) run();
     checks.responded(this, outcomeOf(status, headers, this.invocation.options.request.isGrpc));
-    super.onResponse(status, headers, body);
+    super.responded(response);
   }
 
-  override onFailure(failure: UpstreamFailure, error: Error): void {
+  protected override failed(failure: UpstreamFailure, error: Error): void {
     const { context, options, howGone, isBackground } = this.invocation;
     const { callId, name, request } = options;
     if (failure === 'refused') context.onRefused(this.endpoint);
@@ -99,20 +107,34 @@ export class SandboxAttempt extends Attempt implements SentRequest {
       context.checks.record(this, 'failed');
     if (failure === 'timeout' && !this.#isLimited && !isBackground && howGone === undefined)
       context.checks.timedOut(this, this.#timeoutMs, request.isGrpc === true);
-    super.onFailure(failure, error);
+    if (failure === 'lost' && this.#isRepeatableWrite) this.failure = failure;
+    else super.failed(failure, error);
   }
 
-  override onDone(finished: boolean, limitsItself = false): void {
+  protected override closed(finished: boolean, limitsItself = false): void {
     const { dispatcher, clock, abandoned, checks, forwardedCalls } = this.invocation.context;
     if (limitsItself)
-      return checks.awaitRoom(this.endpoint, reactionMs(this.#timeoutMs), (hasRoom) => this.onDone(hasRoom));
+      return checks.awaitRoom(this.endpoint, reactionMs(this.#timeoutMs), (hasRoom) => this.closed(hasRoom));
     if (this.invocation.isBackground) forwardedCalls.ended(this);
     if (this.invocation.howGone !== undefined) abandoned.ended(this, finished);
     // The sandbox may still be working on the request, and its end cannot be observed.
     if (!finished && this.#isLimited && !this.isUnsent) dispatcher.quarantine(this.ticket, clock.now());
     if (finished && this.#isLimited) this.#onStopped?.();
     else if (this.#onStopped !== undefined) this.#stopSandbox(this.#onStopped);
-    super.onDone(finished);
+    if (this.failure !== 'lost' || !this.#isRepeatableWrite) return super.closed(finished);
+    void this.#ending(EXIT_REPORT_MS.forRetry).then(({ hasExited }) => {
+      this.report(hasExited === true ? 'exited' : 'lost', 'headers');
+      super.closed(finished);
+    });
+  }
+
+  async #ending(timeoutMs: number): Promise<Ending> {
+    const { endpoint, invocation } = this;
+    await holdsWithin(invocation.context.clock, () => endpoint.ending !== undefined, {
+      everyMs: 10,
+      timeoutMs,
+    });
+    return endpoint.ending ?? {};
   }
 
   /** The call's next attempt must not run beside this one, and only the end of its sandbox stops a handler that ignores its signal. */

@@ -1,6 +1,7 @@
 /** Probes the peers that requests wait for or that the leader asks about, and passes each verdict (core/dispatch/peer.ts) to the dispatcher and the open requests. */
 import {
   FORGOTTEN_MS,
+  LOST_MS,
   PEER_TICK_MS,
   REPEAT_PROBE_MS,
   UNREACHABLE_MS,
@@ -11,11 +12,20 @@ import type { Beacon } from '../../core/model/broadcast.ts';
 import type { ConnectionCheck, Fault } from '../../core/model/condition.ts';
 import type { Suspicion } from '../../core/model/data-plane-report.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';
-import type { Exchange, ProbeResult, Upstream, UpstreamRequest } from '../../ports/upstream.ts';
-import { WatchedExchange, type WatchedHandlers, type Watcher } from './watched-exchange.ts';
+import type { ProbeResult, Upstream } from '../../ports/upstream.ts';
 
 /** A request that was begun this shortly before a peer's start may have reached the new process. */
 const START_MARGIN_MS = 250;
+/** If more peers are unreachable, those without requests are probed less often. */
+const MAX_PROBED_AT_ONCE = 50;
+
+/** An open request (invocation/attempt.ts). */
+export interface Watched {
+  transmit(): void;
+  onVerdict(peer: Peer): void;
+  waitsSince(atMs: number): boolean;
+  onLost(peer: Peer, why: string): void;
+}
 
 interface PeerWatchOptions {
   readonly self: string;
@@ -29,49 +39,50 @@ interface PeerWatchOptions {
   readonly onFault: () => void;
 }
 
-export class PeerWatch implements Watcher {
-  readonly clock: Clock;
+export class PeerWatch {
   readonly upstream: Upstream;
+  readonly #clock: Clock;
   readonly #options: PeerWatchOptions;
   /** The peers with open requests or an unanswered probe. No timer runs without one. */
-  readonly #watched = new Map<Peer, Set<WatchedExchange>>();
+  readonly #watched = new Map<Peer, Set<Watched>>();
   #timer: Timer | undefined = undefined;
   #isStopped = false;
 
   constructor(options: PeerWatchOptions) {
     this.#options = options;
-    this.clock = options.clock;
+    this.#clock = options.clock;
     this.upstream = options.upstream;
   }
 
-  /** Like {@link Upstream.send}. @param target undefined: the peer cannot be probed */
-  send(target: ConnectionCheck | undefined, request: UpstreamRequest, handlers: WatchedHandlers): Exchange {
-    if (target === undefined || this.upstream.probe === undefined)
-      return this.upstream.send(request, handlers);
-    const nowMs = this.clock.now();
+  /** Has the request transmitted, now or after a probe (WE1). @returns undefined if the peer cannot be probed */
+  add(target: ConnectionCheck | undefined, exchange: Watched, isSafe: boolean): Peer | undefined {
+    if (target === undefined || this.upstream.probe === undefined) {
+      exchange.transmit();
+      return undefined;
+    }
+    const nowMs = this.#clock.now();
     const peer = this.#options.peers.use(target, nowMs);
-    const exchange = new WatchedExchange(this, peer, request, handlers);
     this.#watch(peer).add(exchange);
     // It got its slot before the verdict.
-    if (peer.verdict !== 'sound') this.clock.soon(() => exchange.onVerdict());
-    else if (handlers.isSafe || peer.isFresh(nowMs) || peer.isUnknown) exchange.start();
+    if (peer.verdict !== 'sound') this.#clock.soon(() => exchange.onVerdict(peer));
+    else if (isSafe || peer.isFresh(nowMs) || peer.isUnknown) exchange.transmit();
     else if (!peer.isProbed) this.#probe(peer);
-    return exchange;
+    return peer;
   }
 
   heard(peer: Peer, sentMs?: number): void {
     const { verdict, isProbed } = peer;
-    peer.heard(this.clock.now(), sentMs);
+    peer.heard(this.#clock.now(), sentMs);
     if (!isProbed) return;
     // Before the dispatcher, which would give the peer's slots to the repeats of its own requests.
-    for (const exchange of this.#openAt(peer)) exchange.onVerdict();
+    for (const exchange of this.#openAt(peer)) exchange.onVerdict(peer);
     if (verdict === 'sound') return;
     this.#options.logger.info({ peer: peer.target.id }, 'a peer responds again');
     this.#options.onVerdict(peer.target);
     if (verdict === 'unreachable') this.#options.onFault();
   }
 
-  ended(peer: Peer, exchange: WatchedExchange): void {
+  remove(peer: Peer, exchange: Watched): void {
     this.#watched.get(peer)?.delete(exchange);
   }
 
@@ -82,7 +93,7 @@ export class PeerWatch implements Watcher {
 
   onBeacon({ suspicionMs, checks, silent }: Pick<Beacon, 'suspicionMs' | 'checks' | 'silent'>): void {
     const { peers, self } = this.#options;
-    const nowMs = this.clock.now();
+    const nowMs = this.#clock.now();
     peers.unreachableMs = Math.max(suspicionMs ?? UNREACHABLE_MS.unannounced, UNREACHABLE_MS.least);
     for (const target of checks?.rows ?? [])
       if (target.kind === 'worker' || target.id !== self) this.#probe(peers.use(target, nowMs), true);
@@ -131,20 +142,20 @@ export class PeerWatch implements Watcher {
     this.#end(peer, this.#openAt(peer), 'was lost');
   }
 
-  #end({ target }: Peer, open: readonly WatchedExchange[], why: string): void {
+  #end(peer: Peer, open: readonly Watched[], why: string): void {
     if (open.length === 0) return;
     this.#options.logger.warn(
-      { peer: target.id, requests: open.length },
+      { peer: peer.target.id, requests: open.length },
       `a peer ${why}; ending its requests`,
     );
-    for (const exchange of open) exchange.onLost(why);
+    for (const exchange of open) exchange.onLost(peer, why);
   }
 
-  #openAt(peer: Peer): WatchedExchange[] {
+  #openAt(peer: Peer): Watched[] {
     return [...(this.#watched.get(peer) ?? [])];
   }
 
-  #watch(peer: Peer): Set<WatchedExchange> {
+  #watch(peer: Peer): Set<Watched> {
     let open = this.#watched.get(peer);
     if (open === undefined) {
       open = new Set();
@@ -161,7 +172,7 @@ export class PeerWatch implements Watcher {
 
   #probe(peer: Peer, isCheck = false): void {
     if (this.upstream.probe === undefined || this.#isStopped) return;
-    const sentMs = this.clock.now();
+    const sentMs = this.#clock.now();
     peer.probed();
     this.#watch(peer);
     this.upstream.probe(peer.target, (result) => {
@@ -178,7 +189,7 @@ export class PeerWatch implements Watcher {
     peer.isUnknown = evidence === 'none';
     if (error === undefined) peer.failedChecks = 0;
     else if (isCheck && ++peer.failedChecks === 1)
-      this.clock.after(REPEAT_PROBE_MS, () => this.#probe(peer, true));
+      this.#clock.after(REPEAT_PROBE_MS, () => this.#probe(peer, true));
     if (uptime !== undefined && uptime.incarnation !== peer.incarnation) {
       peer.incarnation = uptime.incarnation;
       const startedMs = sentMs - uptime.ms - START_MARGIN_MS;
@@ -189,30 +200,34 @@ export class PeerWatch implements Watcher {
       );
     }
     if (evidence === 'answer') this.heard(peer, sentMs);
-    if (evidence === 'answer' && isCheck && peers.checked(target, this.clock.now())) onVerdict(target);
+    if (evidence === 'answer' && isCheck && peers.checked(target, this.#clock.now())) onVerdict(target);
     // Requests that wait for this probe may still find an open connection.
-    if (peer.isUnknown) for (const exchange of this.#openAt(peer)) exchange.onVerdict();
+    if (peer.isUnknown) for (const exchange of this.#openAt(peer)) exchange.onVerdict(peer);
     if ((fault === undefined) !== (peer.fault === undefined)) onFault();
   }
 
   #arm(): void {
     if (this.#timer !== undefined || this.#isStopped) return;
-    this.#timer = this.clock.after(PEER_TICK_MS, () => {
+    this.#timer = this.#clock.after(PEER_TICK_MS, () => {
       this.#timer = undefined;
+      const unreachable = [...this.#watched.keys()].filter(({ verdict }) => verdict === 'unreachable');
+      const idleProbeMs = REPEAT_PROBE_MS * Math.ceil(unreachable.length / MAX_PROBED_AT_ONCE);
       for (const [peer, open] of [...this.#watched]) {
-        const isLongGone = Math.min(peer.silentMs, this.clock.now() - peer.usedMs) >= FORGOTTEN_MS;
-        if (open.size > 0 || (peer.isProbed && !isLongGone)) this.#tick(peer, open.size > 0);
+        const isLongGone = Math.min(peer.silentMs, this.#clock.now() - peer.usedMs) >= FORGOTTEN_MS;
+        if (open.size > 0 || (peer.isProbed && !isLongGone)) this.#tick(peer, open.size > 0, idleProbeMs);
         else this.#release(peer);
       }
       if (this.#watched.size > 0) this.#arm();
     });
   }
 
-  #tick(peer: Peer, hasRequests: boolean): void {
+  #tick(peer: Peer, hasRequests: boolean, idleProbeMs: number): void {
     const { verdict } = peer;
-    const isProbeDue = peer.tick(this.clock.now(), this.#options.peers.unreachableMs, hasRequests);
-    if (peer.needsConnection) this.upstream.reconnect?.(peer.target);
-    if (isProbeDue) this.#probe(peer);
+    const { unreachableMs } = this.#options.peers;
+    const isProbeDue = peer.tick(this.#clock.now(), unreachableMs, hasRequests);
+    if (peer.needsConnection) this.upstream.reconnect?.(peer.target, Math.max(LOST_MS, unreachableMs));
+    const isSkipped = verdict === 'unreachable' && !hasRequests && peer.silentMs % idleProbeMs > 0;
+    if (isProbeDue && !isSkipped) this.#probe(peer);
     if (peer.verdict !== verdict) this.#announce(peer);
     if (peer.isLost) this.#lose(peer);
   }
@@ -223,7 +238,7 @@ export class PeerWatch implements Watcher {
     if (peer.verdict === 'unreachable') onFault();
     logger.info({ peer: target.id, address: target.address }, `a peer is ${peer.verdict}`);
     onVerdict(target);
-    for (const exchange of this.#openAt(peer)) exchange.onVerdict();
+    for (const exchange of this.#openAt(peer)) exchange.onVerdict(peer);
   }
 
   #release(peer: Peer): void {

@@ -68,8 +68,6 @@ export interface TablesOptions {
   readonly onApplied: () => void;
   /** Called when the dispatcher has effects to carry out. */
   readonly onEffects: () => void;
-  /** A sandbox ended by itself. */
-  readonly onEnded: (sandbox: SandboxId, why: string) => void;
   readonly onBeacon: (beacon: Beacon) => void;
   /** Called with the digest of the certificates in each beacon. */
   readonly onCertificates?: (digest: number) => void;
@@ -321,7 +319,7 @@ export class Tables {
 
   /** `isComplete`: the message describes the whole table of a leader that has rebuilt its state. */
   #applyEndpoints(update: TableUpdate, { isSnapshot = false, isComplete = false } = {}): void {
-    const { dispatcher, clock, metrics, onApplied, onEffects, onEnded } = this.#options;
+    const { dispatcher, clock, metrics, onApplied, onEffects } = this.#options;
     if (update.fenced) return metrics.fenced.inc();
     if (update.pull) {
       metrics.pulls.inc('endpoints');
@@ -333,8 +331,7 @@ export class Tables {
       if (change.kind === 'put') dispatcher.putEndpoint(change.endpoint, now, change.times);
       else if (change.kind === 'withdraw') {
         metrics.withdrawals.inc();
-        dispatcher.withdrawEndpoint(change.sandbox, now);
-        if (change.why !== undefined) onEnded(change.sandbox, change.why);
+        dispatcher.withdrawEndpoint(change.sandbox, now, change);
       } else dispatcher.setOwner(change.revision, change.owner, now);
     }
     const hasCaughtUp = isComplete && !update.pull && this.routes.onEndpointsCurrent(now);

@@ -30,10 +30,9 @@ export class Entries {
     return socket;
   }
 
-  /** EC3. A handshake has its own timeout. */
-  reconnect(address: SandboxAddress): void {
-    const connection = this.#connections.get(listenerOf(address) ?? '');
-    if (connection?.isEstablished === true) connection.retire();
+  /** EC3 */
+  reconnect(address: SandboxAddress, lostMs: number): void {
+    this.#connections.get(listenerOf(address) ?? '')?.onSilence(lostMs);
   }
 
   /** Each connection closes after its last stream. */

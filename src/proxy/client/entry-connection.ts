@@ -4,7 +4,9 @@
  *   EC1  a retired connection gets no new stream. Its open streams continue, and it closes after the last one;
  *   EC2  a socket that the worker has not accepted has sent nothing (MX1), so it moves to the next connection. It fails only if the worker
  *        refuses it, or if the connection failed before the worker admitted this data plane;
- *   EC3  a connection on which probes get no answer (core/dispatch/peer.ts) is retired, and not closed: the network may recover.
+ *   EC3  a connection on which probes get no answer (core/dispatch/peer.ts) is retired. The network may recover, so it is closed only
+ *        if it stays silent for as long as a lost peer, even if the next connection works;
+ *   EC4  a connection that has carried only probes is closed when they stop. So a large fleet of idle workers costs few connections.
  */
 import type { TLSSocket } from 'node:tls';
 import { MUX_PROTOCOL } from '../mux/frames.ts';
@@ -13,10 +15,12 @@ import type { Abort } from '../mux/stream.ts';
 import { handshakeCheck, sessionOn } from '../mux/tls-session.ts';
 import { RETIRED, type EntrySocket } from './entry-socket.ts';
 import type { HostNames } from '../../os/host-names.ts';
-import { connectTls, refusalError, type TlsClient } from './tls-dial.ts';
+import { connectTls, PROBE_ID, refusalError, type TlsClient } from './tls-dial.ts';
 
 /** For the worker to close its side of a retired connection. */
 const CLOSE_MS = 10_000;
+/** EC4. Longer than a round of connection checks in a small cluster, which so need no handshakes. */
+const UNUSED_MS = 15_000;
 
 export interface EntryOptions {
   readonly names: HostNames;
@@ -42,6 +46,7 @@ export class EntryConnection {
   #error = new Error('the connection closed');
   #isAdmitted = false;
   #isRetired = false;
+  #hasCarriedRequests = false;
   #timer: NodeJS.Timeout | undefined;
 
   /** @param listener `host:port` */
@@ -59,19 +64,28 @@ export class EntryConnection {
     this.#timer = setTimeout(onLate, options.connectTimeoutMs).unref();
   }
 
-  get isEstablished(): boolean {
-    return this.#session !== undefined;
-  }
-
   /** False: it must be retired. */
   get takesStreams(): boolean {
     return this.#session === undefined || (this.#session.canOpen && this.#isHandshakeValid?.() === true);
   }
 
   add(socket: EntrySocket): void {
+    this.#hasCarriedRequests ||= socket.sandbox !== PROBE_ID;
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     if (this.#session !== undefined) this.#open(this.#session, socket);
+  }
+
+  /** EC3. A handshake has its own timeout. */
+  onSilence(lostMs: number): void {
+    if (this.#session === undefined) return;
+    const { bytesRead } = this.#tls;
+    const closeIfSilent = (): void => {
+      if (this.#tls.bytesRead === bytesRead) this.#tls.destroy();
+    };
+    this.#session.ping();
+    this.retire();
+    setTimeout(() => setImmediate(closeIfSilent), lostMs).unref();
   }
 
   /** EC1 */
@@ -102,9 +116,11 @@ export class EntryConnection {
     const session = sessionOn(this.#tls, role, this.#identity);
     this.#session = session;
     for (const socket of this.#sockets) if (!socket.destroyed) this.#open(session, socket);
+    if (session.isIdle) this.#onIdle();
   }
 
   #open(session: MuxSession, socket: EntrySocket): void {
+    this.#stopTimer();
     socket.channel = session.open(socket.sandbox, {
       onAccept: () => socket.onAccept(),
       onData: (bytes) => socket.onData(bytes),
@@ -137,6 +153,8 @@ export class EntryConnection {
   }
 
   #onIdle(): void {
+    if (!this.#isRetired && !this.#hasCarriedRequests)
+      this.#timer ??= setTimeout(() => this.retire(), UNUSED_MS).unref();
     if (!this.#isRetired || !this.#tls.writable) return;
     this.#tls.end();
     this.#timer = setTimeout(() => this.#tls.destroy(), CLOSE_MS).unref();

@@ -37,6 +37,8 @@ export const UPSTREAM_DEFAULTS: UpstreamOptions = {
 const SWEEP_MS = 50;
 /** A connection that is still open this long after its answer was not closed because of it. */
 const STAYS_MS = 25;
+/** Shorter than any idle timeout. Frequent requests with `avoidsIdle` share connections, or they would use up the ports. */
+const JUST_USED_MS = 50;
 
 interface Waiting {
   readonly request: UpstreamRequest;
@@ -102,8 +104,8 @@ export class SocketUpstream implements Upstream {
     probe(target, this, this.#options, onResult);
   }
 
-  reconnect({ address }: ConnectionCheck): void {
-    this.#options.entries?.reconnect(address);
+  reconnect({ address }: ConnectionCheck, lostMs: number): void {
+    this.#options.entries?.reconnect(address, lostMs);
   }
 
   forget(address: SandboxAddress): void {
@@ -157,8 +159,13 @@ export class SocketUpstream implements Upstream {
     }
     const pool = this.#pool(waiting.request.address);
     const idle = pool.keepsOpen ? takeIdle(pool) : undefined;
-    if (idle !== undefined) return this.#begin(waiting, idle);
-    const isWatched = pool.idle.length > pool.waiting.length;
+    if (idle !== undefined) {
+      const isAvoided =
+        waiting.request.avoidsIdle === true && performance.now() - idle.idleSinceMs > JUST_USED_MS;
+      if (!isAvoided) return this.#begin(waiting, idle);
+      idle.destroy();
+    }
+    const isWatched = idle === undefined && pool.idle.length > pool.waiting.length;
     if (isWatched || pool.all.size >= this.#options.connectionsPerAddress) {
       pool.waiting.push(waiting);
       return;

@@ -2,11 +2,11 @@
 import fc from 'fast-check';
 import { assert, expect, it } from 'vitest';
 import { Attempts, type AttemptEffect, type AttemptEvent } from '../../../src/core/dispatch/attempts.ts';
-import type { Failure, Sent } from '../../../src/core/dispatch/retry-table.ts';
+import type { Failure, MethodKind, Sent } from '../../../src/core/dispatch/retry-table.ts';
 import { limits } from '../../../src/lib/limits.ts';
 
 const UNSENT: readonly Failure[] = ['refused', 'recalled', 'unsent', 'not-owner'];
-const SENT: readonly Failure[] = ['lost', 'peer-lost', 'timeout', 'protocol'];
+const SENT: readonly Failure[] = ['lost', 'exited', 'peer-lost', 'timeout', 'protocol'];
 const VERDICTS = ['suspect', 'unreachable', 'sound'] as const;
 
 /** A ticket as the world sees it. A canceled one still produces events, as after a postponed effect or at an outlier. */
@@ -20,17 +20,20 @@ class World {
   readonly seen = new Set<string>();
   answers = 0;
   hasLeft = false;
-  /** Sends that a sandbox may have received. Each may run for ever, whatever became of its connection. */
+  /** Sends that a sandbox may have received. Each may run until its sandbox exits, whatever became of its connection. */
   #runs = 0;
+  #exits = 0;
+  readonly #method: MethodKind;
   #hasWithdrawn = false;
   readonly #attempts: Attempts;
   readonly #sent: Sent;
   readonly #maxRuns: number;
 
-  constructor(isSafe: boolean, sent: Sent, budget: number) {
-    this.#attempts = new Attempts(isSafe, { withdraw: () => (this.#hasWithdrawn = budget-- > 0) });
+  constructor(method: MethodKind, sent: Sent, budget: number) {
+    this.#attempts = new Attempts(method, { withdraw: () => (this.#hasWithdrawn = budget-- > 0) });
     this.#sent = sent;
-    this.#maxRuns = isSafe && sent === 'headers' ? 1 + limits.crashRetries : 1;
+    this.#method = method;
+    this.#maxRuns = method !== 'other' && sent === 'headers' ? 1 + limits.crashRetries : 1;
   }
 
   /** The first one of each ticket leads to its end. */
@@ -63,11 +66,13 @@ class World {
     else if (event.kind === 'rejected') place.at = 'nowhere';
     else if (event.kind !== 'verdict') place.at = 'closing';
     if (event.kind === 'failed' && event.sent === 'nothing') this.#runs--;
+    if (event.kind === 'failed' && event.failure === 'exited') this.#exits++;
     this.#hasWithdrawn = false;
     for (const effect of this.#attempts.step(event)) this.#perform(effect, event);
     if (wins) assert(this.answers === 1, 'AT1: the first response wins');
     assert(place?.at !== 'slot', 'AT2: a slot is used or freed');
     assert(this.#runs <= this.#maxRuns, 'AT3');
+    assert(this.#method === 'safe' || this.#runs - this.#exits <= 1, 'AT3: one live attempt');
     const open = this.places.filter(({ at, isCanceled }) => !isCanceled && (at === 'queue' || at === 'wire'));
     assert(open.length <= (this.answers > 0 || this.hasLeft ? 0 : 2), 'AT4');
     if (wins && this.#runs > 1 && this.places.length > 1)
@@ -95,18 +100,18 @@ class World {
   }
 }
 
-it('gives one response, frees each slot once, and never runs an unsafe request twice', () => {
+it('gives one response, frees each slot once, and never has two live attempts of an unsafe request', () => {
   const seen = new Set<string>();
   const pick = fc.noBias(fc.nat(9_999));
   const script = fc.record({
-    isSafe: fc.boolean(),
+    method: fc.constantFrom<MethodKind>('safe', 'safe', 'idempotent', 'other'),
     sent: fc.constantFrom<Sent>('headers', 'headers', 'body'),
     budget: fc.nat(4),
     leavesAt: fc.nat(60),
     picks: fc.array(fc.tuple(pick, pick), { maxLength: 40, size: 'max' }),
   });
-  const property = fc.property(script, ({ isSafe, sent, budget, leavesAt, picks }) => {
-    const world = new World(isSafe, sent, budget);
+  const property = fc.property(script, ({ method, sent, budget, leavesAt, picks }) => {
+    const world = new World(method, sent, budget);
     for (let step = 0; step < 100; step++) {
       if (step === leavesAt) world.apply({ kind: 'left' });
       const [ticket = 0, choice = 0] = picks[step] ?? [];

@@ -67,7 +67,7 @@ describe('any history', () => {
         bench.dispatcher.setOwner(revisionId(7), undefined, 0);
         for (const at of order) {
           const ticket = tickets[at];
-          if (ticket !== undefined) bench.dispatcher.forwardRefused(ticket, 0);
+          if (ticket !== undefined) bench.dispatcher.requeue(ticket, 0);
         }
         bench.take();
         bench.dispatcher.setOwner(revisionId(7), owner('dp-3'), 1);

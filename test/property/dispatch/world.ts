@@ -141,7 +141,7 @@ export class World {
       this.#end(ticket.payload);
     } else {
       this.queued.set(ticket.payload, ticket);
-      dispatcher.forwardRefused(ticket, nowMs);
+      dispatcher.requeue(ticket, nowMs);
     }
   }
 

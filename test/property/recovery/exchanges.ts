@@ -145,7 +145,7 @@ export class Exchanges {
   #comeBack(ticket: Ticket<Request>): void {
     this.#world.queue.after(RETRY_PAUSE_MS, () => {
       if (!this.#self.isAlive) return;
-      this.#dispatcher.forwardRefused(ticket, this.#world.nowMs);
+      this.#dispatcher.requeue(ticket, this.#world.nowMs);
       this.#self.carryOut();
     });
   }

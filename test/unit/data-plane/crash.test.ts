@@ -85,6 +85,41 @@ describe('a GET whose sandbox crashes', () => {
   });
 });
 
+describe('a write whose connection closes', () => {
+  async function send(method: string): Promise<void> {
+    plane.start(7, 's1');
+    await plane.quiet();
+    plane.call([], method);
+    plane.start(7, 's2');
+    await plane.quiet();
+  }
+
+  it.each([
+    ['DELETE', true, 2, []],
+    ['PUT', true, 2, []],
+    ['POST', true, 1, CRASHED],
+    ['DELETE', false, 1, CRASHED],
+    ['DELETE', undefined, 1, CRASHED],
+  ])('%s, with the exit reported: %s, is sent %i times', async (method, hasExited, sends, expected) => {
+    await send(method);
+    plane.sandboxes.crash();
+    await plane.pass(500);
+    expect(plane.sandboxes.sent).toHaveLength(1);
+    if (hasExited !== undefined) plane.end(7, 's1', 'a reason', hasExited);
+    await plane.pass(1_000);
+    expect([plane.sandboxes.sent.length, answers()]).toEqual([sends, expected]);
+  });
+
+  it('is repeated if the report of the exit came first', async () => {
+    await send('DELETE');
+    plane.end(7, 's1', 'exit code 1');
+    await plane.quiet();
+    plane.sandboxes.crash();
+    await plane.quiet();
+    expect(plane.sandboxes.sent).toHaveLength(2);
+  });
+});
+
 it('a call that a crash ends says why the sandbox ended, or soon that the connection was lost', async () => {
   plane.start(7, 's1');
   plane.start(7, 's2');

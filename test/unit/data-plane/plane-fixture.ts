@@ -173,8 +173,8 @@ export class Plane {
     return this.#dataPlane.stop();
   }
 
-  call(headers: HeaderList = []): void {
-    this.#front.send('/function/ant', headers, (answer) => this.answers.push(answer));
+  call(headers: HeaderList = [], method = 'GET'): void {
+    this.#front.send('/function/ant', headers, (answer) => this.answers.push(answer), { method });
   }
 
   /** A request without a length. */
@@ -250,8 +250,14 @@ export class Plane {
   }
 
   /** It ended by itself. */
-  end(revision: number, name: string, why: string): void {
-    this.#change({ kind: 'withdraw', sandbox: sandboxId(name), revision: revisionId(revision), why });
+  end(revision: number, name: string, why: string, hasExited = true): void {
+    this.#change({
+      kind: 'withdraw',
+      sandbox: sandboxId(name),
+      revision: revisionId(revision),
+      why,
+      hasExited,
+    });
   }
 
   /** Another data plane dispatches for this revision. */

@@ -338,10 +338,10 @@ describe('owners of revisions with a concurrency limit', () => {
     bench.dispatcher.setOwner(REVISION, owner('dp-2'), 0);
     const a = bench.submit('a');
     bench.take();
-    bench.dispatcher.forwardRefused(a, 0);
+    bench.dispatcher.requeue(a, 0);
     expect(bench.said()).toEqual(['a→dp-2']);
     bench.dispatcher.setOwner(REVISION, undefined, 100);
-    bench.dispatcher.forwardRefused(a, 200);
+    bench.dispatcher.requeue(a, 200);
     bench.take();
     bench.dispatcher.setOwner(REVISION, owner('dp-3'), 201);
     expect(bench.said()).toEqual(['a→dp-3']);

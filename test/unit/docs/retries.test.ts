@@ -10,6 +10,7 @@ const WORDS: Partial<Record<Cause, string>> = {
   suspect: 'the peer is suspect',
   unreachable: 'the peer is unreachable',
   lost: 'the connection closes before the response',
+  exited: 'the connection closes, and the worker reports that the sandbox has exited',
   'peer-lost': 'the peer is lost',
 };
 
@@ -17,9 +18,9 @@ it('the manual shows the rows of the table of retries', () => {
   const page = readFileSync(new URL('../../../docs/reference/proxy.md', import.meta.url), 'utf8');
   const [table = ''] = /^\| Event +\| Method.*?(?=\n\n)/ms.exec(page) ?? [];
   const either = new Intl.ListFormat('en', { type: 'disjunction' });
-  const rows = RETRY_TABLE.map(({ causes, isSafe, sent = 'any', budgets = [], action }) => [
+  const rows = RETRY_TABLE.map(({ causes, method = 'any', sent = 'any', budgets = [], action }) => [
     either.format(causes?.map((cause) => WORDS[cause] ?? cause) ?? ['any other failure']),
-    isSafe ? 'safe' : 'any',
+    method === 'idempotent' ? '`PUT`, `DELETE`' : method,
     sent,
     budgets.join(', '),
     action,

@@ -104,6 +104,22 @@ async function setUp(identities: { worker?: Identity; dataPlane?: Identity } = {
 const times = (count: number, call: () => Promise<string>): Promise<string[]> =>
   Promise.all(Array.from({ length: count }, call));
 
+it('closes a connection that has carried only probes, and keeps one that has carried a request', async () => {
+  const { network, call } = await setUp();
+  const upstream = new SocketUpstream({ identity: dataPlane });
+  onTestFinished(() => upstream.close());
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  await call('/closing');
+  const target = { kind: 'worker', id: 'w1', address: dirname(network.address) } as const;
+  for (let n = 0; n < 2; n++) await new Promise((resolve) => upstream.probe(target, resolve));
+  await call('/closing');
+  vi.advanceTimersByTime(15_000);
+  vi.useRealTimers();
+  const ended = (): boolean[] => network.connections.map(([near]) => near.readableEnded);
+  await expect.poll(ended, { timeout: LONG_MS }).toEqual([false, true]);
+});
+
 it('uses one handshake for all connections to the sandboxes of a worker', async () => {
   const { network, call } = await setUp();
   for (let round = 0; round < 3; round++)

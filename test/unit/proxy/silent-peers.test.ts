@@ -18,6 +18,7 @@ import { quiet } from '../system/quiet-logger.ts';
 import { ManualClock } from '../turn-loop/manual-clock.ts';
 import { liveEntry } from './live-entry.ts';
 import { livePlane } from './live-plane.ts';
+import { RecordedPost } from './recorded-post.ts';
 
 const HOST = '127.0.0.1';
 const LONG_MS = 15_000;
@@ -104,25 +105,8 @@ async function watched(kind: ConnectionCheck['kind'], isGrpc: boolean, hasTls = 
   const post = (target: string): string[] => {
     const events: string[] = [];
     const address = isWorker ? `${peer.address}/s` : peer.address;
-    const rest = { body: undefined, contentLength: 0, headTimeoutMs: 60_000, lingerMs: 0 };
-    watch.send(
-      peer,
-      { address, target, isGrpc, method: 'POST', headers: [['host', 'x']], ...rest },
-      {
-        isSafe: false,
-        onVerdict: () => undefined,
-        onResponse: (status, _headers, body) => {
-          events.push(`${status}`);
-          body.start({
-            write: () => events.push('data') > 0,
-            end: (trailers) => events.push(trailers?.at(-1)?.[1] ?? 'end'),
-            fail: ({ message }) => events.push(message),
-          });
-        },
-        onFailure: (failure, { message }) => events.push(failure, message),
-        onDone: () => events.push('done'),
-      },
-    );
+    const request = { target, isGrpc, address };
+    new RecordedPost({ clock, peers: watch }, request, events).sendTo(peer);
     return events;
   };
   const pass = (ms: number): void => {
@@ -224,6 +208,26 @@ it('replaces a silent connection to a worker, whose requests complete when the n
   expect([await ended(post('/')), held]).toEqual([['200', 'end', 'done'], []]);
   repair();
   expect(await ended(held)).toEqual(['200', 'data', 'end', 'done']);
+});
+
+it('ends the requests on a connection that stays silent, although a new one works', async () => {
+  const { held, post, strand, watch, state } = await withHeldPost('worker');
+  strand();
+  watch.upstream.reconnect?.(state().target, 50);
+  expect(await ended(post('/'))).toContain('200');
+  expect(await ended(held)).toEqual(['lost', 'the connection to the worker was lost', 'done']);
+});
+
+it('sends about 100 probes a second to a large fleet that it cannot reach', async () => {
+  const { watch, pass } = await watched('peer', false);
+  let probes = 0;
+  watch.upstream.probe = () => void probes++;
+  const worker = (n: number): ConnectionCheck => ({ kind: 'worker', id: `w${n}`, address: `tls:${HOST}:1` });
+  watch.onBeacon({ checks: { rows: Array.from({ length: 1_000 }, (_, n) => worker(n)) } });
+  pass(4_000);
+  probes = 0;
+  pass(10_000);
+  expect(probes).toBe(1_000);
 });
 
 it('ends the requests that are older than a restarted peer, and only those, without a leader', async () => {

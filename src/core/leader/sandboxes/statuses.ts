@@ -136,15 +136,15 @@ function gone(s: LeaderState, placed: Sandbox, status: SandboxStatus | undefined
     endedByItself(s, placed, reason);
     s.sandboxEvent('sandbox-gone', placed, withNextTry(s, node, reason));
   }
-  vanish(s, placed, reason);
+  vanish(s, placed, reason, status !== undefined);
 }
 
 /** Withdraws it at once, if it was published, and forgets it. */
-export function vanish(s: LeaderState, placed: Sandbox, why: string): void {
+export function vanish(s: LeaderState, placed: Sandbox, why: string, hasExited = false): void {
   if (placed.kind === 'task') return forgetTask(s, placed, why, true);
   settleTrial(s, placed.id, undefined);
   if (placed.state === 'ready' || placed.state === 'unconfirmed') {
-    s.writer.withdraw(placed.id, placed.revision, why);
+    s.writer.withdraw(placed.id, placed.revision, { why, ...(hasExited && { hasExited }) });
     s.sandboxEvent('withdrawn', placed, why);
   }
   removeSandbox(s, placed);

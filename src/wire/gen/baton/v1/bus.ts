@@ -766,7 +766,11 @@ export interface WithdrawEndpoint {
   readonly sandbox: string;
   readonly revision: number;
   /** Why it ended, if nobody ended it; callers whose requests it had are told. */
-  readonly why?: string | undefined;
+  readonly why?:
+    | string
+    | undefined;
+  /** Its worker has reported its exit, so it runs no request any more. */
+  readonly hasExited?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -7423,7 +7427,7 @@ export const Beacon: MessageFns<Beacon> = {
       ConnectionChecks.encode(message.silent, writer.uint32(6882).fork()).join();
     }
     if (message.suspicionMs !== undefined) {
-      writer.uint32(8000).uint32(message.suspicionMs);
+      writer.uint32(8008).uint32(message.suspicionMs);
     }
     if (message.certificateDigest !== undefined) {
       writer.uint32(5205).fixed32(message.certificateDigest);
@@ -7562,8 +7566,8 @@ export const Beacon: MessageFns<Beacon> = {
             message.silent = ConnectionChecks.decode(reader, reader.uint32());
             continue;
           }
-          case 1000: {
-            if (tag !== 8000) {
+          case 1001: {
+            if (tag !== 8008) {
               break;
             }
 
@@ -7919,7 +7923,7 @@ export const ConnectionCheck: MessageFns<ConnectionCheck> = {
 };
 
 function createBaseWithdrawEndpoint(): WithdrawEndpoint {
-  return { sandbox: "", revision: 0, why: undefined, _unknownFields: {} };
+  return { sandbox: "", revision: 0, why: undefined, hasExited: undefined, _unknownFields: {} };
 }
 
 export const WithdrawEndpoint: MessageFns<WithdrawEndpoint> = {
@@ -7932,6 +7936,9 @@ export const WithdrawEndpoint: MessageFns<WithdrawEndpoint> = {
     }
     if (message.why !== undefined) {
       writer.uint32(26).string(message.why);
+    }
+    if (message.hasExited !== undefined) {
+      writer.uint32(8008).bool(message.hasExited);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -7979,6 +7986,14 @@ export const WithdrawEndpoint: MessageFns<WithdrawEndpoint> = {
             }
 
             message.why = reader.string();
+            continue;
+          }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.hasExited = reader.bool();
             continue;
           }
         }
