@@ -61,7 +61,9 @@ export async function compareCases(
 ): Promise<AccessRow[]> {
   const { rounds: times, seconds, warmUp } = options;
   bench.say(`warming up for ${warmUp} s each`);
-  if (warmUp > 0) for (const { generator, address } of cases) await generator.run(address, LOAD, warmUp);
+  // In short turns: after a rest, Node discards optimized code.
+  for (let spent = 0; spent < warmUp; spent++)
+    for (const { generator, address } of cases) await generator.run(address, LOAD, 1);
   const rounds: WarmRow[][] = [];
   while (rounds.length < times) {
     bench.say(`${part}: round ${rounds.length + 1} of ${times}`);

@@ -114,8 +114,10 @@ async function compareProxies(
   if (warmUp > 0) {
     // Node compiles what runs often, for as long as a minute.
     bench.say(`warming up for ${warmUp} s each`);
-    for (const { address } of targets.filter(({ name }) => /^(?:node|baton)/.test(name)))
-      await generator.run(address, { connections: 32, bodyBytes: SMALL_BYTES }, warmUp);
+    // In short turns: after a rest, Node discards optimized code.
+    for (let spent = 0; spent < warmUp; spent++)
+      for (const { address } of targets.filter(({ name }) => /^(?:node|baton)/.test(name)))
+        await generator.run(address, { connections: 32, bodyBytes: SMALL_BYTES }, 1);
   }
   const rounds: WarmRow[][] = [];
   while (rounds.length < times) {

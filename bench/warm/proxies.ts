@@ -74,7 +74,14 @@ export async function startProxies(bench: Bench, upstream: string): Promise<Targ
       writeFileSync(config, haproxyConfig(port, upstream));
       return ['haproxy', '-db', '-f', config];
     }),
-    await startProxy(bench, 'node:http', (port) => [process.execPath, plain, `${port}`, upstream]),
+    // It rests during the turns of the others, and must keep its optimized code as a data plane does.
+    await startProxy(bench, 'node:http', (port) => [
+      process.execPath,
+      '--no-memory-reducer',
+      plain,
+      `${port}`,
+      upstream,
+    ]),
   ];
 }
 

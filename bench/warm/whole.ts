@@ -59,7 +59,9 @@ export async function measureWhole(bench: Bench, options: AccessOptions): Promis
     );
   const generator = new LoadGenerator(bench.directory, FUNCTION);
   bench.say(`warming up for ${warmUp} s each`);
-  if (warmUp > 0) for (const { address } of paths) await generator.run(address, LOAD, warmUp);
+  // In short turns: after a rest, Node discards optimized code.
+  for (let spent = 0; spent < warmUp; spent++)
+    for (const { address } of paths) await generator.run(address, LOAD, 1);
   const turns: WholeRow[] = [];
   for (let at = 1; at <= options.rounds; at++) {
     bench.say(`whole: round ${at} of ${options.rounds}`);
