@@ -58,6 +58,8 @@ export class SpecReplica {
   /** From the latest beacon that had one, or from the table file. */
   voucherKey: string | undefined = undefined;
   readonly #byUid = new Map<FunctionUid, RoutedFunction>();
+  /** The same as a list, until a function changes. The table file is saved far more often, for its endpoints. */
+  #saved: readonly RoutedFunction[] | undefined;
   readonly #byName = new Map<FunctionName, RoutedFunction>();
   readonly #byRevision = new Map<RevisionId, FunctionUid>();
   readonly #hostRoutes = new HostRouteTable();
@@ -150,7 +152,7 @@ export class SpecReplica {
     return {
       fence,
       specIndex: this.#specIndex,
-      functions: [...this.#byUid.values()],
+      functions: (this.#saved ??= [...this.#byUid.values()]),
       ...(keys.size > 0 && { keys: keys.all() }),
       ...(voucherKey !== undefined && { voucherKey }),
     };
@@ -263,6 +265,7 @@ export class SpecReplica {
     for (const { id } of before?.revisions ?? []) this.#byRevision.delete(id);
     for (const { id } of fn.revisions) this.#byRevision.set(id, fn.uid);
     this.#byUid.set(fn.uid, fn);
+    this.#saved = undefined;
     this.#digest =
       (this.#digest + routingDigest(fn) - (before === undefined ? 0 : routingDigest(before))) >>> 0;
     // If two functions have had the same name, it belongs to the later one.
@@ -284,6 +287,7 @@ export class SpecReplica {
     if (before === undefined) return;
     for (const { id } of before.revisions) this.#byRevision.delete(id);
     this.#byUid.delete(uid);
+    this.#saved = undefined;
     this.#digest = (this.#digest - routingDigest(before)) >>> 0;
     if (this.#byName.get(before.name) === before) this.#byName.delete(before.name);
     if (isEnforceable(before)) this.#hostRoutes.remove(before);

@@ -55,7 +55,7 @@ function isSame(a: SpecSnapshot, b: SpecSnapshot): boolean {
     a.keys?.length === b.keys?.length &&
     (a.keys ?? []).every((key, i) => key === b.keys?.[i]) &&
     a.functions.length === b.functions.length &&
-    a.functions.every((fn, i) => fn === b.functions[i])
+    (a.functions === b.functions || a.functions.every((fn, i) => fn === b.functions[i]))
   );
 }
 
