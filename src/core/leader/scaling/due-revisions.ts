@@ -1,64 +1,82 @@
 /** Revisions whose scale may change without a new event. Those that are awake are due in every round. The others cost nothing until they wake. */
 import type { RevisionId } from '../../../lib/ids.ts';
 
-const SLOT_MS = 250;
+const SLOT_MS = 1_000;
+/** A sleep that ends within this many slots is too short to be worth a move. */
+const NEAR_SLOTS = 2;
 
-const slotOf = (ms: number): number => Math.floor(ms / SLOT_MS);
+interface Entry {
+  readonly id: RevisionId;
+  readonly order: number;
+  /** Undefined: it is awake. */
+  wakeMs: number | undefined;
+}
+
+const slotOf = (ms = 0): number => Math.floor(ms / SLOT_MS);
 
 export class DueRevisions {
-  readonly #awake = new Set<RevisionId>();
-  readonly #wakeMs = new Map<RevisionId, number>();
-  /** The sleeping ones, by the slot in which they wake. */
-  readonly #slots = new Map<number, Set<RevisionId>>();
-  /** No earlier slot has any. */
-  #firstSlot: number = Number.POSITIVE_INFINITY;
+  readonly #entries = new Map<RevisionId, Entry>();
+  /** Those that are awake, or wake in a slot up to `#horizon`. A round visits only these. */
+  readonly #near = new Set<Entry>();
+  /** The others, by the slot in which they wake. */
+  readonly #far = new Map<number, Set<Entry>>();
+  /** Before the first round, all are near. */
+  #horizon: number = Number.POSITIVE_INFINITY;
+  #added = 0;
 
   get size(): number {
-    return this.#awake.size + this.#wakeMs.size;
+    return this.#entries.size;
   }
 
   has(id: RevisionId): boolean {
-    return this.#awake.has(id) || this.#wakeMs.has(id);
+    return this.#entries.has(id);
   }
 
   /** Undefined: it does not sleep. */
   wakeMs(id: RevisionId): number | undefined {
-    return this.#wakeMs.get(id);
+    return this.#entries.get(id)?.wakeMs;
   }
 
   add(id: RevisionId): void {
-    if (this.#awake.has(id)) return;
-    this.#endSleep(id);
-    this.#awake.add(id);
+    this.sleepUntil(id, undefined);
   }
 
-  sleepUntil(id: RevisionId, wakeMs: number): void {
-    this.delete(id);
+  sleepUntil(id: RevisionId, wakeMs: number | undefined): void {
+    const known = this.#entries.get(id);
+    const entry = known ?? { id, order: this.#added++, wakeMs };
     const slot = slotOf(wakeMs);
-    this.#wakeMs.set(id, wakeMs);
-    this.#slots.set(slot, (this.#slots.get(slot) ?? new Set()).add(id));
-    this.#firstSlot = Math.min(this.#firstSlot, slot);
+    if (known === undefined) this.#entries.set(id, entry);
+    else if (Math.max(slot, slotOf(known.wakeMs)) > this.#horizon) this.#unlist(known);
+    entry.wakeMs = wakeMs;
+    if (slot <= this.#horizon) this.#near.add(entry);
+    else this.#far.set(slot, (this.#far.get(slot) ?? new Set()).add(entry));
   }
 
   delete(id: RevisionId): void {
-    if (!this.#awake.delete(id)) this.#endSleep(id);
+    const entry = this.#entries.get(id);
+    if (entry !== undefined) this.#unlist(entry);
+    this.#entries.delete(id);
   }
 
-  /** Wakes those whose time has come. @returns all that are awake */
-  due(nowMs: number): ReadonlySet<RevisionId> {
-    for (let slot = this.#firstSlot; slot <= slotOf(nowMs); slot++) {
-      this.#firstSlot = slot;
-      for (const id of this.#slots.get(slot) ?? []) if ((this.#wakeMs.get(id) ?? 0) <= nowMs) this.add(id);
+  /** Oldest first, so that stops do not queue behind newer revisions. */
+  due(nowMs: number): RevisionId[] {
+    const horizon = slotOf(nowMs) + NEAR_SLOTS;
+    if (this.#far.size === 0) this.#horizon = horizon;
+    while (this.#horizon < horizon) {
+      this.#horizon++;
+      for (const entry of this.#far.get(this.#horizon) ?? []) this.#near.add(entry);
+      this.#far.delete(this.#horizon);
     }
-    return this.#awake;
+    return [...this.#near]
+      .filter(({ wakeMs = nowMs }) => wakeMs <= nowMs)
+      .sort((a, b) => a.order - b.order)
+      .map(({ id }) => id);
   }
 
-  #endSleep(id: RevisionId): void {
-    const wakeMs = this.#wakeMs.get(id);
-    if (wakeMs === undefined) return;
-    this.#wakeMs.delete(id);
-    const others = this.#slots.get(slotOf(wakeMs));
-    others?.delete(id);
-    if (others?.size === 0) this.#slots.delete(slotOf(wakeMs));
+  #unlist(entry: Entry): void {
+    if (this.#near.delete(entry)) return;
+    const others = this.#far.get(slotOf(entry.wakeMs));
+    others?.delete(entry);
+    if (others?.size === 0) this.#far.delete(slotOf(entry.wakeMs));
   }
 }
