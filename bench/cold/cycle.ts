@@ -1,4 +1,5 @@
 /** A cluster whose functions are called in a cycle. Each is at zero again before its next turn, so a request is a start and a stop. */
+import { total } from '../../cluster/local/metrics.ts';
 import type { Send } from '../../cluster/testbed/load.ts';
 import type { BenchCluster, ClusterPlan } from '../lib/cluster.ts';
 import { CpuMeter } from '../lib/machine.ts';
@@ -73,7 +74,7 @@ export class Cycle {
     const { id: leader, term } = await cluster.untilLeader();
     const roles = [leader, ...cluster.ids('data-plane'), ...cluster.ids('worker')];
     const pids = [...roles, ...cluster.ids('nats')].map((id) => [id, cluster.runningPid(id)] as const);
-    const placedBefore = await cluster.sum('replica', PLACED);
+    const placedBefore = await this.#placedBy(leader);
     await Promise.all(roles.map((id) => this.#probe(id)));
     const cpu = new CpuMeter(Object.fromEntries(pids));
     const load = await run(send);
@@ -81,9 +82,18 @@ export class Cycle {
     const cpuUsPerStart = cpu.perOperation(load.latenciesMs.length);
     const probed = await Promise.all(roles.map((id) => this.#probe(id)));
     for (const [reason, { length }] of load.failures) this.#setup.bench.say(`${length} × ${reason}`);
-    const placed = (await cluster.sum('replica', PLACED)) - placedBefore;
+    const placed = (await this.#placedBy(leader)) - placedBefore;
     const elections = (await cluster.untilLeader()).term - term;
     return coldRow(rate, load, { cpuUsPerStart, leader, placed, elections, probed });
+  }
+
+  /** A busy leader may not respond at the first attempt. */
+  async #placedBy(leader: string): Promise<number> {
+    const { cluster } = this;
+    return total(
+      await cluster.until(`the metrics of ${leader}`, PROBE_TIMEOUT_MS, () => cluster.metrics(leader)),
+      PLACED,
+    );
   }
 
   async #probe(id: string): Promise<Probed> {
