@@ -4,6 +4,7 @@
  */
 import { AssertionError } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
+import { IDLE_STEP_MS } from '../autoscaler/revision-scaler.ts';
 import { orderIncarnation } from '../model/fence.ts';
 import type { ResourceSpec } from '../model/resources.ts';
 import { take, type Room } from './capacity/room.ts';
@@ -19,7 +20,9 @@ import {
 } from './nodes.ts';
 import { movesFor } from './sandboxes/move-reasons.ts';
 import { isOutdated } from './sandboxes/outdated.ts';
-import { oversleeps } from './scaling/sleep.ts';
+import { leavingOf } from './scaling/draining.ts';
+import { scaleOf } from './scaling/scale.ts';
+import { hasRightOwner } from './scaling/sleep.ts';
 import type { LeaderState } from './state.ts';
 
 /** Call this between two inputs. @throws AssertionError that names the index or the rule */
@@ -203,6 +206,23 @@ function checkRevision(s: LeaderState, node: RevisionNode, sandboxes: readonly P
   const isLive =
     dataPlane?.live === true && orderIncarnation(owner.incarnation, dataPlane.incarnation) === 'same';
   check(node.isLimited && isLive, 'OW2: an owner holds its lease', name);
+}
+
+/** A decision now would change something, and none is scheduled within one step. */
+function oversleeps(s: LeaderState, node: RevisionNode): boolean {
+  const { id, load, desired, min, rolloutFloor } = node;
+  const { active, deciding, arrived } = s.scaling;
+  if (!s.closed || deciding.has(id) || arrived.has(id)) return false;
+  const scale = scaleOf(s, node);
+  // The end of a rollout wakes the revisions that it has replaced.
+  if (!active.has(id)) return load > 0 || (scale.ready > min && !s.rollouts.open.has(node.record.uid));
+  if ((active.wakeMs(id) ?? 0) <= s.nowMs + IDLE_STEP_MS) return false;
+  return (
+    load + rolloutFloor + scale.starting + leavingOf(s, node).length > 0 ||
+    !hasRightOwner(s, node) ||
+    scale.ready !== desired ||
+    node.scaler.preview(s.nowMs, scale, min).desired !== desired
+  );
 }
 
 function checkQuota(s: LeaderState, quota: QuotaNode, sandboxes: readonly Sandbox[]): void {

@@ -9,7 +9,6 @@ import { IDLE_STEP_MS, type ScaleDecision } from '../../autoscaler/revision-scal
 import type { RevisionNode } from '../nodes.ts';
 import { foreign, isOrphaned } from '../sandboxes/ownership.ts';
 import type { LeaderState } from '../state.ts';
-import { leavingOf } from './draining.ts';
 import { edit } from './edit.ts';
 import { scaleOf } from './scale.ts';
 
@@ -34,7 +33,7 @@ export function scheduleNext(
   );
 }
 
-const hasRightOwner = (s: LeaderState, node: RevisionNode): boolean =>
+export const hasRightOwner = (s: LeaderState, node: RevisionNode): boolean =>
   !isOrphaned(s, node) && foreign(s, node).length === 0;
 
 /** For explanations. The averages of a sleeping revision fall, so its decision is computed on request. */
@@ -43,21 +42,4 @@ export function decisionOf(s: LeaderState, node: RevisionNode): ScaleDecision | 
   if (s.nowMs - decidedMs <= IDLE_STEP_MS || s.scaling.active.wakeMs(id) === undefined) return decision;
   const present = node.scaler.preview(s.nowMs, scaleOf(s, node), min);
   return present.desired === decision?.desired ? present : decision;
-}
-
-/** For the invariants: a decision now would change something, and none is scheduled within one step. */
-export function oversleeps(s: LeaderState, node: RevisionNode): boolean {
-  const { id, load, desired, min, rolloutFloor } = node;
-  const { active, deciding, arrived } = s.scaling;
-  if (!s.closed || deciding.has(id) || arrived.has(id)) return false;
-  const scale = scaleOf(s, node);
-  // The end of a rollout wakes the revisions that it has replaced.
-  if (!active.has(id)) return load > 0 || (scale.ready > min && !s.rollouts.open.has(node.record.uid));
-  if ((active.wakeMs(id) ?? 0) <= s.nowMs + IDLE_STEP_MS) return false;
-  return (
-    load + rolloutFloor + scale.starting + leavingOf(s, node).length > 0 ||
-    !hasRightOwner(s, node) ||
-    scale.ready !== desired ||
-    node.scaler.preview(s.nowMs, scale, min).desired !== desired
-  );
 }
