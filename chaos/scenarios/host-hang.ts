@@ -1,4 +1,4 @@
-/** In each round, one process of each role is suspended and never continued. Its watchdog must replace it, and no other. */
+/** The processes of a host are suspended one after the other, and never continued. A watchdog must replace each, and no other. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { shellWord, stateDirectory } from '../../cluster/host/paths.ts';
@@ -17,23 +17,20 @@ export async function hangProcesses(play: HostPlay): Promise<Record<string, Verd
   const times = new Map<Role, number[]>(ROLES.map((role) => [role, []]));
   const unreported: string[] = [];
   const strike = async (scene: Scene): Promise<Span> => {
-    const { chronicle, testbed } = play.stage;
+    const { chronicle } = play.stage;
     const { victim, traffic } = scene;
-    // A hung agent would delay the others of its host. The neighbours of the NATS server must outlive it.
-    const [withNats = victim, withAgent = victim] = testbed.othersThan(victim);
-    const hostOf = (role: Role): HostMachine =>
-      role === 'nats' ? withNats : role === 'host' ? withAgent : victim;
     await traffic.beginLongWork();
     const over = chronicle.fault('host-hang', scene.target);
     const fromMs = chronicle.now();
     const fromWallMs = Date.now();
     traffic.watchLongWork(fromMs, false);
-    await Promise.all(
-      ROLES.map(async (role) => times.get(role)?.push(await hang(play, scene, hostOf(role), role))),
-    );
+    for (const role of ROLES) {
+      times.get(role)?.push(await hang(play, scene, role));
+      await play.stage.untilWhole();
+    }
     over('five suspended processes were replaced');
     const toMs = chronicle.now();
-    const ids = ROLES.filter((role) => role !== 'host').map((role) => idOf(hostOf(role), role));
+    const ids = ROLES.filter((role) => role !== 'host').map((role) => idOf(victim, role));
     await untilReported(play, ids, fromWallMs).catch(() =>
       unreported.push(`not all of ${ids.join(', ')} have an event`),
     );
@@ -55,7 +52,7 @@ function idOf(host: HostMachine, role: Role): string {
 }
 
 /** @returns the time until its successor works */
-async function hang(play: HostPlay, { cast }: Scene, host: HostMachine, role: Role): Promise<number> {
+async function hang(play: HostPlay, { cast, victim: host }: Scene, role: Role): Promise<number> {
   const { stage } = play;
   const id = idOf(host, role);
   const logged = (): string => readFileSync(host.logPath(role), 'utf8');
