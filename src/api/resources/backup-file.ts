@@ -14,7 +14,7 @@ import { limits } from '../../lib/limits.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../wire/metadata-codec.ts';
 import { WireError } from '../../wire/wire-error.ts';
 import type { BackupPart } from '../server/backend.ts';
-import { withKeysStowed, withStowedKeysBack } from './backup-keys.ts';
+import { withKeysStowed, withStowedKeysBack, withStowedUpkeepBack, withUpkeepStowed } from './backup-keys.ts';
 
 const MAGIC = 'baton backup ';
 const FIRST_LINE = Buffer.from(`${MAGIC}1\n`);
@@ -49,10 +49,15 @@ async function* frames(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Ar
       yield Buffer.concat([head(ARTIFACT, SHA_BYTES + part.bytes), Buffer.from(part.digest, 'hex')]);
       yield* part.content;
     } else {
-      const entry = encodeMetadataCommand(part.kind === 'restore-revision' ? withKeysStowed(part) : part);
+      const entry = encodeMetadataCommand(forEarlierReleases(part));
       yield Buffer.concat([head(ENTRY, entry.length), entry]);
     }
   }
+}
+
+function forEarlierReleases(entry: BackupEntry): BackupEntry {
+  if (entry.kind === 'edit-upkeep') return withUpkeepStowed(entry);
+  return entry.kind === 'restore-revision' ? withKeysStowed(entry) : entry;
 }
 
 function head(kind: number, length: number): Buffer {
@@ -69,8 +74,8 @@ export function decodeEntry(bytes: Uint8Array): BackupEntry {
   if (entry.kind === 'add-audit' && entry.isRestored) return entry;
   if (entry.kind === 'restore-revision') return withStowedKeysBack(entry);
   if (entry.kind === 'create-token' || entry.kind === 'create-key') return entry;
-  if (entry.kind === 'put-quota' || entry.kind === 'edit-upkeep') return entry;
-  if (entry.kind === 'put-data-keys' || entry.kind === 'restore-secrets' || entry.kind === 'edit-https')
+  if (entry.kind === 'edit-https') return withStowedUpkeepBack(entry);
+  if (entry.kind === 'put-data-keys' || entry.kind === 'restore-secrets' || entry.kind === 'put-quota')
     return entry;
   throw new WireError('malformed', 'entry');
 }

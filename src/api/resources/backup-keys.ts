@@ -1,12 +1,13 @@
 /**
  * `baton backup` of release 0.5 reads its file back, and rejects an entry with an unknown field. So the keys that ordinary deployments have
- * since 0.6 are stored as JSON in the entry's request id, which a restore replaces.
+ * since 0.6 are stored as JSON in the entry's request id, which a restore replaces. So are the receivers of alerts and the schedule of backups.
  */
 import { z } from 'zod';
 import { NO_REQUEST } from '../../core/metadata/table.ts';
 import type { SandboxSpec } from '../../core/model/function.ts';
-import type { RestoreRevision } from '../../core/model/metadata.ts';
+import type { EditHttps, EditUpkeep, RestoreRevision } from '../../core/model/metadata.ts';
 import { digest } from '../../lib/ids.ts';
+import { upkeepEditFrom } from '../../wire/upkeep-codec.ts';
 import { WireError } from '../../wire/wire-error.ts';
 
 export function withKeysStowed(entry: RestoreRevision): RestoreRevision {
@@ -29,6 +30,22 @@ export function withStowedKeysBack(entry: RestoreRevision): RestoreRevision {
       { ...entry.revision.spec.sandbox, ...keys.parse(JSON.parse(nonce)) },
       NO_REQUEST.nonce,
     );
+  } catch (error) {
+    throw new WireError('malformed', 'entry', error);
+  }
+}
+
+/** An earlier command line restores an edit of HTTPS together with the secrets, and an earlier replica ignores an empty one. */
+export function withUpkeepStowed({ edit }: EditUpkeep): EditHttps {
+  return { kind: 'edit-https', requestId: { ...NO_REQUEST, nonce: JSON.stringify(edit) }, edit: {} };
+}
+
+/** @throws WireError */
+export function withStowedUpkeepBack(entry: EditHttps): EditHttps | EditUpkeep {
+  const { nonce } = entry.requestId;
+  if (!nonce.startsWith('{')) return entry;
+  try {
+    return { kind: 'edit-upkeep', requestId: NO_REQUEST, edit: upkeepEditFrom(nonce) };
   } catch (error) {
     throw new WireError('malformed', 'entry', error);
   }

@@ -20,6 +20,12 @@ const token = { name: 'ci', role: 'deploy', prefix: 'sh', hash: artifactOf(9), c
 state.apply(3, { kind: 'create-token', requestId: { base: 0, nonce: 'ci' }, token });
 const entries = [...state.backup()];
 
+/** Between the head of the only frame and the checksum. */
+async function bytesOf(entry: BackupEntry | undefined): Promise<Buffer> {
+  const file = await buffer(encodeBackup(Readable.from([entry])));
+  return file.subarray('baton backup 1\n'.length + 5, -32);
+}
+
 it('is still written like that', async () => {
   const artifact = { kind: 'artifact', digest: artifactOf(1), bytes: 4, content: [Buffer.from('code')] };
   const written = await buffer(encodeBackup(Readable.from([artifact, ...entries])));
@@ -41,12 +47,37 @@ it.each([{ defaults: '0.6' }, { parts: [artifactOf(1), artifactOf(2)] }])(
     const newer = new MetadataState();
     newer.apply(1, { ...put('shop'), spec: functionSpec({ sandbox }) });
     const [entry] = newer.backup();
-    const file = await buffer(encodeBackup(Readable.from([entry])));
-    // Between the head of the only frame and the checksum.
-    const bytes = file.subarray('baton backup 1\n'.length + 5, -32);
+    const bytes = await bytesOf(entry);
     const plain = decodeMetadataCommand(bytes) as BackupEntry;
     expect(commandVersionOf(plain)).toBeLessThanOrEqual(versionOfRelease('0.5.0'));
     expect(plain.requestId.nonce).toBe(JSON.stringify(sandbox));
     expect(decodeEntry(bytes)).toEqual(entry);
   },
 );
+
+it('stores a receiver of alerts in an entry that 0.6 knows', async () => {
+  const url = { dataKey: 'k', ciphertext: 'AAAA' };
+  const receiver = {
+    name: 'chat',
+    url,
+    origin: 'https://chat.example',
+    format: 'text',
+    afterMs: 60_000,
+    isPaused: true,
+  } as const;
+  const newer = new MetadataState();
+  newer.apply(1, {
+    kind: 'edit-upkeep',
+    requestId: { base: 0, nonce: 'chat' },
+    edit: { receivers: [receiver] },
+  });
+  const [entry] = newer.backup();
+  const bytes = await bytesOf(entry);
+  const nonce = JSON.stringify({ receivers: [receiver] });
+  expect(decodeMetadataCommand(bytes)).toEqual({
+    kind: 'edit-https',
+    requestId: { base: 0, nonce },
+    edit: {},
+  });
+  expect(decodeEntry(bytes)).toEqual(entry);
+});
