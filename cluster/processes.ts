@@ -34,6 +34,12 @@ export interface Command {
   readonly env?: Readonly<Record<string, string>>;
 }
 
+/** The `env` of a replica. It connects to receivers of alerts and to buckets, which may have a private CA. */
+export function extraAuthorities(): Record<string, string> {
+  const file = process.env['NODE_EXTRA_CA_CERTS'] ?? '';
+  return file === '' ? {} : { NODE_EXTRA_CA_CERTS: resolve(file) };
+}
+
 /** The process of this directory, if it is alive. */
 export function processOf(directory: string): StartedProcess | undefined {
   try {
@@ -60,7 +66,7 @@ export function startDetached(
 ): StartedProcess {
   mkdirSync(directory, { recursive: true });
   const log = openSync(join(directory, LOG_FILE), 'a', 0o600);
-  // Certificates beside the system's cost tens of milliseconds at each start, and a cluster trusts only its own authority.
+  // Certificates beside the system's cost tens of milliseconds at each start, so a command must ask for them.
   const { NODE_EXTRA_CA_CERTS: _certificates, NODE_OPTIONS: _options, ...env } = process.env;
   const { file, args } =
     register === undefined

@@ -13,7 +13,7 @@ import { createInterface } from 'node:readline';
 import { explain } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { isAlive, type StartedProcess } from '../../src/os/process-identity.ts';
-import { sendSignal, startDetached, stopProcess, type Command } from '../processes.ts';
+import { extraAuthorities, sendSignal, startDetached, stopProcess, type Command } from '../processes.ts';
 import { keepRunning, type Exited, type RestartPolicy } from '../restarts.ts';
 import { HANGS, killHungProcesses } from '../watchdog/watchdog.ts';
 import { makePrivateDirectory } from './files.ts';
@@ -221,7 +221,10 @@ function commandOf(paths: HostPaths, name: Service): Command {
     return { file: baton, args: ['host', 'agent', ...(dir ? ['--dir', dir] : [])], env };
   }
   const config = ['--config', configFile(paths, name)];
-  const env = memoryEnvironment(name, existsSync(configFile(paths, 'control-plane')));
+  const env = {
+    ...memoryEnvironment(name, existsSync(configFile(paths, 'control-plane'))),
+    ...(name === 'control-plane' && extraAuthorities()),
+  };
   if (name !== 'nats') return { file: baton, args: [unitOf(name), ...config], env };
   const path = `PATH=${join(current, 'bin')}:${process.env['PATH'] ?? '/usr/bin:/bin'}`;
   return {

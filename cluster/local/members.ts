@@ -17,7 +17,7 @@ import { certificatesOf } from './certificates.ts';
 import { loadHostAccess, workerKeysOf } from './host-access.ts';
 import { loadPublicPorts } from './public-ports.ts';
 import { loadQueueFile, queueKeysOf } from './queue-file.ts';
-import type { Command } from '../processes.ts';
+import { extraAuthorities, type Command } from '../processes.ts';
 
 /**
  * NATS shares the machine with all other processes. For each message, Go wakes a second thread if it may use an idle core
@@ -104,7 +104,7 @@ export function prepareMember(member: Member, cluster: LocalCluster, natsServer:
   );
   const role = member.kind === 'replica' ? 'control-plane' : member.kind;
   const args = ['--no-warnings', ...roleFlags(), batonProgram(), role, '--config', config];
-  return { file: process.execPath, args };
+  return { file: process.execPath, args, ...(member.kind === 'replica' && { env: extraAuthorities() }) };
 }
 
 /**

@@ -113,6 +113,12 @@ describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }
     expect(audit).not.toContain(S3_KEY.secretAccessKey);
   });
 
+  it('wait for a store that is silent while it joins the parts', async () => {
+    store.fault = 'joins slowly';
+    const { backup } = await cluster.json<RunBackupReply>(...enable());
+    expect(await stored()).toContain(backup?.url);
+  });
+
   it('have HTTP routes whose replies match OpenAPI', async () => {
     const base = cluster.view.replicas[0]?.http;
     const checker = new ReplyChecker(JSON.parse((await http(`${base}/openapi.json`)).body) as OpenApi);

@@ -4,7 +4,10 @@ import { pipeline } from 'node:stream';
 import { listenOnLoopback } from './webhook.ts';
 
 /** `hangs`: at the second part of an upload. */
-export type StoreFault = 'hangs' | 'is full' | 'damages';
+export type StoreFault = 'hangs' | 'is full' | 'damages' | 'joins slowly';
+
+/** Longer than baton waits for any other response. */
+const JOIN_MS = 20_000;
 
 export class FaultyStore {
   url = '';
@@ -33,7 +36,11 @@ export class FaultyStore {
     const forwarded = request(this.#target + url, { method, headers }, (reply) => {
       if (this.fault === 'damages' && url.includes('GetObject'))
         reply.once('data', (piece: Buffer) => piece.writeUInt8(piece.readUInt8(20) ^ 1, 20));
-      pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined);
+      const relay = (): void =>
+        void pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined);
+      if (this.fault === 'joins slowly' && method === 'POST' && url.includes('uploadId'))
+        setTimeout(relay, JOIN_MS);
+      else relay();
     });
     pipeline(
       incoming,

@@ -55,7 +55,14 @@ function wordsFor(
   if (status !== undefined)
     return [
       `${failed}: status ${status}, ${detail}`,
-      'check that the endpoint is an S3 API, and that the store has room',
+      status < 500
+        ? 'check that --endpoint is an S3 API without the bucket’s name, and that the bucket has room'
+        : 'check that the store works and has room',
+    ];
+  if (/SELF_SIGNED|^UNABLE_TO_/.test(code ?? ''))
+    return [
+      `${failed}: its certificate is from an unknown CA`,
+      'set NODE_EXTRA_CA_CERTS (docs/operate/scheduled-backups.md#a-private-ca)',
     ];
   const isSilent = name === 'TimeoutError' || name === 'AbortError';
   return [

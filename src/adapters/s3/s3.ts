@@ -26,6 +26,8 @@ const MAX_PAGES = 1_000;
 const NOT_FOUND = 404;
 const NOT_IMPLEMENTED = 501;
 const SILENCE_MS = 15_000;
+/** Some stores are silent while they join the parts of an upload. */
+const JOIN_MS_PER_PART = 5_000;
 /** For one request with its retries, or for reading as much as one part. It ends a transfer that only trickles. */
 const REQUEST_MS = 300_000;
 
@@ -34,19 +36,24 @@ export const openBucket: OpenBucket = (place, credentials, signal) =>
 
 class S3Bucket implements Bucket {
   readonly #place: BucketPlace;
+  readonly #credentials: BucketCredentials;
   readonly #client: S3Client;
   readonly #signal: AbortSignal;
 
-  constructor(
-    place: BucketPlace,
-    { accessKeyId, secretAccessKey, sessionToken }: BucketCredentials,
-    signal: AbortSignal,
-  ) {
+  constructor(place: BucketPlace, credentials: BucketCredentials, signal: AbortSignal) {
     this.#place = place;
+    this.#credentials = credentials;
     this.#signal = signal;
+    this.#client = this.#newClient(SILENCE_MS);
+  }
+
+  /** @param silenceMs the library has this setting only for a whole client */
+  #newClient(silenceMs: number): S3Client {
+    const place = this.#place;
+    const { accessKeyId, secretAccessKey, sessionToken } = this.#credentials;
     // The library is bundled, so its notice about later versions is of no use to an operator.
     process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
-    this.#client = new S3Client({
+    const client = new S3Client({
       // With these, the library contacts no default endpoint and no instance metadata service, whatever the environment says.
       endpoint: place.endpoint,
       region: place.region,
@@ -60,9 +67,10 @@ class S3Bucket implements Bucket {
       responseChecksumValidation: 'WHEN_REQUIRED',
       expectContinueHeader: false,
       maxAttempts: 3,
-      requestHandler: { connectionTimeout: SILENCE_MS, socketTimeout: SILENCE_MS },
+      requestHandler: { connectionTimeout: SILENCE_MS, socketTimeout: silenceMs },
     });
-    signal.addEventListener('abort', () => this.#client.destroy(), { once: true });
+    this.#signal.addEventListener('abort', () => client.destroy(), { once: true });
+    return client;
   }
 
   async list(prefix: string): Promise<StoredObject[]> {
@@ -113,7 +121,8 @@ class S3Bucket implements Bucket {
       MultipartUpload: { Parts: parts },
       ...object,
     });
-    await this.#request('write to', (options) => client.send(complete, options));
+    const patient = this.#newClient(SILENCE_MS + parts.length * JOIN_MS_PER_PART);
+    await this.#request('write to', (options) => patient.send(complete, options));
   }
 
   async *read(key: string): AsyncGenerator<Uint8Array> {

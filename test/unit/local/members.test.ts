@@ -1,0 +1,21 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { memberOf, prepareMember } from '../../../cluster/local/members.ts';
+import { makeTopology, topologyDefaults } from '../../../cluster/local/topology.ts';
+
+it('a replica gets the private CA of the shell, for alerts and backups', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'baton-members-'));
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  vi.stubEnv('NODE_EXTRA_CA_CERTS', 'ca.pem');
+  const cluster = await makeTopology({ ...topologyDefaults, basePort: 20_000 });
+  const envOf = (id: string): unknown => {
+    mkdirSync(join(folder, id));
+    return prepareMember(memberOf(folder, cluster, id), cluster, 'nats-server').env;
+  };
+  expect(['r1', 'dp1'].map(envOf)).toEqual([{ NODE_EXTRA_CA_CERTS: resolve('ca.pem') }, undefined]);
+});
