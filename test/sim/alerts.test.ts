@@ -84,3 +84,34 @@ it('a rolled-back canary is sent', async () => {
     expect(gists).toEqual([expect.stringMatching(/^firing canary\/\w+$/)]);
   });
 });
+
+it('a process that crashes every 40 s is one alert, also under a new leader, until it keeps running', async () => {
+  const cluster = new CallCluster(4);
+  const gists = receive(cluster);
+  cluster.world.sandboxes.commandOf = () => ({ takesMs: 40_000, exitStatus: 1 });
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await cluster.deploy('job', { web: false, processes: { work: { command: 'work', count: 1 } } });
+    await cluster.sleep(145_000);
+    expect(gists).toEqual(['firing crashes/job']);
+    await cluster.api('transferLeadership', { to: '' });
+    await cluster.sleep(130_000);
+    expect(gists).toEqual(['firing crashes/job']);
+    cluster.world.sandboxes.commandOf = () => ({ takesMs: undefined });
+    await cluster.until('the end', () => gists.includes('resolved crashes/job'), 180_000);
+  });
+});
+
+it('the only replica that returns after the loss of all reports that there is no leader', async () => {
+  const cluster = new CallCluster(5);
+  const { world } = cluster;
+  const gists = receive(cluster);
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await cluster.sleep(5_000);
+    for (const { process } of world.replicas) process?.kill();
+    for (const replica of world.replicas.slice(-1)) world.startReplica(replica);
+    await cluster.sleep(30_000);
+    expect(gists).toEqual(['firing leader/']);
+  });
+});

@@ -46,5 +46,7 @@ export class UpkeepEdits {
     const outcome = await this.#replica.commit({ kind: 'edit-upkeep', requestId, edit }, change?.by ?? ROOT);
     if (outcome.kind === 'not-found') throw unknownReceiver(edit.removed ?? edit.ledger?.receiver ?? '');
     if (outcome.kind !== 'done') throw refusal(outcome, '');
+    // A replica stores its commit index with the next entry. It needs the receivers if it restarts and finds no leader.
+    if (edit.receivers !== undefined || edit.removed !== undefined) await this.settle();
   }
 }

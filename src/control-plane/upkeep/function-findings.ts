@@ -1,12 +1,16 @@
-/** Findings about a function that leave the cluster healthy: failed requests, new dead letters and a rolled-back canary. */
+/** Findings about a function that leave the cluster healthy: failed requests, repeated crashes, new dead letters and a rolled-back canary. */
+import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
 import type { FunctionActivity } from '../../core/leader/views/activity.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import type { Finding } from '../../core/model/upkeep.ts';
+import { TIMEOUT_STATUS } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
-import { counted } from '../../lib/wording.ts';
+import { ageText, counted } from '../../lib/wording.ts';
 
 const MIN_ERRORS = 5;
+/** Exits that are closer together than `apartMs` count as one. */
+const LOOP = { crashes: 3, apartMs: 5_000, withinMs: 600_000 } as const;
 const NEW_LETTER_MS = 86_400_000;
 /** A new leader reads the ended calls in the background. */
 const RECOUNT_MS = 300_000;
@@ -26,6 +30,43 @@ export function errorsFinding(
     relearnMs: 2 * limits.metricsWindowMs,
     // One burst of errors stays in the counts for the whole window.
     patienceMs: 1.25 * limits.metricsWindowMs,
+  };
+}
+
+export type Exit = Pick<EventView, 'function' | 'message' | 'wallMs'>;
+
+/** An exit that delays the next start is left out, because the status has a problem for such a loop. */
+function isLateCrash({ message }: Exit): boolean {
+  const [, status, signal] = /^(?:exit (\d+)|(SIG\w+))/.exec(message) ?? [];
+  if (/ in \d+ ms$/.test(message)) return false;
+  return signal === undefined ? ![0, TIMEOUT_STATUS].includes(Number(status ?? 0)) : signal !== 'SIGTERM';
+}
+
+/** @param exits of sandboxes and processes, oldest first @returns by the name of the function */
+export function lastCrashes(exits: readonly Exit[]): Map<string, Exit[]> {
+  const crashes = new Map<string, Exit[]>();
+  for (const exit of exits.filter(isLateCrash)) {
+    const earlier = crashes.get(exit.function) ?? [];
+    if (exit.wallMs - (earlier.at(-1)?.wallMs ?? -Infinity) >= LOOP.apartMs)
+      crashes.set(exit.function, [...earlier, exit].slice(-LOOP.crashes));
+  }
+  return crashes;
+}
+
+/** A sandbox that has run for a while is replaced at once, so the status hardly shows its loop. It lasts until the next crash is overdue. */
+export function crashesFinding(name: string, crashes: readonly Exit[], wallMs: number): Finding | undefined {
+  const [first, last] = [crashes.at(-LOOP.crashes), crashes.at(-1)];
+  if (first === undefined || last === undefined) return undefined;
+  const spanMs = Math.round(last.wallMs - first.wallMs);
+  if (spanMs > LOOP.withinMs || wallMs - last.wallMs > spanMs) return undefined;
+  return {
+    kind: 'crashes',
+    subject: name,
+    severity: 'warning',
+    message: `function ${name} has crashed ${LOOP.crashes} times in ${ageText(spanMs)} (${last.message})`,
+    hint: `baton logs ${name} shows its output`,
+    // A new leader takes the first exit for an early one, and then needs the whole series.
+    relearnMs: limits.processProvenMs + 2 * spanMs,
   };
 }
 

@@ -11,7 +11,13 @@ import { LeaderCalls } from '../calls/leader-calls.ts';
 import { hostView } from '../hosts/views.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { observationOf, type ClusterFacts } from './findings.ts';
-import { canaryFinding, deadLettersFinding, errorsFinding } from './function-findings.ts';
+import {
+  canaryFinding,
+  crashesFinding,
+  deadLettersFinding,
+  errorsFinding,
+  lastCrashes,
+} from './function-findings.ts';
 
 const FAILURES = {
   after: { term: 0, seq: 0 },
@@ -19,6 +25,7 @@ const FAILURES = {
   function: '',
   limit: 200,
 } as const;
+const EXITS = { ...FAILURES, kinds: ['sandbox-gone', 'process-exited'], limit: undefined } as const;
 
 export class Observer {
   readonly #term: Leadership;
@@ -56,6 +63,7 @@ export class Observer {
     const scaleOf = allScales(term.leader);
     const activity = term.leader.functionActivity(clock.now());
     const usage = term.service(LeaderCalls).index?.scheduler.usage;
+    const crashes = lastCrashes(term.events.list(EXITS).rows);
     const functions: api.FunctionScale[] = [];
     const others: Finding[] = [];
     const visit = (record: FunctionRecord): void => {
@@ -64,6 +72,7 @@ export class Observer {
       if (ready < desired) functions.push({ name, ready, desired, starting, generation, processes: [] });
       const found = [
         errorsFinding(record, activity.get(uid)),
+        crashesFinding(name, crashes.get(name) ?? [], clock.wall()),
         deadLettersFinding(record, usage, clock.wall()),
         canaryFinding(record),
       ];

@@ -125,7 +125,9 @@ export class AlertTracker {
   #onAbsent(track: Track, mayBeMissed: boolean): void {
     track.finding = undefined;
     track.worseMs = undefined;
-    track.absentMs = mayBeMissed ? undefined : (track.absentMs ?? this.#observedMs);
+    // Otherwise two short problems, such as two restarts of an upgrade, would count as one that has lasted.
+    const isInterrupted = track.alert.phase === 'pending' && track.firstSeenMs !== undefined;
+    track.absentMs = mayBeMissed && !isInterrupted ? undefined : (track.absentMs ?? this.#observedMs);
     if (!this.#isOver(track)) return;
     const { alert } = track;
     const endsSilently = alert.isNotice === true && alert.phase === 'sent' && !this.#isAlertmanager;

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { observationOf } from '../../../src/control-plane/upkeep/findings.ts';
+import { crashesFinding, lastCrashes } from '../../../src/control-plane/upkeep/function-findings.ts';
 import { keyOf } from '../../../src/core/alerts/admission.ts';
 import type { Observation } from '../../../src/core/alerts/tracker.ts';
 import * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
@@ -66,4 +67,19 @@ it('a second problem of one subject makes its finding worse, and the text is one
     level: 1,
     message: 'one resolved: all; two',
   });
+});
+
+it.each([
+  ['exit 1', [60, 40, 20], true],
+  ['SIGKILL, probably out of memory', [500, 300, 100], true],
+  ['exit 1', [90, 70, 50], false],
+  ['exit 1', [61, 60, 1, 0], false],
+  ['exit 1', [800, 400, 0], false],
+  ['exit 0 on a', [60, 40, 20], false],
+  ['SIGTERM', [60, 40, 20], false],
+  ['it exited between two worker reports', [60, 40, 20], false],
+  ['exit 1; retrying in 16000 ms', [60, 40, 20], false],
+])('%j at %j seconds ago is a slow crash loop: %s', (message, ages, isLoop) => {
+  const crashes = lastCrashes(ages.map((age) => ({ function: 'f', message, wallMs: -1_000 * age })));
+  expect(crashesFinding('f', crashes.get('f') ?? [], 0) !== undefined).toBe(isLoop);
 });

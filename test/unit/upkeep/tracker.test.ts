@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Message } from '../../../src/core/alerts/tracker.ts';
+import { AlertTracker, type Message } from '../../../src/core/alerts/tracker.ts';
+import { EMPTY_LEDGER } from '../../../src/core/model/upkeep.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { problem, Timeline } from '../../property/alerts/timeline.ts';
 
@@ -91,4 +92,12 @@ it('repeats open alerts to Alertmanager, also those that a new leader has not fo
   timeline.pass(5 * MINUTE, [slow]);
   timeline.elect();
   expect(gists(timeline.pass(MINUTE, [slow]))).toEqual(['+a', '+a']);
+});
+
+it('does not join two short problems into a lasting one while the leader is new', () => {
+  const tracker = new AlertTracker({ format: 'json', afterMs: MINUTE }, EMPTY_LEDGER, 0);
+  for (let ms = 0; ms < 2 * MINUTE; ms += 2_000) {
+    tracker.observe({ findings: ms % 70_000 === 0 ? [a] : [], mayMiss: () => true }, ms);
+    expect(tracker.next(ms)).toBeUndefined();
+  }
 });
