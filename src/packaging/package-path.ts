@@ -36,7 +36,7 @@ import { taskLabel, type Commands, type PackagedTasks } from './tasks/commands.t
 import { missingProgramWarnings, runnableCommands } from './tasks/lines.ts';
 import { variableFiles, variableValues } from './files/variable-files.ts';
 import { mayNeedBash } from './programs/shell-line.ts';
-import { affinityHint, buildAtStartHint } from './kinds/hints.ts';
+import { affinityHint, buildAtStartHint, socketServerHint } from './kinds/hints.ts';
 
 /** The outputs for which all files of the directory are packaged. */
 const WHOLE_DIRECTORY: ReadonlySet<Output['type']> = new Set([
@@ -150,7 +150,8 @@ async function packageProject(original: Project, request: PathRequest): Promise<
   const notices = [...planned.notices, ...packaged.notices];
   if (!isInPlace) notices.push(...projectWarnings(project, plan, packaged.kind));
   const migration = packaged.kind === 'site' ? undefined : migrationHint(project, plan);
-  const hints = { build: buildAtStartHint(project, plan), migration };
+  const sockets = plan.output.type === 'python' ? socketServerHint(project) : undefined;
+  const hints = { build: buildAtStartHint(project, plan), migration, sockets };
   return { ...packaged, notices, hints, passedWish: planned.passedWish };
 }
 

@@ -68,3 +68,11 @@ it('warns that gunicorn does not serve Django Channels', async () => {
   });
   expect((await finished(path, { build: false })).notices.join()).toMatch(/Channels.*chat\.asgi:application/);
 });
+
+it('warns only a function whose defaults keep the unsuitable server', async () => {
+  const path = project({ 'app.py': FLASK, 'events.py': SOCKET_IO });
+  const hint = async (release: string) =>
+    (await finished(path, { defaults: { release } })).hints?.['sockets'];
+  expect(await hint('0.6')).toMatch(/^warning: .*--defaults latest/);
+  expect(await hint('0.7')).toBeUndefined();
+});
