@@ -16,6 +16,11 @@ it.each([
   ['the output of a hook', withHook('cp lib/text made'), 'made'],
   ['the output of a hook that cannot run twice', withHook('mkdir made && cp lib/text made'), 'made/text'],
   [
+    'the output of prepublish',
+    { dependencies: { ms: '2.1.3' }, scripts: { prepublish: 'cp lib/text made' } },
+    'made',
+  ],
+  [
     'a package that a hook patches once',
     withHook('test -e node_modules/ms/text || cp lib/text node_modules/ms'),
     'node_modules/ms/text',

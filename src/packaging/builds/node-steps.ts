@@ -19,6 +19,9 @@ const HOOKS = ['postinstall', 'prepare'];
 const NO_BUILD =
   /^(?:npx )?(?:husky|simple-git-hooks|lefthook|only-allow|patch-package|prisma generate)\b[^&;]*$/;
 const LIFE_CYCLE = ['preinstall', 'install', ...HOOKS];
+/** Whether and when an installation runs these depends on the manager and its version, so baton cannot repeat them alone. */
+const IRREGULAR = ['preinstall', 'prepublish', 'preprepare', 'postprepare'];
+const ADDON_SOURCE = /\.(?:[ch](?:pp|xx)?|cc|hh|inc|mm?|[sS]|gypi?)$/;
 const SCRIPTS = ['build', 'heroku-postbuild', ...LIFE_CYCLE];
 const CONFIGURATION = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', 'bunfig.toml'];
 export const USUAL_OUTPUTS: readonly string[] = ['dist', 'build', 'out', '_site'];
@@ -27,6 +30,8 @@ const INPUT = /\/package\.json$|\.(?:patch|prisma|tgz)$/;
 /** Builds need development dependencies, and nobody answers questions. */
 const INSTALL_ENV = { NODE_ENV: 'development', CI: 'true', HUSKY: '0' };
 const YARN_ENV = { YARN_NODE_LINKER: 'node-modules' };
+/** pnpm would take the results of install scripts from its store, whatever variables they have read. Version 11 has the second prefix. */
+const PNPM_ENV = { npm_config_side_effects_cache: 'false', pnpm_config_side_effects_cache: 'false' };
 
 export interface NodeBuild extends Pick<RunOptions, 'env'> {
   /** The command for a project without a build script. */
@@ -78,7 +83,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
       : `fix the cause in its output below; if ${lock} is outdated, run ${program} install in the project`;
   const installStep = commandStep(install, {
     place: '.',
-    env: { ...INSTALL_ENV, ...YARN_ENV },
+    env: { ...INSTALL_ENV, ...YARN_ENV, ...(program === 'pnpm' && PNPM_ENV) },
     hint,
     production,
   });
@@ -137,15 +142,18 @@ function ownPackages(
 ): { readonly copied: readonly string[]; readonly hooked: readonly string[] } {
   const locals = [root, ...members].flatMap(localPackages);
   const isNpm = program === 'npm';
-  // npm links local packages. The other managers copy them, and run the root's preinstall script before all else.
-  const read = isNpm ? [] : [...locals, ...(readsSources(root, ['preinstall']) ? [root] : [])];
-  const linked = new Set([...(isNpm ? locals : []), ...members, root]);
+  // npm links local packages, and the other managers copy them.
+  const read = [...(isNpm ? [] : locals), ...(readsSources(root, IRREGULAR) ? [root] : [])];
+  const linked = [...new Set([...(isNpm ? locals : []), ...members, root])];
+  // An installation compiles these without a script.
+  const addons = linked.filter((at) => existsSync(join(at, 'binding.gyp')));
   return {
     copied: [
       ...read.flatMap((at) => ownFiles(at).files),
+      ...addons.flatMap((at) => ownFiles(at).files.filter((file) => ADDON_SOURCE.test(file))),
       ...locals.flatMap((at) => [at, join(at, 'package.json')]),
     ],
-    hooked: [...linked].filter((at) => readsSources(at, LIFE_CYCLE)),
+    hooked: linked.filter((at) => readsSources(at, LIFE_CYCLE)),
   };
 }
 
