@@ -64,6 +64,10 @@ export const DEFAULTS = {
     release: '0.7',
     text: 'without a wrangler file, the header of a later rule replaces that of an earlier one',
   },
+  buildNetwork: {
+    release: '0.7',
+    text: 'a build does not get the function’s proxies and authorities, even if the shell sets none',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

@@ -201,7 +201,7 @@ function hasSecret(path: string, { secrets }: Surroundings): boolean {
 
 /** The user's variables, which configure registries and proxies, and the function's. Without baton's own, and without secrets. */
 function environmentOf(
-  { variables, secrets, token, interpreters = [] }: Surroundings,
+  { variables, secrets, token, interpreters = [], defaults }: Surroundings,
   directory: string,
   entry: string,
 ): NodeJS.ProcessEnv {
@@ -209,7 +209,7 @@ function environmentOf(
   // Under `npx baton`, npm's variables describe the directory of that call.
   const isOfCall =
     /^(?:BATON_|npm_(?:package_|lifecycle_|config_(?:local_)?prefix$)|INIT_CWD$|PWD$|VIRTUAL_ENV$)/;
-  const allowed = Object.entries(overShell(process.env, ofFunction)).filter(
+  const allowed = Object.entries(overShell(process.env, ofFunction, defaults)).filter(
     ([name, value]) =>
       !isOfCall.test(name) &&
       (!secrets.includes(name) || isNetworkVariable(name)) &&

@@ -9,6 +9,7 @@ import { toolMissing } from '../../sandbox/images/skopeo.ts';
 import { invalidPath } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
 import { ignoresCaches } from './cache-use.ts';
+import { isNetworkVariable } from './network-variables.ts';
 import { commandText, type ImageStep, type WorkCopy } from './step.ts';
 import { readSourceText } from '../../config/text.ts';
 
@@ -39,27 +40,31 @@ export async function imageStep(project: Project, file: string): Promise<ImageSt
     ...(project.request.buildSecrets ?? []).flatMap((name) => ['--secret', `id=${name},env=${name}`]),
     ...[...args.flatMap((name) => ['--build-arg', name]), '-f', file],
   ];
-  return { action: 'image', shown: commandText([...build, '.']), command: build };
+  // The builder's own proxies and authorities are the shell's, which must not get into the image. A value may have a password, so it is not shown.
+  const command = build.map((word) =>
+    args.includes(word) && isNetworkVariable(word) ? `${word}=${variables[word]}` : word,
+  );
+  return { action: 'image', shown: commandText([...build, '.']), command };
 }
 
-export async function buildImage({ command }: ImageStep, copy: WorkCopy): Promise<void> {
-  const [builder = ''] = command;
+export async function buildImage(step: ImageStep, copy: WorkCopy): Promise<void> {
+  const [builder = ''] = step.command;
   const tag = `localhost/baton-build:${basename(dirname(copy.scratch)).slice(-16)}`;
   rmSync(imageArchive(copy.scratch), { force: true });
   // The build takes the tag from the previous image. Removing a second tag then deletes that image, unless the user has tagged it too.
   const previous = `${tag}-previous`;
   spawnSync(builder, ['tag', tag, previous], { timeout: TAG_MS });
   try {
-    await (builder === 'docker' ? buildWithDocker : buildWithoutDaemon)(command, tag, copy);
+    await (builder === 'docker' ? buildWithDocker : buildWithoutDaemon)(step, tag, copy);
   } finally {
     spawnSync(builder, ['rmi', previous], { timeout: TAG_MS });
   }
 }
 
-async function buildWithoutDaemon(command: readonly string[], tag: string, copy: WorkCopy): Promise<void> {
+async function buildWithoutDaemon({ command, shown }: ImageStep, tag: string, copy: WorkCopy): Promise<void> {
   const [builder = ''] = command;
   const archive = imageArchive(copy.scratch);
-  await copy.run([...command, '-t', tag, '.'], { env: defaultRegistry(copy.scratch) });
+  await copy.run([...command, '-t', tag, '.'], { env: defaultRegistry(copy.scratch), shown });
   const save =
     builder === 'buildah' ? ['push', tag, `docker-archive:${archive}`] : ['save', '-o', archive, tag];
   await copy.run([builder, ...save]);
@@ -70,12 +75,16 @@ async function buildWithoutDaemon(command: readonly string[], tag: string, copy:
  * Each build has a new tag, so an earlier image cannot be saved in its place.
  * @param lasting the tag that keeps the layers for the next build
  */
-async function buildWithDocker(command: readonly string[], lasting: string, copy: WorkCopy): Promise<void> {
+async function buildWithDocker(
+  { command, shown }: ImageStep,
+  lasting: string,
+  copy: WorkCopy,
+): Promise<void> {
   const tag = `${lasting}-${randomUUID()}`;
   const help = spawnSync('docker', ['build', '--help'], { timeout: PROBE_MS, encoding: 'utf8' });
   const load = /^ +--load\b/m.test(help.stdout ?? '') ? ['--load'] : [];
   const hint = copy.directory.includes('/.') && isSnap() ? SNAP_HINT : undefined;
-  await copy.run([...command, ...load, '-t', tag, '.'], { env: { BUILDX_BUILDER: '' }, hint });
+  await copy.run([...command, ...load, '-t', tag, '.'], { env: { BUILDX_BUILDER: '' }, shown, hint });
   await copy.run(['docker', 'tag', tag, lasting]);
   try {
     await copy.run(['docker', 'save', '-o', imageArchive(copy.scratch), tag], { hint });

@@ -32,6 +32,8 @@ export interface Surroundings {
   readonly isJailed?: boolean;
   /** The workers are not those of a local cluster. */
   readonly isRemote?: boolean;
+  /** The release of the function's defaults. Undefined: the latest. */
+  readonly defaults?: string | undefined;
   /** The function's plain variables, which a build gets. */
   readonly variables: Readonly<Record<string, string>>;
   /** The names of the function's secrets, and baton's token. A build gets neither. */
@@ -153,7 +155,8 @@ export class Project {
   }
 
   surroundings(): Promise<Surroundings> {
-    return (this.#surroundings ??= this.request.surroundings());
+    const defaults = this.request.defaults?.release;
+    return (this.#surroundings ??= this.request.surroundings().then((found) => ({ defaults, ...found })));
   }
 }
 
