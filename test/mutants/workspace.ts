@@ -17,6 +17,7 @@ const COPIED = [
   'tsconfig.build.json',
   'cluster',
   'src',
+  'chaos/effects',
   'chaos/verifiers',
   'test/fixtures',
   'test/golden',
