@@ -5,6 +5,7 @@ import type { EffectsVerdict } from '../../chaos/verifiers/effects.ts';
 import { documentToWire } from '../../src/api/resources/document.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/spec.ts';
 import { sourceOf } from '../../src/data-plane/http/byte-source.ts';
+import { sandboxId } from '../../src/lib/ids.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import type { UpstreamRequest } from '../../src/ports/upstream.ts';
 import { ARTIFACT } from './clients.ts';
@@ -20,6 +21,8 @@ const EVERY_MS = 10_000;
 const BURSTS_MS = [-20, 1];
 /** One run in eight takes up to this long, so that a first attempt can outlast a second one. */
 const SLOW_MS = 6_000;
+/** The sandbox exits between its write and its response. */
+const RUNS_PER_CRASH = 100;
 const PATIENCE_MS = 15_000;
 const NO_RESPONSE: KeyResponse = { failure: 'no response', body: '' };
 
@@ -108,9 +111,16 @@ export class EffectsWorkload {
       worker?.clock.after(1 + this.#random.below(this.#random.below(8) === 0 ? SLOW_MS : 30), () => {
         if (!served.has(address)) return resolve(500);
         value = this.#store.apply(method, path);
+        if (this.#random.below(RUNS_PER_CRASH) === 0) this.#crash(address);
         resolve(200);
       });
     }).finally(() => this.#running--);
     return { takesMs: 0, mayTimeOut: true, isBlocked: true, call: () => run, body: () => value };
+  }
+
+  #crash(address: string): void {
+    const [, worker, sandbox = ''] = address.split(':');
+    this.#world.tell(`${sandbox} exits`);
+    this.#world.workers.find(({ id }) => id === worker)?.driver?.crash(sandboxId(sandbox), 'exit 1');
   }
 }
