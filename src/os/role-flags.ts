@@ -1,13 +1,21 @@
 /** The flags of Node for replicas, data planes and workers (docs/internals/adr/0066-roles-set-their-flags.md). */
+import { availableParallelism } from 'node:os';
 import { explain } from '../lib/errors.ts';
 import { SMALL_HOST_MIB } from '../lib/host-memory.ts';
 import { totalMemoryMiB } from './memory-limits.ts';
 import { replaceProcess } from './replace-process.ts';
 
+/** Node's default. */
+const MOST_HELPER_THREADS = 4;
+
 export function roleFlags(memoryMiB: number = totalMemoryMiB()): string[] {
   return [
     // With a young generation of 16 MiB, a new leader spends a sixth of its reconstruction on copying the records of sandboxes.
     '--max-semi-space-size=32',
+    // V8's helper threads would otherwise take a small machine's cores from the main thread.
+    `--v8-pool-size=${Math.max(1, Math.min(MOST_HELPER_THREADS, availableParallelism() - 1))}`,
+    // The objects of a start live for seconds. V8 would take them for permanent, and allocate them in the old generation.
+    '--no-allocation-site-pretenuring',
     // The reducer returns memory when a process is idle, and discards optimized code with it. The next burst then needs twice the CPU.
     ...(memoryMiB < SMALL_HOST_MIB ? [] : ['--no-memory-reducer']),
   ];
