@@ -21,7 +21,9 @@ const BESIDE_OUTPUT = /^(?:[^/]*\.(?:json|lockb?|ya?ml)|server\.[cm]?js|(?:publi
 const SETTINGS =
   /^\.(?:env(?:\.(?!example|sample|template|test|development).+)?|(?:babel|swc|postcss|browserslist|parcel)rc.*)$/;
 /** Frameworks put the variables with these prefixes into their output. */
-const PUBLIC_VARIABLE = /^(?:VITE|REACT_APP|VUE_APP|GATSBY|(?:NEXT_|EXPO_)?PUBLIC)_/;
+const PUBLIC_VARIABLE = /^(?:VITE|REACT_APP|VUE_APP|GATSBY|NEXT_PUBLIC|EXPO_PUBLIC)_/;
+/** Without one of these, a name such as PUBLIC_KEY or PUBLIC_URL is a server's own variable. */
+const READS_BARE_PUBLIC = /^(?:astro$|react-scripts$|@sveltejs\/kit$|@rsbuild\/)|\bqwik\b/;
 const TEXT = /\.(?:[cm]?[jt]sx?|html?|vue|svelte|astro|ejs|njk|sh)$/;
 const CONFIGURATION = /\.config\.|\/(?:Makefile|gulpfile\.\w+|webpack\.[^/]+)$/;
 const READ_BYTES = 65_536;
@@ -70,7 +72,7 @@ export async function missedVariable(
   );
   const [name] = [
     ...names.filter(
-      (one) => PUBLIC_VARIABLE.test(one) || lines.some((line) => line.split(/\W+/).includes(one)),
+      (one) => isPublic(directory, one) || lines.some((line) => line.split(/\W+/).includes(one)),
     ),
     ...mentionedIn(
       [...run.map((file) => join(directory, file)), ...sources.filter((file) => CONFIGURATION.test(file))],
@@ -78,11 +80,17 @@ export async function missedVariable(
     ),
     ...mentionedIn(
       texts,
-      Object.keys(process.env).filter((one) => PUBLIC_VARIABLE.test(one)),
+      Object.keys(process.env).filter((one) => isPublic(directory, one)),
     ),
     ...(outputs.length === 0 ? [] : inSources.filter((one) => !readAtStart.includes(one))),
   ];
   return name && `the build may read the variable ${name}`;
+}
+
+function isPublic(directory: string, variable: string): boolean {
+  if (!variable.startsWith('PUBLIC_')) return PUBLIC_VARIABLE.test(variable);
+  const { dependencies, devDependencies } = manifestOf(directory);
+  return Object.keys({ ...dependencies, ...devDependencies }).some((name) => READS_BARE_PUBLIC.test(name));
 }
 
 /** TypeScript's compiler alone reads none. */

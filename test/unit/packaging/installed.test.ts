@@ -99,10 +99,19 @@ describe('the output of an earlier build', () => {
     );
   });
 
+  it('is rebuilt for a PUBLIC_ variable if its bundler reads those', async () => {
+    const manifest = {
+      scripts: { build: 'rsbuild build', start: 'node dist/web.js' },
+      devDependencies: { '@rsbuild/core': '1' },
+    };
+    const files = { ...bundled, 'package.json': JSON.stringify(manifest) };
+    expect(await reasonFor(files, {}, requestIn({ variables: { PUBLIC_API: '1' } }))).toContain('PUBLIC_API');
+  });
+
   it('stays with variables that only the running program reads', async () => {
-    expect(await reasonFor(bundled, {}, requestIn({ variables: { DATABASE: '1', TZ: 'UTC' } }))).toBe(
-      AS_IT_IS,
-    );
+    expect(
+      await reasonFor(bundled, {}, requestIn({ variables: { DATABASE: '1', PUBLIC_KEY: '1', TZ: 'UTC' } })),
+    ).toBe(AS_IT_IS);
   });
 
   it.each(['.env.production', '.babelrc'])('is rebuilt after an edit of %s', async (file) => {
