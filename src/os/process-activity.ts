@@ -14,6 +14,8 @@ interface Sample {
   /** The letters of ps(1), one for each thread. The main thread is first. */
   readonly states: string;
   readonly cpuMs: number;
+  /** The main thread's part of it. All of it where the system shows no threads. */
+  readonly mainCpuMs: number;
   /** How often the main thread has gone to sleep. 0: the system does not show it. */
   readonly sleeps: number;
   /** The main thread sleeps, and not on a lock. */
@@ -24,6 +26,11 @@ interface Sample {
 function statOf(directory: string): string[] {
   const stat = textOf(`${directory}/stat`);
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+}
+
+function cpuMsOf(directory: string): number {
+  const { 11: user, 12: system } = statOf(directory);
+  return (Number(user ?? 0) + Number(system ?? 0)) * MS_PER_TICK;
 }
 
 function stateOf(thread: string): string {
@@ -38,10 +45,10 @@ function fromProc(pid: number): Sample {
   const others = readdirSync(`${root}/task`).filter((id) => id !== `${pid}` && id !== caller);
   const main = stateOf(`${root}/task/${pid}`);
   const isPolling = main === 'S' && !/futex|nanosleep/.test(textOf(`${root}/wchan`));
-  const { 11: user, 12: system } = statOf(root);
   return {
     states: main + others.map((id) => stateOf(`${root}/task/${id}`)).join(''),
-    cpuMs: (Number(user ?? 0) + Number(system ?? 0)) * MS_PER_TICK,
+    cpuMs: cpuMsOf(root),
+    mainCpuMs: cpuMsOf(`${root}/task/${pid}`),
     sleeps: Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(textOf(`${root}/status`))?.[1] ?? 0),
     isPolling,
   };
@@ -52,8 +59,8 @@ function fromPs(pid: number): Sample {
   const env = { ...process.env, LC_ALL: 'C' };
   const line = execFileSync('ps', ['-o', 'state=', '-o', 'time=', '-p', `${pid}`], { env, encoding: 'utf8' });
   const [state = '', time = ''] = line.trim().split(/\s+/);
-  const seconds = time.split(':').reduce((sum, part) => 60 * sum + (Number(part) || 0), 0);
-  return { states: state.charAt(0).replace('U', 'D'), cpuMs: 1_000 * seconds, sleeps: 0, isPolling: false };
+  const cpuMs = 1_000 * time.split(':').reduce((sum, part) => 60 * sum + (Number(part) || 0), 0);
+  return { states: state.charAt(0).replace('U', 'D'), cpuMs, mainCpuMs: cpuMs, sleeps: 0, isPolling: false };
 }
 
 /** The meaning of a main thread that wakes up and sleeps again. */
@@ -76,13 +83,14 @@ export function watchActivity(pid: number, idleLoop: IdleLoop): () => Observatio
       // It has exited, which is no hang.
       return { kind: 'alive' };
     }
-    const { states, cpuMs, sleeps, isPolling } = last;
+    const { states, sleeps, isPolling } = last;
     if (states.startsWith('T')) return { kind: 'stuck' };
     if (idleLoop === 'serving' && sleeps === 0) return { kind: 'alive' };
     if (idleLoop !== 'nothing' && isPolling && sleeps > (before?.sleeps ?? sleeps)) return { kind: idleLoop };
     if (states.includes('D')) return { kind: 'waiting-for-disk' };
-    return states.includes('R')
-      ? { kind: 'computing', cpuMs: cpuMs - (before?.cpuMs ?? cpuMs) }
-      : { kind: 'stuck' };
+    if (!states.includes('R')) return { kind: 'stuck' };
+    // An event loop may wait for a processor while a thread with a higher priority runs.
+    const used = idleLoop !== 'nothing' && states.startsWith('R') ? 'mainCpuMs' : 'cpuMs';
+    return { kind: 'computing', cpuMs: last[used] - (before ?? last)[used] };
   };
 }

@@ -1,6 +1,7 @@
 /** The watchdog against real processes, with short seconds. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { httpProbe } from '../../cluster/watchdog/probes.ts';
@@ -72,5 +73,22 @@ describe.runIf(process.platform === 'linux')('the watchdog', () => {
     await expect
       .poll(activity, WAIT)
       .toEqual({ kind: 'computing', cpuMs: expect.toSatisfy((ms: number) => ms > 0) });
+  });
+
+  it('does not count the CPU time of other threads, for which the main thread may be waiting', async () => {
+    const { pid } = await start(`new worker_threads.Worker('for (;;);', { eval: true }); for (;;);`);
+    const mainMs = (): number => {
+      const fields = readFileSync(`/proc/${pid}/task/${pid}/stat`, 'utf8').split(' ');
+      return 10 * (Number(fields[13]) + Number(fields[14]));
+    };
+    await vi.waitUntil(() => mainMs() > 200, WAIT);
+    const activity = watchActivity(pid, 'alive');
+    const beforeMs = mainMs();
+    activity();
+    await vi.waitUntil(() => mainMs() > beforeMs + 200, WAIT);
+    expect(activity()).toEqual({
+      kind: 'computing',
+      cpuMs: expect.toSatisfy((ms: number) => ms <= mainMs() - beforeMs),
+    });
   });
 });
