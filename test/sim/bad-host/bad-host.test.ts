@@ -158,3 +158,37 @@ it('requests stay on their own host while its sandbox is idle, and use all sandb
     expect(used()).toEqual(site.workers);
   });
 });
+
+it('a caller at one host whose requests always fail does not get that host blamed', async () => {
+  const site = new Site();
+  const [first, second] = site.cluster.world.planes;
+  await site.run({ shop: { min: 3 } }, async () => {
+    for (let n = 0; n < 300; n++) {
+      if (n % 15 === 0) await site.cluster.send('/function/shop/error', { via: first });
+      await site.cluster.send('/function/shop/db', { via: second });
+      await site.cluster.sleep(200);
+    }
+    expect([await site.verdicts(), await site.workersOf('shop')]).toEqual([[], site.workers]);
+  });
+});
+
+it('a short outage blames no host if a sandbox at its maximum has failed after its move too', async () => {
+  const site = new Site();
+  await site.run({ single: { min: 1, max: 1 } }, async () => {
+    for (const worker of site.workers) site.database.faults.set(worker, 'refused');
+    while (site.database.requests.every(({ worker }) => worker === site.victim))
+      await site.call('single', 1_000);
+    site.database.faults.clear();
+    expect([await site.call('single', 12_000), await site.verdicts()]).toEqual([0, []]);
+  });
+});
+
+it('status does not name a host where two processes have crashed once after they had run', async () => {
+  const site = new Site();
+  site.database.faults.set(site.victim, 'dropped');
+  await site.run({ mail: JOB, bills: JOB }, async () => {
+    site.database.faults.clear();
+    await site.cluster.until('both run elsewhere', async () => (await site.verdicts()).length === 2, 130_000);
+    expect(await site.problems()).toBe('');
+  });
+});

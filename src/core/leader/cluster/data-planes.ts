@@ -157,7 +157,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   if (node.lastServed.size > 0) forgetServed(s, node);
   countTimes(s, report.times);
   countRequests(s, report.counted?.rows ?? []);
-  if (report.results !== undefined) onResults(s, report.results.rows);
+  if (report.results !== undefined) onResults(s, id, report.results.rows);
   for (const [at, sandbox] of report.refused.entries()) {
     const placed = servingSandbox(s, sandbox);
     if (placed === undefined) continue;

@@ -1,5 +1,5 @@
 /** Enters results into the functions' records of hosts (host-record.ts), and turns those into preferences for placements. */
-import type { FunctionName } from '../../../lib/ids.ts';
+import type { DataPlaneId, FunctionName } from '../../../lib/ids.ts';
 import type { SandboxResults } from '../../model/data-plane-report.ts';
 import type { FunctionRecord, FunctionSpec } from '../../model/function.ts';
 import type { Candidate } from '../../placement/filter.ts';
@@ -65,21 +65,27 @@ export function noteRunning(
   if (troubles.every(isProof)) noteStarted(s, name, { worker, work, spec });
 }
 
-export function noteRequests(s: LeaderState, node: RevisionNode, placed: Placed, row: SandboxResults): void {
+export function noteRequests(
+  s: LeaderState,
+  node: RevisionNode,
+  placed: Placed,
+  row: SandboxResults,
+  via: DataPlaneId,
+): void {
   const { worker } = placed;
   const record = hostRecordOf(s, node.name);
-  const attempt = { worker, work: 'requests', spec: node.spec } as const;
+  const attempt = { worker, work: 'requests', spec: node.spec, via } as const;
   const isServing = (other: WorkerNode): boolean =>
     [...node.placed].some((one) => one.worker === other && one.state === 'ready');
+  const sentMs = s.nowMs - row.failedAgoMs;
   // A silent worker has its own verdict (cluster/suspicions.ts), and a sandbox that stops breaks its requests.
-  const isExcused =
-    isDoubted(s, worker) || placed.state === 'draining' || s.nowMs - row.failedAgoMs < record.recoveredMs;
+  const isExcused = isDoubted(s, worker) || placed.state === 'draining' || sentMs < record.recoveredMs;
   const verdict = record.troubleOn(worker, 'requests')?.verdict ?? 'open';
   const mayLoad = verdict === 'open' && !s.scaling.blamed.has(worker.host);
   for (const result of row.results) {
     if (result === 'succeeded') record.succeeded(attempt, s.nowMs, isServing);
     else if (!isExcused && !(result === 'loading' && mayLoad))
-      noteFailure(s, node.record, { reason: '', isAbandoned: result === 'abandoned', ...attempt });
+      noteFailure(s, node.record, { reason: '', sentMs, isAbandoned: result === 'abandoned', ...attempt });
   }
   // One that exits soon after its start may serve a request first.
   if (s.scaling.troubled.has(node.name) && !node.wasReady && row.results.includes('succeeded'))

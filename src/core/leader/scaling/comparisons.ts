@@ -7,7 +7,7 @@
  *   HQ3  an avoided worker that is due gets one further sandbox of a revision with requests. It stops at its first failure;
  *   HQ4  these starts use free room only, so they move no other function's sandbox.
  */
-import type { FunctionName, FunctionUid } from '../../../lib/ids.ts';
+import type { DataPlaneId, FunctionName, FunctionUid } from '../../../lib/ids.ts';
 import type { SandboxResults } from '../../model/data-plane-report.ts';
 import { isInUse, keepsCallers } from '../../model/function.ts';
 import { fits, type Candidate } from '../../placement/filter.ts';
@@ -36,13 +36,13 @@ const COMPARISON_MS = 120_000;
 /** Older failures and requests cause no start. */
 const RECENT_MS = 30_000;
 
-export function onResults(s: LeaderState, rows: readonly SandboxResults[]): void {
+export function onResults(s: LeaderState, via: DataPlaneId, rows: readonly SandboxResults[]): void {
   const troubled = new Set<RevisionNode>();
   for (const row of rows) {
     const placed = s.sandboxes.placed.get(row.sandbox);
     const node = placed?.kind === 'server' ? s.revisions.peek(placed.revision) : undefined;
     if (placed?.kind !== 'server' || node === undefined) continue;
-    noteRequests(s, node, placed, row);
+    noteRequests(s, node, placed, row, via);
     if (s.scaling.troubled.has(node.name)) troubled.add(node);
   }
   if (s.closed) for (const node of troubled) review(s, node);

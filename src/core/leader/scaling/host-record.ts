@@ -4,10 +4,12 @@
  *
  *   HZ1  a worker is suspect after one failed start, or after several failed requests;
  *   HZ2  it is avoided once the same code works on another host. A sandbox that still runs there must fail again after that, because an
- *        outage of all hosts may just have ended;
+ *        outage of all hosts may just have ended. Without such a sandbox, the latest failure must be its own;
  *   HZ3  if a suspect worker recovers by itself, the fault was no host's, and the other suspicions end too;
- *   HZ4  after a growing pause, the worker is due for another attempt.
+ *   HZ4  after a growing pause, the worker is due for another attempt;
+ *   HZ5  only requests through the same data planes are compared. Each prefers near sandboxes, and may have callers of its own.
  */
+import type { DataPlaneId } from '../../../lib/ids.ts';
 import { TokenBucket } from '../../../lib/token-bucket.ts';
 import type { FunctionSpec } from '../../model/function.ts';
 import type { WorkerNode } from '../nodes.ts';
@@ -44,12 +46,18 @@ export interface Attempt {
   readonly work: Work;
   /** Compared by identity: one revision with one set of secrets, or the plan of a trial. A release command has none. */
   readonly spec: FunctionSpec | undefined;
+  /** Of a request. */
+  readonly via?: DataPlaneId;
 }
 
 export interface Failure extends Attempt {
   readonly reason: string;
+  /** Of a request. */
+  readonly sentMs?: number;
   /** Its caller left, which a caller may do for any reason. */
   readonly isAbandoned?: boolean;
+  /** It had started, and then exited. That also happens on sound hosts. */
+  readonly isCrash?: boolean;
   /** Of a start: another one has succeeded when it has run for this long. */
   readonly provenMs?: number;
 }
@@ -66,9 +74,13 @@ class Episode {
   errors = 0;
   failuresInARow = 0;
   successesInARow = 0;
+  /** HZ5 */
+  readonly failedVia: Set<DataPlaneId | undefined> = new Set();
   /** Successes on other hosts since it became suspect. Once it is avoided: since its last failure. */
   elsewhere = 0;
   elsewhereSinceMs = 0;
+  /** HZ2: the work has not failed on another host since its last failure. */
+  isLatest = true;
   /** Where the work has succeeded. */
   witness: WorkerNode | undefined = undefined;
   pauseMs: number;
@@ -157,7 +169,13 @@ export class HostRecord {
   failed(failure: Failure, nowMs: number): void {
     const episode = this.#find(failure.worker, failure.work) ?? this.#begin(failure, nowMs);
     if (episode.verdict === 'avoided' || episode.last.spec !== failure.spec) episode.elsewhere = 0;
+    const others = this.#episodes.filter(
+      ({ work, worker }) => work === failure.work && worker.host !== failure.worker.host,
+    );
+    for (const other of others) other.isLatest = false;
+    episode.isLatest = true;
     episode.last = failure;
+    episode.failedVia.add(failure.via);
     episode.failedMs = nowMs;
     episode.attempts++;
     episode.failures++;
@@ -166,23 +184,26 @@ export class HostRecord {
     if (failure.isAbandoned !== true) episode.errors++;
     episode.postpone(nowMs);
     if (episode.verdict === 'open' && this.#keepsFailing(episode, nowMs)) episode.verdict = 'suspect';
-    if (nowMs - episode.elsewhereSinceMs >= REORDER_MS) this.#judge(episode);
+    // HZ2: a request may time out after the end of an outage. Waiting for a later one fails more, so it takes a sign of an outage.
+    const mayBeOutage = others.some(({ verdict }) => verdict !== 'avoided');
+    const evidenceMs = mayBeOutage ? (failure.sentMs ?? nowMs) : nowMs;
+    if (evidenceMs - episode.elsewhereSinceMs >= REORDER_MS) this.#judge(episode);
   }
 
   /** @param isServing whether the same code still gets requests on that worker */
   succeeded(attempt: Attempt, nowMs: number, isServing: (worker: WorkerNode) => boolean): void {
-    const { worker, work, spec } = attempt;
+    const { worker, work, spec, via } = attempt;
     this.workedOn = worker;
     if (this.#episodes.length === 0) return;
     const own = this.#find(worker, work);
     if (own !== undefined) return this.#recover(own, nowMs);
     for (const other of this.#episodes) {
       if (other.work !== work || other.worker.host === worker.host || other.verdict === 'open') continue;
-      if (other.verdict === 'suspect' && other.last.spec !== spec) continue;
+      if (other.verdict === 'suspect' && (other.last.spec !== spec || !other.failedVia.has(via))) continue;
       if (other.elsewhere++ === 0) other.elsewhereSinceMs = nowMs;
       other.witness = worker;
-      if (other.verdict === 'suspect' && this.suspectHosts(work) === 1 && !isServing(other.worker))
-        this.#judge(other);
+      const isOnlySuspect = other.verdict === 'suspect' && other.isLatest && this.suspectHosts(work) === 1;
+      if (isOnlySuspect && !isServing(other.worker)) this.#judge(other);
     }
   }
 

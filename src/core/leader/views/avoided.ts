@@ -56,6 +56,8 @@ export function blamedHosts(s: LeaderState): Map<string, AvoidedRow[]> {
   const byHost = new Map<string, AvoidedRow[]>();
   for (const name of s.scaling.troubled.keys())
     for (const trouble of avoidedOf(s, name)) {
+      // The restart of a database ends many programs once, wherever they run.
+      if (trouble.failures === 1 && trouble.last.isCrash === true) continue;
       const { host, state } = trouble.worker;
       const rows = byHost.get(host) ?? [];
       if (state !== 'alive' || !hasFailedLately(s, name, trouble.worker) || rows.at(-1)?.function === name)
