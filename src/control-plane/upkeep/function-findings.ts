@@ -1,7 +1,7 @@
 /** Findings about a function that leave the cluster healthy: failed requests, repeated crashes, new dead letters and a rolled-back canary. */
 import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
-import type { FunctionActivity } from '../../core/leader/views/activity.ts';
+import type { FunctionTotals } from '../../core/leader/views/activity.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import type { Finding } from '../../core/model/upkeep.ts';
 import { TIMEOUT_STATUS } from '../../lib/formats.ts';
@@ -17,9 +17,8 @@ const RECOUNT_MS = 300_000;
 
 export function errorsFinding(
   { name }: FunctionRecord,
-  activity: FunctionActivity | undefined,
+  { errors, requests }: Pick<FunctionTotals, 'errors' | 'requests'>,
 ): Finding | undefined {
-  const { errors = 0, requests = 0 } = activity ?? {};
   if (errors < MIN_ERRORS || 2 * errors < requests) return undefined;
   return {
     kind: 'errors',

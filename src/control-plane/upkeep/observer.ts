@@ -1,6 +1,5 @@
 /** Collects a leader's facts for findings.ts. */
 import { workerView } from '../../api/resources/cluster-views.ts';
-import { allScales, sumOf } from '../../api/resources/function-views.ts';
 import { OTHERS } from '../../core/alerts/admission.ts';
 import type { Observation } from '../../core/alerts/tracker.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
@@ -60,18 +59,16 @@ export class Observer {
   #visitFunctions(): Promise<{ functions: api.FunctionScale[]; others: Finding[] }> {
     const term = this.#term;
     const { clock } = term.ports;
-    const scaleOf = allScales(term.leader);
-    const activity = term.leader.functionActivity(clock.now());
     const usage = term.service(LeaderCalls).index?.scheduler.usage;
     const crashes = lastCrashes(term.events.list(EXITS).rows);
     const functions: api.FunctionScale[] = [];
     const others: Finding[] = [];
     const visit = (record: FunctionRecord): void => {
-      const { name, uid, generation } = record;
-      const { ready, desired, starting } = sumOf(record, scaleOf);
+      const { name, generation } = record;
+      const { ready, desired, starting, ...outcomes } = term.leader.functionTotals(record, clock.now());
       if (ready < desired) functions.push({ name, ready, desired, starting, generation, processes: [] });
       const found = [
-        errorsFinding(record, activity.get(uid)),
+        errorsFinding(record, outcomes),
         crashesFinding(name, crashes.get(name) ?? [], clock.wall()),
         deadLettersFinding(record, usage, clock.wall()),
         canaryFinding(record),

@@ -89,8 +89,10 @@ import type {
 import {
   allUsage,
   functionActivity,
+  functionTotals,
   revisionActivity,
   type FunctionActivity,
+  type FunctionTotals,
   type RevisionActivity,
   type RevisionUsage,
 } from './views/activity.ts';
@@ -522,6 +524,10 @@ export class Leader {
   /** Idle functions are missing. */
   functionActivity(nowMs: number): ReadonlyMap<FunctionUid, FunctionActivity> {
     return functionActivity(this.#s, nowMs);
+  }
+
+  functionTotals(record: FunctionRecord, nowMs: number): FunctionTotals {
+    return functionTotals(this.#s, record, nowMs);
   }
 
   revisionActivity(revision: RevisionId): RevisionActivity | undefined {

@@ -5,6 +5,8 @@
 import { beforeAll, expect, it, vi } from 'vitest';
 import { MemoryCallStore } from '../../../src/adapters/memory-call-store/memory-call-store.ts';
 import { Leadership } from '../../../src/control-plane/leader/leadership.ts';
+import { Leader } from '../../../src/core/leader/leader.ts';
+import { Revisions } from '../../../src/core/leader/rollouts/revisions.ts';
 import { FunctionTable } from '../../../src/core/metadata/function-table.ts';
 import type { FollowedHead } from '../../../src/ports/call-store.ts';
 import type { HostCrypto } from '../../../src/ports/host-crypto.ts';
@@ -55,6 +57,8 @@ class Meter {
 }
 
 const meter = new Meter();
+/** Passes over all revisions in ten seconds without events. */
+let idlePasses: number;
 
 /** Decoding a record reads its `meta`. */
 function meteredHead(head: FollowedHead): FollowedHead {
@@ -123,6 +127,15 @@ beforeAll(async () => {
     plane?.process?.kill();
     cluster.startAll();
     await cluster.sleep(5_000);
+    await cluster.api('addReceiver', {
+      name: 'chat',
+      url: 'https://hooks.example/chat',
+      requestId: '0-receiver-chat',
+    });
+    vi.spyOn(Leader.prototype, 'checkInvariants').mockReturnValue();
+    const touched = vi.spyOn(Revisions.prototype, 'touched');
+    await cluster.sleep(10_000);
+    idlePasses = touched.mock.calls.length;
   });
 });
 
@@ -130,6 +143,10 @@ it('reads every function and every result in a new term', () => {
   const rows = [...meter.everRead];
   expect(rows.filter((row) => typeof row === 'number')).toHaveLength(ROWS);
   expect(rows.filter((row) => String(row).endsWith('.done'))).toHaveLength(ROWS);
+});
+
+it('makes no periodic pass over all revisions, also for alerts', () => {
+  expect(idlePasses).toBe(0);
 });
 
 it('reads no large part of a table in one turn', () => {

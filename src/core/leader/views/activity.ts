@@ -2,6 +2,7 @@
 import type { FunctionName, FunctionUid, RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import { RequestHistory } from '../../metrics/request-history.ts';
+import type { FunctionRecord } from '../../model/function.ts';
 import type { RequestCounts } from '../../model/request-counts.ts';
 import type { RevisionTimes } from '../../model/timing.ts';
 import type { RevisionNode, WorkerNode } from '../nodes.ts';
@@ -22,6 +23,9 @@ export interface FunctionActivity {
   /** It has queued requests, or lacks sandboxes because of an obstacle. */
   isWaiting: boolean;
 }
+
+/** The recent requests of all its revisions, and the sandboxes of those with traffic. */
+export type FunctionTotals = Record<'requests' | 'errors' | 'ready' | 'starting' | 'desired', number>;
 
 export interface RevisionUsage {
   readonly name: FunctionName;
@@ -86,6 +90,21 @@ export function functionActivity(s: LeaderState, nowMs: number): Map<FunctionUid
     activity.rate += recent.rate;
   }
   return all;
+}
+
+export function functionTotals(s: LeaderState, record: FunctionRecord, nowMs: number): FunctionTotals {
+  const totals = { requests: 0, errors: 0, ready: 0, starting: 0, desired: 0 };
+  for (const node of s.revisions.touchedOf(record)) {
+    const recent = node.history?.recent(nowMs);
+    totals.requests += recent?.requests ?? 0;
+    totals.errors += recent?.errors ?? 0;
+    if (node.percent === 0) continue;
+    const { ready, starting } = scaleOf(s, node);
+    totals.ready += ready;
+    totals.starting += starting;
+    totals.desired += node.desired;
+  }
+  return totals;
 }
 
 function isWaiting({ queuedSinceMs, obstacle, desired, placed }: RevisionNode): boolean {

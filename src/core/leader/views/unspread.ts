@@ -16,8 +16,9 @@ export function unspreadRows(
   most: number,
 ): UnspreadRow[] {
   if (!s.closed) return [];
+  const present = [...s.scaling.redundant].filter((node) => s.revisions.peek(node.id) === node);
   // A single sandbox without an obstacle gets its sibling with the next decision.
-  const confined = confinedRevisions(s, s.revisions.touched()).filter(
+  const confined = confinedRevisions(s, present).filter(
     ({ node, sandboxes, isOnOneHost }) =>
       isOnOneHost && (sandboxes.length > 1 || node.obstacle !== undefined) && isShown(node.name),
   );
