@@ -48,7 +48,14 @@ class Running {
     const beganMs = performance.now();
     this.#child = spawn(
       process.execPath,
-      ['--no-warnings', ...roleFlags(), batonProgram(), 'data-plane', '--config', this.subject.config],
+      [
+        '--no-warnings',
+        ...roleFlags('data-plane'),
+        batonProgram(),
+        'data-plane',
+        '--config',
+        this.subject.config,
+      ],
       { stdio: 'ignore' },
     );
     await until(

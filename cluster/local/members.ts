@@ -103,7 +103,7 @@ export function prepareMember(member: Member, cluster: LocalCluster, natsServer:
     `${JSON.stringify({ ...configOf(member, cluster), ...queue }, null, 2)}\n`,
   );
   const role = member.kind === 'replica' ? 'control-plane' : member.kind;
-  const args = ['--no-warnings', ...roleFlags(), batonProgram(), role, '--config', config];
+  const args = ['--no-warnings', ...roleFlags(role), batonProgram(), role, '--config', config];
   return { file: process.execPath, args, ...(member.kind === 'replica' && { env: extraAuthorities() }) };
 }
 

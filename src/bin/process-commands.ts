@@ -16,7 +16,7 @@ export function addProcessCommands(
 ): void {
   const { addBuildOptions, addressRanges, addSettingOptions, sources, usage, wholeNumber } = commandLine;
   const config = ['--config <file>', 'configuration file (docs/reference/configuration.md)'] as const;
-  const applyFlags = (): void => commandLine.applyRoleFlags((line) => terminal.err(line));
+  const warn = (line: string): void => terminal.err(line);
   const dev = program
     .command('dev')
     .summary('run functions locally, and redeploy them when their files change')
@@ -79,7 +79,7 @@ Examples:
     .description('run one replica of the control plane')
     .requiredOption(...config)
     .option('--bootstrap-if-new', 'start a new cluster once all replicas run and none has any data')
-    .hook('preAction', applyFlags)
+    .hook('preAction', () => commandLine.applyRoleFlags('control-plane', warn))
     .action(async (flags: { config: string; bootstrapIfNew?: boolean }) => {
       const { runControlPlane } = await loadProcess(
         'control-plane',
@@ -92,7 +92,7 @@ Examples:
     .description('run a data plane')
     .requiredOption(...config)
     .option('--ephemeral', 'at SIGTERM, leave the cluster instead of counting as down')
-    .hook('preAction', applyFlags)
+    .hook('preAction', () => commandLine.applyRoleFlags('data-plane', warn))
     .action(async (flags: { config: string; ephemeral?: boolean }) => {
       const { runDataPlane } = await loadProcess('data-plane', () => import('./processes/data-plane.ts'));
       await runDataPlane(flags.config, flags.ephemeral);
@@ -103,7 +103,7 @@ Examples:
     .requiredOption(...config)
     .option('--label <name=value...>', 'labels for selectors, in addition to those in the file')
     .option('--ephemeral', 'at SIGTERM, drain and leave the cluster instead of counting as down')
-    .hook('preAction', applyFlags)
+    .hook('preAction', () => commandLine.applyRoleFlags('worker', warn))
     .action(async (flags: { config: string; label?: string[]; ephemeral?: boolean }) => {
       const { runWorker } = await loadProcess('worker', () => import('./processes/worker.ts'));
       await runWorker(flags.config, flags.label ?? [], flags.ephemeral);

@@ -5,21 +5,29 @@ import { loadKoffi } from './koffi.ts';
 
 const F_SETFD = 2;
 const STANDARD_STREAMS = [0, 1, 2];
+/** As a shell writes it for `<(command)`. */
+const DESCRIPTOR_PATH = /\/(?:dev|proc\/self)\/fd\/(\d+)$/;
 
 type Execve = (file: string, argv: readonly string[], env: NodeJS.ProcessEnv) => never;
 type CFunction = (...args: readonly unknown[]) => number;
 
-/** The program keeps the pid, the environment and the standard streams. @throws if this platform cannot do that */
+const cFunction = (prototype: string): CFunction => loadKoffi().load(null).func(prototype) as CFunction;
+
+/** Node has set FD_CLOEXEC on the descriptors that it inherited. */
+function keepOpen(descriptors: readonly number[]): void {
+  for (const fd of descriptors) cFunction('int fcntl(int, int, int)')(fd, F_SETFD, 0);
+}
+
+/**
+ * The program keeps the pid, the environment, the standard streams and the descriptors that its arguments name.
+ * @throws if this platform cannot do that
+ */
 export function replaceProcess(file: string, args: readonly string[]): never {
   if (process.channel !== undefined)
     throw new BatonError('unsupported', 'the IPC channel to the parent process would close');
+  keepOpen(args.flatMap((arg) => DESCRIPTOR_PATH.exec(arg)?.[1] ?? []).map(Number));
   (process as { execve?: Execve }).execve?.(file, [file, ...args], process.env);
-  const koffi = loadKoffi();
-  const libc = koffi.load(null);
-  const fcntl = libc.func('int fcntl(int, int, int)') as CFunction;
-  const execv = libc.func('int execv(const char *, const char **)') as CFunction;
-  // Node has set FD_CLOEXEC on them.
-  for (const fd of STANDARD_STREAMS) fcntl(fd, F_SETFD, 0);
-  execv(file, [file, ...args, null]);
-  throw new BatonError('io', `cannot execute ${file}: ${getSystemErrorName(-koffi.errno())}`);
+  keepOpen(STANDARD_STREAMS);
+  cFunction('int execv(const char *, const char **)')(file, [file, ...args, null]);
+  throw new BatonError('io', `cannot execute ${file}: ${getSystemErrorName(-loadKoffi().errno())}`);
 }

@@ -8,16 +8,20 @@ import { replaceProcess } from './replace-process.ts';
 /** Node's default. */
 const MOST_HELPER_THREADS = 4;
 
-export function roleFlags(memoryMiB: number = totalMemoryMiB()): string[] {
+type Role = 'control-plane' | 'data-plane' | 'worker';
+
+export function roleFlags(role: Role, memoryMiB: number = totalMemoryMiB()): string[] {
+  const isSmall = memoryMiB < SMALL_HOST_MIB;
   return [
     // With a young generation of 16 MiB, a new leader spends a sixth of its reconstruction on copying the records of sandboxes.
-    '--max-semi-space-size=32',
+    // A small worker leaves that memory to its functions: V8 then sizes the generation by the memory that there is.
+    ...(isSmall && role === 'worker' ? [] : ['--max-semi-space-size=32']),
     // V8's helper threads would otherwise take a small machine's cores from the main thread.
     `--v8-pool-size=${Math.max(1, Math.min(MOST_HELPER_THREADS, availableParallelism() - 1))}`,
     // The objects of a start live for seconds. V8 would take them for permanent, and allocate them in the old generation.
     '--no-allocation-site-pretenuring',
     // The reducer returns memory when a process is idle, and discards optimized code with it. The next burst then needs twice the CPU.
-    ...(memoryMiB < SMALL_HOST_MIB ? [] : ['--no-memory-reducer']),
+    ...(isSmall ? [] : ['--no-memory-reducer']),
   ];
 }
 
@@ -33,9 +37,12 @@ export function missingFlags(wanted: readonly string[], given: readonly string[]
  * V8 reads these flags only at its start, and NODE_OPTIONS rejects some. So a process that lacks one starts again, under the same pid.
  * @param warn is called if that is impossible; the process then continues without the flags
  */
-export function applyRoleFlags(warn: (line: string) => void): void {
+export function applyRoleFlags(role: Role, warn: (line: string) => void): void {
   const { execPath, execArgv, argv, env } = process;
-  const missing = missingFlags(roleFlags(), [...execArgv, ...(env['NODE_OPTIONS'] ?? '').split(/[\s"]+/)]);
+  const missing = missingFlags(roleFlags(role), [
+    ...execArgv,
+    ...(env['NODE_OPTIONS'] ?? '').split(/[\s"]+/),
+  ]);
   if (missing.length === 0) return;
   try {
     replaceProcess(execPath, [...missing, ...execArgv, '--', ...argv.slice(1)]);

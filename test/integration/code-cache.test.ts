@@ -40,7 +40,7 @@ it('a process stores its code at the first start, and uses it at the next', () =
   const start = (): Readonly<Record<string, number>> => {
     const argv = [
       '--no-warnings',
-      ...roleFlags(),
+      ...roleFlags('data-plane'),
       program,
       'data-plane',
       '--config',

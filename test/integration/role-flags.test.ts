@@ -25,9 +25,12 @@ function flagsOf(command: readonly string[], options = ''): string[] {
   return report.flags;
 }
 
-it.each(['control-plane', 'data-plane', 'worker'])('baton %s adds its flags, under the same pid', (role) => {
-  expect(flagsOf([role])).toEqual(roleFlags());
-});
+it.each(['control-plane', 'data-plane', 'worker'] as const)(
+  'baton %s adds its flags, under the same pid',
+  (role) => {
+    expect(flagsOf([role])).toEqual(roleFlags(role));
+  },
+);
 
 it('other commands get none', () => {
   expect(flagsOf(['recover', '--force'])).toEqual([]);
@@ -38,7 +41,19 @@ it('a flag of the operator takes precedence', () => {
   expect(missingFlags(['--no-memory-reducer'], ['--memory-reducer'])).toEqual([]);
 });
 
+it('reads its configuration from an inherited descriptor', () => {
+  const line = '"$0" "$1" worker --config /dev/fd/3 3<<END\n{}\nEND';
+  const { stderr } = spawnSync('sh', ['-c', line, process.execPath, batonProgram()], { encoding: 'utf8' });
+  expect(stderr).toContain('cluster: missing');
+});
+
+it('only a small worker keeps the default size of the young generation', () => {
+  expect(roleFlags('worker', 1_024).join()).not.toContain('semi-space');
+  expect(roleFlags('worker', 2_048).join()).toContain('semi-space');
+  expect(roleFlags('control-plane', 1_024).join()).toContain('semi-space');
+});
+
 it('only a small host or container returns memory at rest', () => {
-  expect(roleFlags(1_024)).not.toContain('--no-memory-reducer');
-  expect(roleFlags(2_048)).toContain('--no-memory-reducer');
+  expect(roleFlags('data-plane', 1_024)).not.toContain('--no-memory-reducer');
+  expect(roleFlags('data-plane', 2_048)).toContain('--no-memory-reducer');
 });

@@ -16,6 +16,6 @@ export async function setup(): Promise<void> {
     provision('toxiproxy-server', console.log),
   ]);
   // Each stores its compiled code, and then fails for lack of a configuration. Otherwise all processes of the first cluster would compile it.
-  for (const role of ['control-plane', 'data-plane', 'worker'])
-    spawnSync(process.execPath, ['--no-warnings', ...roleFlags(), batonProgram(), role, '--config', '']);
+  for (const role of ['control-plane', 'data-plane', 'worker'] as const)
+    spawnSync(process.execPath, ['--no-warnings', ...roleFlags(role), batonProgram(), role, '--config', '']);
 }
