@@ -1,6 +1,7 @@
 /** The cluster of a scenario with whole hosts, as its operator and its callers reach it. */
 import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
+import { createSecureContext } from 'node:tls';
 import { SWITCH_ADDRESS, type HostTestbed } from '../../cluster/testbed/hosts/host-testbed.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 import { HANGS } from '../../cluster/watchdog/watchdog.ts';
@@ -51,7 +52,9 @@ export class HostStage {
     this.testbed = testbed;
     this.api = testbed.client(PATIENCE_MS);
     this.progress = progress;
-    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_MS, ca: readFileSync(testbed.authorityFile) });
+    // Otherwise each connection builds its own, and a fault causes many new connections.
+    const secureContext = createSecureContext({ ca: readFileSync(testbed.authorityFile) });
+    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_MS, secureContext });
   }
 
   static async create(testbed: HostTestbed, progress: (line: string) => void): Promise<HostStage> {
