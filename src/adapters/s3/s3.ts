@@ -74,7 +74,7 @@ class S3Bucket implements Bucket {
   }
 
   async list(prefix: string): Promise<StoredObject[]> {
-    const { bucket } = this.#place;
+    const { bucket, endpoint } = this.#place;
     const objects: StoredObject[] = [];
     let token: string | undefined;
     for (let pages = 0; pages < MAX_PAGES && objects.length < limits.listedObjects; pages++) {
@@ -85,6 +85,11 @@ class S3Bucket implements Bucket {
         ContinuationToken: token,
       });
       const page = await this.#request('list', (options) => this.#client.send(command, options));
+      // The library reads a web page as an empty list, and the backup would then be sent to that site.
+      if ((page.Name ?? page.IsTruncated ?? page.KeyCount ?? page.Contents) === undefined)
+        throw new BatonError('io', `endpoint ${endpoint} is not an S3 API`, {
+          hint: 'pass the URL of the store’s API as --endpoint, not that of its web console',
+        });
       for (const { Key = '', Size = 0 } of page.Contents ?? []) objects.push({ key: Key, bytes: Size });
       if (page.IsTruncated !== true) return objects;
       token = page.NextContinuationToken;
