@@ -36,12 +36,12 @@ it('data planes that follow a later change are not enough', () => {
   expect([progress(skipped), progress()]).toEqual(['pending', 'serving']);
 });
 
-it('a function at scale zero needs only its data planes', () => {
+it('a rollout at scale zero rests, whether or not data planes follow it', () => {
   const scaling = { min: 0, initial: 0 };
   stage.put('idle', 0, { scaling });
   stage.put('idle', 0, { ...NEXT, scaling });
   stage.unfollowed = [stage.record('idle').uid];
-  expect(progress(stage.record('idle'))).toBe('stalled');
+  expect(progress(stage.record('idle'))).toBe('resting');
   stage.unfollowed = [];
-  expect(progress(stage.record('idle'))).toBe('serving');
+  expect(progress(stage.record('idle'))).toBe('resting');
 });
