@@ -35,7 +35,7 @@ export function addBackupCommands(program: UserCommand): void {
     .argument('<file>', 'output file, replaced when the backup is complete; contains environment variables')
     .option(
       '--without-audit',
-      'leave out the audit list and the authors of revisions, so that release 0.3 can restore the file',
+      'leave out the audit list and the authors of revisions, so that a release without them can restore the file',
     )
     .runs((context, path: string, flags: BackupRequest) =>
       backup(context, path, { withoutAudit: flags.withoutAudit }),

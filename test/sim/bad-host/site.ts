@@ -56,7 +56,7 @@ export class Site {
     const request = { function: document, trial: true, requestId: `0-deployment${env.VERSION}` };
     const service = this.cluster.world.leader()?.service;
     if (service === undefined) throw new Error('there is no leader');
-    await service.call('putFunction', request as never, false);
+    await service.call('putFunction', request, false);
   }
 
   /** Makes the victim the emptiest host. */

@@ -55,7 +55,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   artifactParts: [FUNCTIONS, 'Parts of an artifact', INVALID],
   smallArtifactBytes: [
     FUNCTIONS,
-    'Artifact size, compressed, for replicas and workers of release 0.2',
+    'Artifact size, compressed, beside [some older releases](../operate/upgrade.md#beside-older-releases)',
     'Only upgraded workers run it, once all replicas are upgraded.',
   ],
   unpackedBytes: [FUNCTIONS, 'Artifact size, unpacked', TOO_LARGE],

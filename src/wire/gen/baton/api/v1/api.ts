@@ -195,7 +195,7 @@ export interface ClusterStatus {
   readonly wallMs?:
     | number
     | undefined;
-  /** The release below which replicas cannot be downgraded, such as 0.4. Empty: none is stored yet. Absent without a leader. */
+  /** The release below which replicas cannot be downgraded. Empty: none is stored yet. Absent without a leader. */
   readonly storedVersion?:
     | string
     | undefined;
@@ -841,7 +841,7 @@ export interface Revision {
   readonly notCloned?:
     | string
     | undefined;
-  /** Name of the token that deployed it; `root` is tokens.api, or no token. Absent: it was deployed before release 0.4. */
+  /** Name of the token that deployed it; `root` is tokens.api, or no token. Absent: an older release deployed it. */
   readonly token?:
     | string
     | undefined;
@@ -1304,7 +1304,7 @@ export interface RequestFigures {
   /** From a request's arrival to the response headers, including cold starts. Within 10 %; 0 without requests. */
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Requests whose callers left before the response. They are not among the errors. Absent before release 0.5. */
+  /** Requests whose callers left before the response. They are not among the errors. Older releases omit it. */
   readonly abandoned?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1908,7 +1908,7 @@ export interface Secret {
   readonly asFile: boolean;
   /** live; staged: it takes effect with the next deployment; staged-delete: the next deployment deletes it. */
   readonly state: string;
-  /** False: the value is empty. Absent before 0.4. */
+  /** False: the value is empty. Older releases omit it. */
   readonly hasValue?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -2055,7 +2055,7 @@ export interface ListAuditReply {
   readonly truncated: boolean;
   /** The list has reached its limit, so older rows may have been discarded. */
   readonly full: boolean;
-  /** False: changes are not recorded until the first deployment after all replicas run release 0.4. */
+  /** False: changes are not recorded until the first deployment after all replicas were upgraded. */
   readonly recording: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
