@@ -32,12 +32,14 @@ export function releaseOf({ defaults, packaging }: StoredKeys): string {
  * @param asked by a flag or a project file
  * @param inForce undefined: the function is new
  * @param isStorable false while a replica could not store the key
+ * @param latest for a new function. A leader refuses a release after its own
  * @throws BatonError `invalid-argument` for an unknown release
  */
 export function chooseDefaults(
   asked: unknown,
   inForce: StoredKeys | undefined,
   isStorable: boolean,
+  latest: string = LATEST_DEFAULTS,
 ): ChosenDefaults {
   const before = inForce && releaseOf(inForce);
   const isAssumed = inForce?.defaults === undefined;
@@ -49,7 +51,7 @@ export function chooseDefaults(
     return { release, before, storing: 'always' };
   }
   if (!isStorable) return { release: before ?? LAST_UNSTORED, before, storing: 'never' };
-  if (before === undefined) return { release: LATEST_DEFAULTS, storing: 'always' };
+  if (before === undefined) return { release: latest, storing: 'always' };
   return { release: before, before, storing: isAssumed ? 'if-needed' : 'as-before' };
 }
 

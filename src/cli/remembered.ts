@@ -1,7 +1,7 @@
 /** The revision key `packaging`: the kind and the build keys of a deployment, which the next one starts from. */
 import { dirname, relative, resolve } from 'node:path';
 import { z } from 'zod';
-import { documentFromWire, obstacleTo, type FunctionMessage } from '../api/client/client.ts';
+import { commonRelease, documentFromWire, obstacleTo, type FunctionMessage } from '../api/client/client.ts';
 import { isBatonError } from '../lib/errors.ts';
 import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../lib/formats.ts';
 import { limits } from '../lib/limits.ts';
@@ -61,7 +61,7 @@ export async function recall(context: Context, given: Described, options: Recall
   const isFile = path !== undefined && !locate(path).stat.isDirectory();
   const found = await lookUp(context, given, options);
   const asked = options.changes?.find(({ key }) => key === 'defaults')?.value ?? document['defaults'];
-  const defaults = chooseDefaults(asked, found.spec, found.storesDefaults !== false);
+  const defaults = chooseDefaults(asked, found.spec, found.storesDefaults !== false, found.latestDefaults);
   for (const line of changedDefaultsLines(String(document.name), defaults)) context.progress(line);
   const described = { ...given, defaults };
   if (path === undefined || (isFile && base !== undefined)) return described;
@@ -131,6 +131,7 @@ interface Found {
   /** Why `packaging` cannot be stored. */
   readonly obstacle?: string | undefined;
   readonly storesDefaults?: boolean;
+  readonly latestDefaults?: string;
 }
 
 async function lookUp(
@@ -148,6 +149,7 @@ async function lookUp(
         spec,
         obstacle: spec?.packaging === undefined ? obstacleTo('packagingKey', status) : undefined,
         storesDefaults: obstacleTo('defaultsKey', status) === undefined,
+        latestDefaults: commonRelease(status),
       };
     }, replica);
   } catch (error) {

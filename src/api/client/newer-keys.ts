@@ -1,9 +1,11 @@
 /** A leader of an earlier release drops function keys that it does not know, without an error. So the client refuses them. */
 import {
   CAPABILITIES,
+  CURRENT_VERSION,
   demandSupport,
   describeOutdated,
   OLDEST_REPORTED_VERSION,
+  releaseOfVersion,
   supports,
   versionOfRelease,
   type CapabilityName,
@@ -65,6 +67,13 @@ export function obstacleTo(capability: CapabilityName, status: api.ClusterStatus
   if (unreachable !== undefined) return `replica ${unreachable.id} is unreachable`;
   const outdated = reportingReplicas(status).find((replica) => !supports(replica, capability));
   return outdated && describeOutdated(outdated);
+}
+
+/** The latest release that this client and all responding replicas know. */
+export function commonRelease(status: api.ClusterStatus): string {
+  const oldest = Math.min(...reportingReplicas(status).map(({ version }) => version));
+  const reached = Math.max(oldest, versionOfRelease(status.storedVersion ?? ''));
+  return releaseOfVersion(Math.min(CURRENT_VERSION, reached));
 }
 
 function reportingReplicas({ replicas }: api.ClusterStatus): VersionedProcess[] {

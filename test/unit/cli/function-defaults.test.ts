@@ -1,6 +1,7 @@
 /** The release whose defaults a deployment gets, and when it is stored. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { commonRelease } from '../../../src/api/client/client.ts';
 import { changedDefaultsLines, chooseDefaults, defaultsKey } from '../../../src/cli/function-defaults.ts';
 import { withKeptDefaults } from '../../../src/control-plane/functions/kept-defaults.ts';
 import { deploy } from '../../../src/core/metadata/changes.ts';
@@ -32,6 +33,14 @@ it.each([
 it('a new function has those of 0.5 while a replica is older', () => {
   const chosen = chooseDefaults(undefined, undefined, false);
   expect([chosen.release, defaultsKey(chosen, undefined)]).toEqual(['0.5', {}]);
+});
+
+it.each([
+  [['0.7.0', '0.6.0+g79d11f1'], '0.6'],
+  [['9.9.0', ''], LATEST_DEFAULTS],
+])('with replicas of %j, a new function stores %s', (versions, defaults) => {
+  const latest = commonRelease({ replicas: versions.map((version) => ({ version })) } as never);
+  expect(defaultsKey(chooseDefaults(undefined, undefined, true, latest), undefined)).toEqual({ defaults });
 });
 
 it('an adoption lists each newer default, and an unknown release is refused', () => {
