@@ -284,8 +284,7 @@ export class ControlPlane implements ControlPlaneBackend {
 
   async forget(ids: readonly string[]): Promise<string[]> {
     const term = this.#replica.leading();
-    const known = term.leader.forget(ids);
-    term.service(Alerts).observer.forget(ids);
+    const known = [...term.leader.forget(ids), ...term.service(Alerts).observer.forget(ids)];
     await term.service(ProcessNames).remove(ids);
     return known;
   }

@@ -35,7 +35,11 @@ it('a dead worker stays an open alert under leaders that never knew it, until it
     await cluster.api('transferLeadership', { to: '' });
     await cluster.sleep(30_000);
     expect(gists).toEqual(['firing worker/w1']);
-    await cluster.api('forgetProcesses', { ids: ['w1'] });
+    expect((await cluster.api('getStatus', {})).problems).toMatchObject([
+      { kind: 'unreported', subject: 'w1' },
+    ]);
+    expect(await cluster.api('forgetProcesses', { ids: ['w1'] })).toEqual({ ids: ['w1'] });
+    expect((await cluster.api('getStatus', {})).problems).toEqual([]);
     await cluster.until('the end', () => gists.includes('resolved worker/w1'));
   });
 });

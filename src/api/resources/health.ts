@@ -55,7 +55,8 @@ export function problemsOf(
     ...certificateProblems(status, local, recent.nowMs),
     ...dataPlaneProblems(status, local),
     ...workerProblems(status, local),
-    ...checkProblems(status, recent.nowMs),
+    // A local cluster has its own list of processes.
+    ...checkProblems(status, recent.nowMs).filter(({ kind }) => local === undefined || kind !== 'unreported'),
     ...functionProblems(status, recent),
     ...status.failingTriggers.map(({ function: name, trigger, problem }): Problem => ({
       kind: 'trigger',

@@ -15,7 +15,8 @@ export function addForgetCommand(program: UserCommand): void {
         workers.some((one) => one.id === id && one.state === 'alive') ||
         planes.some((one) => one.id === id && one.live);
       if (isLive) throw new BatonError('conflict', `${id} is running`, { hint: 'stop it first' });
-      if (![...workers, ...planes].some((one) => one.id === id) && !(await hasAlert(context, id)))
+      const isListed = [...workers, ...planes].some((one) => one.id === id);
+      if (!isListed && !(await isUnreported(context, id)))
         throw new BatonError('not-found', `no worker or data plane ${JSON.stringify(id)} is listed`, {
           hint: 'baton status lists them',
         });
@@ -24,8 +25,8 @@ export function addForgetCommand(program: UserCommand): void {
     });
 }
 
-/** A new leader does not list a process that died before its term, but keeps its alert open. */
-async function hasAlert(context: Context, id: string): Promise<boolean> {
-  const reply = await context.call('listReceivers', {}).catch(() => undefined);
-  return reply?.rows.some(({ open }) => open.some(({ subject }) => subject === id)) === true;
+/** A new leader has no row for a process that died before its term, but reports it as a problem. */
+async function isUnreported(context: Context, id: string): Promise<boolean> {
+  const { problems } = await context.call('getStatus', { brief: true });
+  return problems.some(({ kind, subject }) => kind === 'unreported' && subject === id);
 }

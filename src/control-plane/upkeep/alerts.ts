@@ -130,15 +130,16 @@ export class Alerts implements LeaderService, AlertsBackend {
   }
 
   problems(): api.Problem[] {
-    return this.list()
+    const ofReceivers = this.list()
       .filter(({ state }) => state === 'failing')
-      .map(({ name, failure }) => ({
+      .map(({ name, failure }): api.Problem => ({
         kind: 'receiver',
         subject: name,
         severity: 'warning',
         message: `alerts do not reach the receiver ${name}: ${failure}`,
         hint: `repair it and run baton alerts test ${name}, or replace its URL with baton alerts add ${name}`,
       }));
+    return [...this.observer.problems(), ...ofReceivers];
   }
 
   async add({ url, ...settings }: NewReceiver, change: UpkeepChange): Promise<api.AlertReceiver> {

@@ -71,7 +71,10 @@ export function findingOf({ kind, subject = '', tone, text, hint }: Problem): Fi
 export function observationOf({ status, recent, hosts, unheard, others }: ClusterFacts): Observation {
   const { phase, ageMs = 0 } = status.reconstruction ?? {};
   const isReconciled = phase === 'reconciled';
-  const problems = problemsOf(status, undefined, recent).flatMap((problem) => problem.each?.() ?? problem);
+  // The status lists only the first few of `unheard`.
+  const problems = problemsOf(status, undefined, recent)
+    .filter(({ kind }) => kind !== 'unreported')
+    .flatMap((problem) => problem.each?.() ?? problem);
   const all = [...[...problems, ...unheard.map(unheardProblem)].map(findingOf), ...others].filter(
     ({ kind }) => isReconciled || EARLY_KINDS.has(kind),
   );
@@ -102,7 +105,7 @@ export function observationOf({ status, recent, hosts, unheard, others }: Cluste
   };
 }
 
-function unheardProblem({ kind, subject }: Pick<Finding, 'kind' | 'subject'>): Problem {
+export function unheardProblem({ kind, subject }: Pick<Finding, 'kind' | 'subject'>): Problem {
   const text = `${kind.replace('-', ' ')} ${subject} is not reporting to the leader`;
   const hint = `check the process and its connection to NATS; if it is gone for good: baton forget ${subject}`;
   return { kind, subject, tone: 'warning', text, hint };

@@ -9,7 +9,7 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { LeaderCalls } from '../calls/leader-calls.ts';
 import { hostView } from '../hosts/views.ts';
 import type { Leadership } from '../leader/leadership.ts';
-import { observationOf, type ClusterFacts } from './findings.ts';
+import { observationOf, unheardProblem, type ClusterFacts } from './findings.ts';
 import {
   canaryFinding,
   crashesFinding,
@@ -25,6 +25,8 @@ const FAILURES = {
   limit: 200,
 } as const;
 const EXITS = { ...FAILURES, kinds: ['sandbox-gone', 'process-exited'], limit: undefined } as const;
+/** They must not displace the other problems of the status. */
+const MAX_UNREPORTED = 10;
 
 export class Observer {
   readonly #term: Leadership;
@@ -50,9 +52,24 @@ export class Observer {
     });
   }
 
-  /** The operator has declared these processes gone. */
-  forget(ids: readonly string[]): void {
-    for (const { subject } of this.#unheard()) if (ids.includes(subject)) this.#forgotten.add(subject);
+  /** The operator has declared these processes gone. @returns those that had not reported */
+  forget(ids: readonly string[]): string[] {
+    const known = this.#unheard()
+      .map(({ subject }) => subject)
+      .filter((id) => ids.includes(id));
+    for (const id of known) this.#forgotten.add(id);
+    return known;
+  }
+
+  /** For `baton status`, which has no row for a process that never reported to this leader. */
+  problems(): api.Problem[] {
+    if (this.#term.leader.reconstruction().phase !== 'reconciled') return [];
+    return this.#unheard()
+      .slice(0, MAX_UNREPORTED)
+      .map((process) => {
+        const { text, hint } = unheardProblem(process);
+        return { kind: 'unreported', subject: process.subject, severity: 'warning', message: text, hint };
+      });
   }
 
   /** @returns in `functions` those below their desired scale */
@@ -90,7 +107,7 @@ export class Observer {
         ...dataPlanesOf(host).map((subject) => ({ kind: 'data-plane', subject })),
       ]);
     // The table of processes cannot tell a data plane that has left from a lost one.
-    const named = processes.list().filter(({ isDataPlane, lostMs }) => !isDataPlane && lostMs === 0);
+    const named = processes.list().filter(({ isDataPlane }) => !isDataPlane);
     const alerted = [...upkeep.receivers.keys()]
       .flatMap((name) => upkeep.ledgerOf(name).alerts)
       .filter(({ kind, subject }) => (kind === 'worker' || kind === 'data-plane') && subject !== OTHERS);

@@ -234,7 +234,7 @@ export interface DiskUse {
 }
 
 export interface Problem {
-  /** disk, clock, connection, queue, issuer, host, avoided, port, certificate, process, spread, receiver or backup. */
+  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, receiver or backup. */
   readonly kind: string;
   /** critical: calls or deployments fail, or data is at risk. Otherwise warning. */
   readonly severity: string;
