@@ -62,6 +62,9 @@ function packageIn(root: string, directory: string, modules: readonly string[]):
     files.length > 0
       ? []
       : filesIn(directory, /^readme/i).flatMap((text) => /^Copyright .*?SOFTWARE\.$/ms.exec(text) ?? []);
+  // Some packages of the AWS SDK are published without the licence file of their common repository.
+  if (files.length === 0 && name.startsWith('@aws-sdk/'))
+    files.push(read('node_modules/@aws-sdk/client-s3/LICENSE'));
   const texts = modules.toSorted().map(read);
   const headers =
     files.length > 0 ? [] : texts.flatMap((text) => /^\/\/ Copyright.*(?:\n\/\/.*)*/m.exec(text) ?? []);
