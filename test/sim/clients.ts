@@ -105,7 +105,11 @@ export class Clients {
         ]);
         if (outcome !== undefined && 'reply' in outcome) {
           const isInTime = this.#world.nowMs - beganMs < IN_TIME_MS;
-          if (isInTime && version >= CAPABILITIES.settledRoutes.replica)
+          if (
+            isInTime &&
+            !this.#isStalled(outcome.reply.laggards) &&
+            version >= CAPABILITIES.settledRoutes.replica
+          )
             fn.binding = { number, atMs: this.#world.nowMs };
           return this.#acknowledged(fn, number, outcome.reply);
         }
@@ -116,6 +120,17 @@ export class Clients {
       }
       await this.#sleep(50 + this.#random.below(200));
     }
+  }
+
+  /** If the function can get no sandbox, the reply comes early and names every live data plane: the last good revision may return (RT8). */
+  #isStalled(laggards: readonly string[]): boolean {
+    const live =
+      this.#world
+        .leader()
+        ?.controlPlane?.leading()
+        .dataPlanes()
+        .filter((row) => row.live) ?? [];
+    return live.length > 0 && live.every(({ id }) => laggards.includes(id));
   }
 
   #send(
