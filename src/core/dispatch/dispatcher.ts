@@ -5,11 +5,10 @@
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
-import type { Ending } from '../model/broadcast.ts';
 import type { ConnectionCheck } from '../model/condition.ts';
 import type { RevisionLoad } from '../model/data-plane-report.ts';
 import type { RoutingSpec } from '../model/function.ts';
-import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
+import type { Ending, Endpoint, RevisionOwner } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
 import { Deadlines } from './deadlines.ts';
 import type { DispatchEffect, RejectReason } from './effects.ts';

@@ -1,8 +1,7 @@
 /** A data plane's state of one endpoint. Only the dispatcher changes it. */
 import { limits } from '../../lib/limits.ts';
 import { prng } from '../../lib/prng.ts';
-import type { Ending } from '../model/broadcast.ts';
-import type { Endpoint } from '../model/sandbox.ts';
+import type { Ending, Endpoint } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
 import { Outcomes } from './outliers.ts';
 import type { Verdict } from './peer.ts';

@@ -11,7 +11,6 @@
  */
 import type { RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import {
-  type Ending,
   prevSeqOf,
   type Beacon,
   type EndpointBatch,
@@ -20,7 +19,7 @@ import {
   type TableDigest,
 } from '../model/broadcast.ts';
 import { compareFence, NO_FENCE, type Fence } from '../model/fence.ts';
-import { isSameOwner, type Endpoint, type RevisionOwner } from '../model/sandbox.ts';
+import { isSameOwner, type Endpoint, type RevisionOwner, type Ending } from '../model/sandbox.ts';
 import { RunningDigest } from './digest.ts';
 import { LaterBatches, type SnapshotSince } from './later-batches.ts';
 

@@ -7,15 +7,9 @@
  */
 import { assert } from '../../lib/assert.ts';
 import type { DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
-import type {
-  Ending,
-  EndpointBatch,
-  EndpointChange,
-  EndpointSnapshot,
-  TableDigest,
-} from '../model/broadcast.ts';
+import type { EndpointBatch, EndpointChange, EndpointSnapshot, TableDigest } from '../model/broadcast.ts';
 import type { Fence } from '../model/fence.ts';
-import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
+import type { Ending, Endpoint, RevisionOwner } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
 import { RunningDigest } from './digest.ts';
 

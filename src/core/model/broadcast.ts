@@ -5,7 +5,7 @@ import type { ConnectionCheck } from './condition.ts';
 import type { Fence } from './fence.ts';
 import type { RoutedFunction } from './function.ts';
 import type { ReachedQuota } from './quota.ts';
-import type { Endpoint, RevisionOwner } from './sandbox.ts';
+import type { Ending, Endpoint, RevisionOwner } from './sandbox.ts';
 import type { StartTimes } from './timing.ts';
 
 /** An order-independent digest of confirmed endpoints and owners: two 32-bit halves. */
@@ -46,14 +46,6 @@ export interface Beacon {
   /** The leader's base URLs. */
   readonly http: string;
   readonly grpc: string;
-}
-
-/** The end of a withdrawn sandbox. Empty if the leader stops it. */
-export interface Ending {
-  /** For the callers whose requests it had. */
-  readonly why?: string | undefined;
-  /** Its worker has reported its exit. A sandbox on a worker that is only silent may still run. */
-  readonly hasExited?: boolean | undefined;
 }
 
 export type EndpointChange =

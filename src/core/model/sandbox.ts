@@ -96,3 +96,11 @@ export interface RevisionOwner extends SandboxOwner {
   /** host:port of its peer listener. */
   readonly peer: string;
 }
+
+/** The end of a withdrawn sandbox. Empty if the leader stops it. */
+export interface Ending {
+  /** For the callers whose requests it had. */
+  readonly why?: string | undefined;
+  /** Its worker has reported its exit. A sandbox on a worker that is only silent may still run. */
+  readonly hasExited?: boolean | undefined;
+}

@@ -2,7 +2,7 @@
 import { takeColdStart } from '../../core/dispatch/cold-start.ts';
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
-import type { Ending } from '../../core/model/broadcast.ts';
+import type { Ending } from '../../core/model/sandbox.ts';
 import type { ColdStart } from '../../core/model/timing.ts';
 import { assert } from '../../lib/assert.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
