@@ -1,112 +1,55 @@
 /** See types.ts. Inputs are methods; each may produce effects, which the shell takes at the end of its turn. */
 import { unreachable } from '../../lib/assert.ts';
-import type {
-  DataPlaneId,
-  FunctionName,
-  FunctionUid,
-  RevisionId,
-  SandboxId,
-  WorkerId,
-} from '../../lib/ids.ts';
+import type { DataPlaneId, FunctionUid, SandboxId, WorkerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { FunctionChange } from '../metadata/table.ts';
 import type { EndpointSnapshot, TableDigest } from '../model/broadcast.ts';
 import type { Cordon } from '../model/command.ts';
 import type { ConnectionCheck } from '../model/condition.ts';
 import type { DataPlaneMessage } from '../model/data-plane-report.ts';
-import { NO_INCARNATION, type Incarnation } from '../model/fence.ts';
 import type { FunctionRecord } from '../model/function.ts';
-import type { Quota, ReachedQuota } from '../model/quota.ts';
+import type { Quota } from '../model/quota.ts';
 import type { WorkerReport } from '../model/worker-report.ts';
 import { endPromises } from './capacity/preemption.ts';
-import { changeQuota, quotaRow, reachedQuotas, trimQuotas } from './capacity/quotas.ts';
-import { checkDataPlanes, onDemand, onReport, onSync, silentDataPlanes } from './cluster/data-planes.ts';
-import { drainOf, tellDraining } from './cluster/drains.ts';
+import { changeQuota, trimQuotas } from './capacity/quotas.ts';
+import { checkDataPlanes, onDemand, onReport, onSync } from './cluster/data-planes.ts';
+import { tellDraining } from './cluster/drains.ts';
 import { forget } from './cluster/forgetting.ts';
 import { askQueuedInventories } from './cluster/inventories.ts';
-import { heardProcesses, type HeardProcess } from './cluster/known-processes.ts';
 import { mayPullEndpoints, noteSettings, shutOutOutdated } from './cluster/outdated-data-planes.ts';
 import { takeChecks } from './cluster/reachability.ts';
 import { expireReturns, trustAgain } from './cluster/returns.ts';
 import { expectReport, storedSeq } from './cluster/stored-seq.ts';
-import { isDataPlaneLost, silentPeers } from './cluster/suspicions.ts';
 import { tendCodeCopies } from './cluster/code-copies.ts';
 import { sweepUnusedCode } from './cluster/unused-code.ts';
 import { checkWorkers, excuseSilence, expectServers, onWorkerProbed } from './cluster/worker-liveness.ts';
 import { onWorkerReport, repeatCommands } from './cluster/workers.ts';
 import { edit } from './edit.ts';
 import { checkInvariants } from './invariants.ts';
+import { LeaderViews } from './leader-views.ts';
 import type { TrialPlan } from './nodes.ts';
 import { close, mayClose, noteOldLeases } from './reconstruction.ts';
-import {
-  canaryProgress,
-  judgeCanaries,
-  noteCanary,
-  resumeCanary,
-  type CanaryProgress,
-} from './rollouts/canaries.ts';
-import { deleteFunction, follows, putFunction, revisionsInUse, settleRoutes } from './rollouts/rollout.ts';
-import { routeProgress, type RouteProgress } from './rollouts/settling.ts';
+import { judgeCanaries, noteCanary, resumeCanary } from './rollouts/canaries.ts';
+import { deleteFunction, putFunction, settleRoutes } from './rollouts/rollout.ts';
 import { dropTrial, expireTrials, repeatTrials, startTrial } from './rollouts/trials.ts';
 import { waitForRoutes } from './rollouts/waits.ts';
-import { countOutdated, dataPlanesBehind, restart, secretsChanged } from './sandboxes/outdated.ts';
+import { restart, secretsChanged } from './sandboxes/outdated.ts';
 import { evictUnused, recheckPaused } from './sandboxes/pausing.ts';
 import { reviewHosts } from './scaling/comparisons.ts';
 import { decideOnReport, decideOnTick, renewStarts, watchMinimums } from './scaling/decisions.ts';
 import { rebalance } from './scaling/rebalancing.ts';
-import { scaleOf } from './scaling/scale.ts';
 import { moveStalledStarts } from './scaling/stalled-starts.ts';
 import { LeaderState } from './state.ts';
-import { noteFunction, processRows, superviseTasks } from './tasks/processes.ts';
+import { noteFunction, superviseTasks } from './tasks/processes.ts';
 import {
   adoptFirstReleases,
   forgetFirstReleases,
-  runRow,
-  runRows,
   startRun,
   stopTask,
   type TaskLack,
   type TaskPlan,
 } from './tasks/tasks.ts';
-import type {
-  AvoidedRow,
-  DataPlaneRow,
-  DrainRow,
-  LeaderBus,
-  LeaderEffect,
-  LeaderOptions,
-  ProcessRow,
-  QuotaRow,
-  ReconstructionView,
-  RevisionRow,
-  RunRow,
-  SandboxRow,
-  ScaleView,
-  UnspreadRow,
-  WorkerLink,
-  WorkerRow,
-} from './types.ts';
-import {
-  allUsage,
-  functionActivity,
-  functionTotals,
-  revisionActivity,
-  type FunctionActivity,
-  type FunctionTotals,
-  type RevisionActivity,
-  type RevisionUsage,
-} from './views/activity.ts';
-import { avoidedRows, blamedHosts } from './views/avoided.ts';
-import { scaleView } from './views/reason.ts';
-import {
-  countHosts,
-  dataPlaneRows,
-  revisionRows,
-  sandboxRows,
-  workerLink,
-  workerRows,
-} from './views/rows.ts';
-import { unspreadRows } from './views/unspread.ts';
+import type { LeaderBus, LeaderEffect, LeaderOptions } from './types.ts';
 
 const LIVENESS_EVERY_MS = 50;
 /** A check visits every worker, so it is rarer while a great fleet still reports to a new leader. */
@@ -114,12 +57,14 @@ const LIVENESS_MS_PER_WORKER = 0.05;
 /** Between two ticks: while callers may wait for postponed work; with other work left; with scales to watch; and otherwise. */
 const TICK_MS = { hurried: 4, busy: 20, watching: 100, resting: 200 } as const;
 
-export class Leader {
+export class Leader extends LeaderViews {
   readonly #s: LeaderState;
 
   /** @param functions as of the term's no-op: everything that was ever committed is applied */
   constructor(options: LeaderOptions, functions: readonly FunctionRecord[], nowMs: number, bus: LeaderBus) {
-    this.#s = new LeaderState(options, functions, nowMs, bus);
+    const s = new LeaderState(options, functions, nowMs, bus);
+    super(s);
+    this.#s = s;
     expectServers(this.#s, bus.others);
     for (const quota of options.quotas ?? []) changeQuota(this.#s, quota.prefix, quota);
     for (const record of functions) {
@@ -158,15 +103,6 @@ export class Leader {
     shutOutOutdated(s, before, record);
   }
 
-  routeProgress(record: FunctionRecord): RouteProgress {
-    return routeProgress(this.#s, record);
-  }
-
-  /** False: its routes are settled and followed, or its rollout rests until a `rollout-continued` effect. */
-  isRollingOut(uid: FunctionUid): boolean {
-    return this.#s.rollouts.open.has(uid);
-  }
-
   routesSettled(record: FunctionRecord, nowMs: number): void {
     settleRoutes(this.#at(nowMs), record);
   }
@@ -179,27 +115,6 @@ export class Leader {
   /** @param quota undefined: it was deleted */
   quotaChanged(prefix: string, quota: Quota | undefined, nowMs: number): void {
     changeQuota(this.#at(nowMs), prefix, quota);
-  }
-
-  quota(prefix: string): QuotaRow | undefined {
-    return quotaRow(this.#s, prefix);
-  }
-
-  reachedQuotas(): ReachedQuota[] {
-    return reachedQuotas(this.#s);
-  }
-
-  /** Undefined: not all sandboxes are known yet. */
-  outdatedSandboxes(uid: FunctionUid): number | undefined {
-    return countOutdated(this.#s, uid);
-  }
-
-  dataPlanesBehind(endpointSeq: number): string[] {
-    return dataPlanesBehind(this.#s, endpointSeq);
-  }
-
-  sealingKeyOf(worker: WorkerId): string | undefined {
-    return this.#s.cluster.workers.get(worker)?.view.sealingKey;
   }
 
   workerReport(from: WorkerId, report: WorkerReport, nowMs: number): void {
@@ -227,11 +142,6 @@ export class Leader {
       default:
         return unreachable(message, 'data-plane message');
     }
-  }
-
-  /** The data plane's latest incarnation under this term: messages of earlier ones are ignored. */
-  heardIncarnation(dataPlane: DataPlaneId): Incarnation {
-    return this.#s.cluster.dataPlanes.get(dataPlane)?.incarnation ?? NO_INCARNATION;
   }
 
   /** The leader's own connection: nothing is suspected while it is down, and suspicion starts again when it is back. */
@@ -323,25 +233,9 @@ export class Leader {
     return restart(s, record);
   }
 
-  /** How many revisions the next deployment must keep at least. */
-  revisionsInUse(uid: FunctionUid): number {
-    return revisionsInUse(this.#s, uid);
-  }
-
   /** Answered by the effect `routes-followed` with this number. */
   waitForRoutes(wait: number, uid: FunctionUid, specIndex: number, nowMs: number): void {
     waitForRoutes(this.#at(nowMs), wait, uid, specIndex);
-  }
-
-  /** @param change leaves out those that followed it before they fell silent */
-  silentDataPlanes(change?: Pick<FunctionRecord, 'uid' | 'specIndex'>): DataPlaneId[] {
-    return silentDataPlanes(this.#s, change && ((node) => follows(node, change.uid, change.specIndex)));
-  }
-
-  /** The live and silent data planes that do not follow the function's routes now. */
-  laggardsOf(record: FunctionRecord): DataPlaneId[] {
-    const late = this.#s.liveDataPlanes().filter((node) => !follows(node, record.uid, record.specIndex));
-    return [...late.map(({ id }) => id), ...this.silentDataPlanes(record)];
   }
 
   /**
@@ -360,30 +254,6 @@ export class Leader {
     return forget(this.#s, ids);
   }
 
-  heardProcesses(): HeardProcess[] {
-    return heardProcesses(this.#s);
-  }
-
-  workerOf(sandbox: SandboxId): WorkerId | undefined {
-    return this.#s.sandboxes.placed.get(sandbox)?.worker.id;
-  }
-
-  isWorkerAlive(worker: WorkerId): boolean {
-    const node = this.#s.cluster.workers.get(worker);
-    return node?.heard === true && node.state === 'alive';
-  }
-
-  /** As the worker reported last. Undefined: there is no such worker, or no current report, as of a dead one. */
-  cordonOf(worker: WorkerId): Cordon | undefined {
-    const view = this.#s.cluster.workers.get(worker)?.view;
-    return view?.isKnown === true ? { on: view.cordoned, drain: view.draining } : undefined;
-  }
-
-  /** Undefined: there is no such worker. */
-  drainOf(worker: WorkerId): DrainRow | undefined {
-    return drainOf(this.#s, worker);
-  }
-
   /** @param mayDefer no beacon or snapshot follows, so endpoints that no request waits for may stay pending (EE1) */
   takeEffects(nowMs: number, mayDefer = false): LeaderEffect[] {
     askQueuedInventories(this.#at(nowMs));
@@ -393,15 +263,6 @@ export class Leader {
   /** Call this for each beacon. */
   takeChecks(nowMs: number): ConnectionCheck[] {
     return takeChecks(this.#at(nowMs));
-  }
-
-  silentPeers(): ConnectionCheck[] {
-    return silentPeers(this.#s);
-  }
-
-  /** Neither the leader nor the other data planes get a response from it. */
-  isDataPlaneLost(dataPlane: DataPlaneId): boolean {
-    return isDataPlaneLost(this.#s, dataPlane);
   }
 
   get endpointSeq(): number {
@@ -421,10 +282,6 @@ export class Leader {
     return mayPullEndpoints(this.#at(nowMs), dataPlane, settingsVersion);
   }
 
-  get isReconciled(): boolean {
-    return this.#s.closed;
-  }
-
   /** After takeEffects. */
   digest(): TableDigest {
     return this.#s.writer.digest();
@@ -435,119 +292,8 @@ export class Leader {
     return this.#s.writer.snapshot();
   }
 
-  /** For metrics, without building the views. `ready`: confirmed by their workers in this term. */
-  counts(): { workers: number; dataPlanes: number; sandboxes: number; ready: number } {
-    const s = this.#s;
-    let workers = 0;
-    for (const { state } of s.cluster.workers.values()) if (state === 'alive') workers++;
-    let dataPlanes = 0;
-    for (const { live } of s.cluster.dataPlanes.values()) if (live) dataPlanes++;
-    return { workers, dataPlanes, sandboxes: s.sandboxes.placed.size, ready: s.writer.size };
-  }
-
   /** For tests. @throws AssertionError if an index or a rule is broken */
   checkInvariants(): void {
     checkInvariants(this.#s);
-  }
-
-  // ---- views ------------------------------------------------------------------------------------------------------
-
-  workers(): WorkerRow[] {
-    return workerRows(this.#s);
-  }
-
-  /** Of the workers that have reported and are not dead. Infinity: there is none. */
-  oldestWorkerVersion(): number {
-    const live = [...this.#s.cluster.workers.values()].filter(
-      ({ state, view }) => state !== 'dead' && view.isKnown,
-    );
-    return Math.min(...live.map(({ specVersion }) => specVersion));
-  }
-
-  sandboxes(): SandboxRow[] {
-    return sandboxRows(this.#s);
-  }
-
-  /** Undefined: it is not running, and has not ended lately. */
-  run(sandbox: SandboxId): RunRow | undefined {
-    const placed = this.#s.sandboxes.placed.get(sandbox);
-    return placed?.kind === 'task' ? runRow(placed) : this.#s.tasks.endedRuns.get(sandbox);
-  }
-
-  runs(name?: FunctionName): RunRow[] {
-    return runRows(this.#s, name);
-  }
-
-  /** @param name undefined: of all functions */
-  processes(name?: FunctionName): ProcessRow[] {
-    const s = this.#s;
-    const nodes = name === undefined ? [...s.tasks.byFunction.values()] : [s.tasks.byFunction.get(name)];
-    return nodes.flatMap((node) => processRows(s, node));
-  }
-
-  hostsOf(record: FunctionRecord): number {
-    return countHosts(this.#s, record);
-  }
-
-  avoidedBy(name: FunctionName): AvoidedRow[] {
-    return avoidedRows(this.#s, name);
-  }
-
-  /** For each host that several functions avoid, one row of each function. */
-  blamedHosts(): AvoidedRow[][] {
-    return [...blamedHosts(this.#s).values()];
-  }
-
-  unspread(isShown: (name: FunctionName) => boolean, most: number): UnspreadRow[] {
-    return unspreadRows(this.#s, isShown, most);
-  }
-
-  workerLink(worker: WorkerId): WorkerLink {
-    return workerLink(this.#s, worker);
-  }
-
-  dataPlanes(): DataPlaneRow[] {
-    return dataPlaneRows(this.#s);
-  }
-
-  /** Revisions that are missing here have no sandbox, and no request in this term. */
-  scales(): RevisionRow[] {
-    return revisionRows(this.#s);
-  }
-
-  /** Undefined: there is no such revision. */
-  scale(revision: RevisionId): ScaleView | undefined {
-    const node = this.#s.revisions.get(revision);
-    return node && scaleView(this.#s, node, scaleOf(this.#s, node));
-  }
-
-  /** Idle functions are missing. */
-  functionActivity(nowMs: number): ReadonlyMap<FunctionUid, FunctionActivity> {
-    return functionActivity(this.#s, nowMs);
-  }
-
-  functionTotals(record: FunctionRecord, nowMs: number): FunctionTotals {
-    return functionTotals(this.#s, record, nowMs);
-  }
-
-  revisionActivity(revision: RevisionId): RevisionActivity | undefined {
-    return revisionActivity(this.#s, revision);
-  }
-
-  canary(uid: FunctionUid): CanaryProgress | undefined {
-    return canaryProgress(this.#s, uid);
-  }
-
-  usage(): RevisionUsage[] {
-    return allUsage(this.#s);
-  }
-
-  /** The data plane that dispatches to a revision with a concurrency limit. */
-  ownerOf(revision: RevisionId): DataPlaneId | undefined {
-    return this.#s.writer.owner(revision)?.dataPlane;
-  }
-
-  reconstruction(): ReconstructionView {
-    return this.#s.progress.view(this.#s.nowMs);
   }
 }

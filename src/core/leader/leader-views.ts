@@ -1,0 +1,268 @@
+/** The queries of a leader. They make no decision and produce no effect; leader.ts adds the inputs. */
+import type {
+  DataPlaneId,
+  FunctionName,
+  FunctionUid,
+  RevisionId,
+  SandboxId,
+  WorkerId,
+} from '../../lib/ids.ts';
+import type { Cordon } from '../model/command.ts';
+import type { ConnectionCheck } from '../model/condition.ts';
+import { NO_INCARNATION, type Incarnation } from '../model/fence.ts';
+import type { FunctionRecord } from '../model/function.ts';
+import type { ReachedQuota } from '../model/quota.ts';
+import { quotaRow, reachedQuotas } from './capacity/quotas.ts';
+import { silentDataPlanes } from './cluster/data-planes.ts';
+import { drainOf } from './cluster/drains.ts';
+import { heardProcesses, type HeardProcess } from './cluster/known-processes.ts';
+import { isDataPlaneLost, silentPeers } from './cluster/suspicions.ts';
+import { canaryProgress, type CanaryProgress } from './rollouts/canaries.ts';
+import { follows, revisionsInUse } from './rollouts/rollout.ts';
+import { routeProgress, type RouteProgress } from './rollouts/settling.ts';
+import { countOutdated, dataPlanesBehind } from './sandboxes/outdated.ts';
+import { scaleOf } from './scaling/scale.ts';
+import type { LeaderState } from './state.ts';
+import { processRows } from './tasks/processes.ts';
+import { runRow, runRows } from './tasks/tasks.ts';
+import type {
+  AvoidedRow,
+  DataPlaneRow,
+  DrainRow,
+  ProcessRow,
+  QuotaRow,
+  ReconstructionView,
+  RevisionRow,
+  RunRow,
+  SandboxRow,
+  ScaleView,
+  UnspreadRow,
+  WorkerLink,
+  WorkerRow,
+} from './types.ts';
+import {
+  allUsage,
+  functionActivity,
+  functionTotals,
+  revisionActivity,
+  type FunctionActivity,
+  type FunctionTotals,
+  type RevisionActivity,
+  type RevisionUsage,
+} from './views/activity.ts';
+import { avoidedRows, blamedHosts } from './views/avoided.ts';
+import { scaleView } from './views/reason.ts';
+import {
+  countHosts,
+  dataPlaneRows,
+  revisionRows,
+  sandboxRows,
+  workerLink,
+  workerRows,
+} from './views/rows.ts';
+import { unspreadRows } from './views/unspread.ts';
+
+export class LeaderViews {
+  readonly #s: LeaderState;
+
+  constructor(s: LeaderState) {
+    this.#s = s;
+  }
+
+  routeProgress(record: FunctionRecord): RouteProgress {
+    return routeProgress(this.#s, record);
+  }
+
+  /** False: its routes are settled and followed, or its rollout rests until a `rollout-continued` effect. */
+  isRollingOut(uid: FunctionUid): boolean {
+    return this.#s.rollouts.open.has(uid);
+  }
+
+  quota(prefix: string): QuotaRow | undefined {
+    return quotaRow(this.#s, prefix);
+  }
+
+  reachedQuotas(): ReachedQuota[] {
+    return reachedQuotas(this.#s);
+  }
+
+  /** Undefined: not all sandboxes are known yet. */
+  outdatedSandboxes(uid: FunctionUid): number | undefined {
+    return countOutdated(this.#s, uid);
+  }
+
+  dataPlanesBehind(endpointSeq: number): string[] {
+    return dataPlanesBehind(this.#s, endpointSeq);
+  }
+
+  sealingKeyOf(worker: WorkerId): string | undefined {
+    return this.#s.cluster.workers.get(worker)?.view.sealingKey;
+  }
+
+  /** The data plane's latest incarnation under this term: messages of earlier ones are ignored. */
+  heardIncarnation(dataPlane: DataPlaneId): Incarnation {
+    return this.#s.cluster.dataPlanes.get(dataPlane)?.incarnation ?? NO_INCARNATION;
+  }
+
+  /** How many revisions the next deployment must keep at least. */
+  revisionsInUse(uid: FunctionUid): number {
+    return revisionsInUse(this.#s, uid);
+  }
+
+  /** @param change leaves out those that followed it before they fell silent */
+  silentDataPlanes(change?: Pick<FunctionRecord, 'uid' | 'specIndex'>): DataPlaneId[] {
+    return silentDataPlanes(this.#s, change && ((node) => follows(node, change.uid, change.specIndex)));
+  }
+
+  /** The live and silent data planes that do not follow the function's routes now. */
+  laggardsOf(record: FunctionRecord): DataPlaneId[] {
+    const late = this.#s.liveDataPlanes().filter((node) => !follows(node, record.uid, record.specIndex));
+    return [...late.map(({ id }) => id), ...this.silentDataPlanes(record)];
+  }
+
+  heardProcesses(): HeardProcess[] {
+    return heardProcesses(this.#s);
+  }
+
+  workerOf(sandbox: SandboxId): WorkerId | undefined {
+    return this.#s.sandboxes.placed.get(sandbox)?.worker.id;
+  }
+
+  isWorkerAlive(worker: WorkerId): boolean {
+    const node = this.#s.cluster.workers.get(worker);
+    return node?.heard === true && node.state === 'alive';
+  }
+
+  /** As the worker reported last. Undefined: there is no such worker, or no current report, as of a dead one. */
+  cordonOf(worker: WorkerId): Cordon | undefined {
+    const view = this.#s.cluster.workers.get(worker)?.view;
+    return view?.isKnown === true ? { on: view.cordoned, drain: view.draining } : undefined;
+  }
+
+  /** Undefined: there is no such worker. */
+  drainOf(worker: WorkerId): DrainRow | undefined {
+    return drainOf(this.#s, worker);
+  }
+
+  silentPeers(): ConnectionCheck[] {
+    return silentPeers(this.#s);
+  }
+
+  /** Neither the leader nor the other data planes get a response from it. */
+  isDataPlaneLost(dataPlane: DataPlaneId): boolean {
+    return isDataPlaneLost(this.#s, dataPlane);
+  }
+
+  get isReconciled(): boolean {
+    return this.#s.closed;
+  }
+
+  /** For metrics, without building the views. `ready`: confirmed by their workers in this term. */
+  counts(): { workers: number; dataPlanes: number; sandboxes: number; ready: number } {
+    const s = this.#s;
+    let workers = 0;
+    for (const { state } of s.cluster.workers.values()) if (state === 'alive') workers++;
+    let dataPlanes = 0;
+    for (const { live } of s.cluster.dataPlanes.values()) if (live) dataPlanes++;
+    return { workers, dataPlanes, sandboxes: s.sandboxes.placed.size, ready: s.writer.size };
+  }
+
+  workers(): WorkerRow[] {
+    return workerRows(this.#s);
+  }
+
+  /** Of the workers that have reported and are not dead. Infinity: there is none. */
+  oldestWorkerVersion(): number {
+    const live = [...this.#s.cluster.workers.values()].filter(
+      ({ state, view }) => state !== 'dead' && view.isKnown,
+    );
+    return Math.min(...live.map(({ specVersion }) => specVersion));
+  }
+
+  sandboxes(): SandboxRow[] {
+    return sandboxRows(this.#s);
+  }
+
+  /** Undefined: it is not running, and has not ended lately. */
+  run(sandbox: SandboxId): RunRow | undefined {
+    const placed = this.#s.sandboxes.placed.get(sandbox);
+    return placed?.kind === 'task' ? runRow(placed) : this.#s.tasks.endedRuns.get(sandbox);
+  }
+
+  runs(name?: FunctionName): RunRow[] {
+    return runRows(this.#s, name);
+  }
+
+  /** @param name undefined: of all functions */
+  processes(name?: FunctionName): ProcessRow[] {
+    const s = this.#s;
+    const nodes = name === undefined ? [...s.tasks.byFunction.values()] : [s.tasks.byFunction.get(name)];
+    return nodes.flatMap((node) => processRows(s, node));
+  }
+
+  hostsOf(record: FunctionRecord): number {
+    return countHosts(this.#s, record);
+  }
+
+  avoidedBy(name: FunctionName): AvoidedRow[] {
+    return avoidedRows(this.#s, name);
+  }
+
+  /** For each host that several functions avoid, one row of each function. */
+  blamedHosts(): AvoidedRow[][] {
+    return [...blamedHosts(this.#s).values()];
+  }
+
+  unspread(isShown: (name: FunctionName) => boolean, most: number): UnspreadRow[] {
+    return unspreadRows(this.#s, isShown, most);
+  }
+
+  workerLink(worker: WorkerId): WorkerLink {
+    return workerLink(this.#s, worker);
+  }
+
+  dataPlanes(): DataPlaneRow[] {
+    return dataPlaneRows(this.#s);
+  }
+
+  /** Revisions that are missing here have no sandbox, and no request in this term. */
+  scales(): RevisionRow[] {
+    return revisionRows(this.#s);
+  }
+
+  /** Undefined: there is no such revision. */
+  scale(revision: RevisionId): ScaleView | undefined {
+    const node = this.#s.revisions.get(revision);
+    return node && scaleView(this.#s, node, scaleOf(this.#s, node));
+  }
+
+  /** Idle functions are missing. */
+  functionActivity(nowMs: number): ReadonlyMap<FunctionUid, FunctionActivity> {
+    return functionActivity(this.#s, nowMs);
+  }
+
+  functionTotals(record: FunctionRecord, nowMs: number): FunctionTotals {
+    return functionTotals(this.#s, record, nowMs);
+  }
+
+  revisionActivity(revision: RevisionId): RevisionActivity | undefined {
+    return revisionActivity(this.#s, revision);
+  }
+
+  canary(uid: FunctionUid): CanaryProgress | undefined {
+    return canaryProgress(this.#s, uid);
+  }
+
+  usage(): RevisionUsage[] {
+    return allUsage(this.#s);
+  }
+
+  /** The data plane that dispatches to a revision with a concurrency limit. */
+  ownerOf(revision: RevisionId): DataPlaneId | undefined {
+    return this.#s.writer.owner(revision)?.dataPlane;
+  }
+
+  reconstruction(): ReconstructionView {
+    return this.#s.progress.view(this.#s.nowMs);
+  }
+}
