@@ -1,4 +1,4 @@
-/** The database shuts out one host, which keeps responding. At the end, it is down for all hosts. */
+/** Databases shut out one host each, which keeps responding. Meanwhile, another database is down for all hosts. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
@@ -6,13 +6,16 @@ import { systemClock } from '../../src/adapters/system/clock.ts';
 import { explain } from '../../src/lib/errors.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import { pick } from '../draw.ts';
-import { DATABASE_CLIENT, DATABASE_PORTS, shutOut, startDatabase } from '../hosts/database.ts';
-import type { Aim, HostPlay } from '../hosts/play.ts';
+import { DATABASE_CLIENT, shutOut, startDatabase, type Database } from '../hosts/database.ts';
+import type { HostPlay } from '../hosts/play.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
 
-const ROUNDS = 5;
+/** Each has two faults. */
+const ROUNDS = 3;
 const SECONDS = { usual: { fault: 120, outage: 300 }, short: { fault: 25, outage: 20 } };
 const WARM_UP_SECONDS = 6;
+/** Between the beginnings of faults, because all hosts start their sandboxes on the same processors. */
+const STAGGER_MS = 10_000;
 const MOST_FAILURES = 10;
 const MOST_STARTS = 5;
 const NAMED_MS = 60_000;
@@ -21,19 +24,17 @@ interface Client {
   readonly name: string;
   readonly min: number;
   readonly port: number;
+  /** It gets no requests, so the trial of its next revision is the first to meet the fault. */
   readonly isEager?: true;
 }
 
-const CLIENTS: readonly Client[] = Object.entries(DATABASE_PORTS).flatMap(([fault, port]) =>
-  [0, 1, 2].map((min) => ({ name: `${fault}-min-${min}`, min, port })),
-);
-/** They get no requests, so the trial of their next revision is the first to meet the fault. */
-const EAGER_CLIENTS: readonly Client[] = Object.entries(DATABASE_PORTS).map(([fault, port]) => ({
-  name: `${fault}-eager`,
-  min: 1,
-  port,
-  isEager: true,
-}));
+/** A database with functions of its own. */
+interface Group {
+  readonly database: Database;
+  /** Each function begins with a sandbox there. */
+  readonly victim: HostMachine;
+  readonly clients: readonly Client[];
+}
 
 type Figure = readonly [subject: string, value: number];
 
@@ -49,13 +50,20 @@ function atMost(figures: readonly Figure[], limit: number, unit: string): Verdic
 
 export async function refuseHosts(play: HostPlay): Promise<Record<string, Verdict>> {
   const { testbed, api } = play.stage;
-  await startDatabase();
   const file = join(testbed.directory, 'client.mjs');
   writeFileSync(file, DATABASE_CLIENT);
   await testbed.baton(['deploy', file, '--no-trial']);
   const { spec } = await api.call('getFunction', { name: 'client' });
-  const run = new DatabaseRun(play, { artifact: spec?.artifact, entry: spec?.entry });
-  await play.repeat(ROUNDS, ['leader', 'follower'], (aim) => run.shutOutOne(aim));
+  const run = new DatabaseRun(play, {
+    artifact: spec?.artifact,
+    entry: spec?.entry,
+    defaults: spec?.defaults,
+  });
+  const group = await run.arrange(await play.stage.untilWhole());
+  const [outage] = await Promise.all([
+    run.shutOutAll(group),
+    play.stage.pause(STAGGER_MS).then(() => play.repeat(ROUNDS, ['leader'], () => run.round())),
+  ]);
   const failuresIf = (fault: string): Verdict =>
     atMost(
       run.failures.filter(([name]) => name.startsWith(fault)),
@@ -67,7 +75,7 @@ export async function refuseHosts(play: HostPlay): Promise<Record<string, Verdic
     dropped: failuresIf('dropped'),
     named: atMost(run.namedMs, NAMED_MS, 'ms until status named the host'),
     deployed: verdict(run.failedDeployments, 'each deployment during a fault succeeded'),
-    ...(await run.shutOutAll()),
+    ...outage,
   };
 }
 
@@ -78,6 +86,7 @@ class DatabaseRun {
   readonly #play: HostPlay;
   readonly #code: object;
   readonly #seconds: (typeof SECONDS)['usual'];
+  #groups = 0;
   #revisions = 0;
 
   constructor(play: HostPlay, code: object) {
@@ -86,23 +95,33 @@ class DatabaseRun {
     this.#seconds = play.options.isShort === true ? SECONDS.short : SECONDS.usual;
   }
 
-  async shutOutOne(aim: Aim): Promise<void> {
+  /** One fault of the leader's host, and one of a follower's. */
+  async round(): Promise<void> {
     const { stage, random } = this.#play;
-    const { chronicle, testbed, api } = stage;
     const leader = await stage.untilWhole();
-    const victim = aim === 'leader' ? leader : pick(random, testbed.othersThan(leader));
-    const clients = [...EAGER_CLIENTS, ...CLIENTS];
-    await this.#arrange(clients, victim);
-    const over = chronicle.fault('host-database', `${victim.name} (${aim})`);
-    const repair = await shutOut([victim]);
-    const fromMs = chronicle.now();
-    const failures = this.#call(this.#seconds.fault);
+    const first = await this.arrange(leader);
+    const second = await this.arrange(pick(random, stage.testbed.othersThan(leader)));
+    await Promise.all([
+      this.#shutOutOne(first, 'leader'),
+      stage.pause(STAGGER_MS).then(() => this.#shutOutOne(second, 'follower')),
+    ]);
+  }
+
+  async #shutOutOne(group: Group, role: string): Promise<void> {
+    const { chronicle, api } = this.#play.stage;
+    const { database, victim, clients } = group;
     const isNamed = async (): Promise<boolean> => {
       const { problems } = await api.call('getStatus', { brief: true });
       return problems.some(
         ({ kind, message }) => kind === 'avoided' && message.includes(`(${victim.worker})`),
       );
     };
+    await this.#warmUp(group);
+    if (await isNamed()) throw new Error(`status named ${victim.name} before its fault`);
+    const over = chronicle.fault('host-database', `${victim.name} (${role})`);
+    const repair = await shutOut(database, [victim]);
+    const fromMs = chronicle.now();
+    const failures = this.#call(clients, this.#seconds.fault);
     const wasNamed = await holdsWithin(systemClock, isNamed, { everyMs: 500, timeoutMs: NAMED_MS });
     this.namedMs.push([victim.name, wasNamed ? Math.round(chronicle.now() - fromMs) : Infinity]);
     for (const client of clients)
@@ -112,24 +131,31 @@ class DatabaseRun {
     await Promise.all(clients.map(({ name }) => api.deleteFunction(name)));
   }
 
-  async shutOutAll(): Promise<Record<string, Verdict>> {
+  async shutOutAll(group: Group): Promise<Record<string, Verdict>> {
     const { stage } = this.#play;
-    stage.progress(`the database is down for all hosts for ${this.#seconds.outage} s`);
-    await this.#arrange(CLIENTS, await stage.untilWhole());
-    const query = { after: 0, afterTerm: 0, kinds: ['placed', 'host-avoided'], function: '' };
-    const last = (await stage.api.call('listEvents', query)).rows.at(-1);
+    const { outage } = this.#seconds;
+    const clients = group.clients.filter(({ isEager }) => !isEager);
+    await this.#warmUp(group);
+    stage.progress(`a database is down for all hosts for ${outage} s`);
+    const query = { kinds: ['placed', 'host-avoided'], function: '' };
+    let page = await stage.api.call('listEvents', { ...query, after: 0, afterTerm: 0 });
     const over = stage.chronicle.fault('database-down', 'all hosts');
-    const repair = await shutOut(stage.testbed.hosts);
-    const during = this.#call(this.#seconds.outage);
-    await stage.pause(this.#seconds.outage * 1_000);
-    over(await repair());
-    const [after] = await Promise.all([this.#call(2 * WARM_UP_SECONDS), during]);
-    const { rows } = await stage.api.call('listEvents', {
-      ...query,
-      after: last?.seq ?? 0,
-      afterTerm: last?.term ?? 0,
-    });
-    const starts = CLIENTS.map(({ name }): Figure => [
+    const repair = await shutOut(group.database, stage.testbed.hosts);
+    const callAfterRepair = async (): Promise<Figure[]> => {
+      await stage.pause(outage * 1_000);
+      over(await repair());
+      return this.#call(clients, 2 * WARM_UP_SECONDS);
+    };
+    const calls = Promise.all([callAfterRepair(), this.#call(clients, outage)]);
+    const rows: (typeof page.rows)[number][] = [];
+    let after: Figure[] | undefined;
+    // The leader keeps only its latest events.
+    while (after === undefined) {
+      [after] = await Promise.race([calls, stage.pause(5_000).then(() => [])]);
+      page = await stage.api.call('listEvents', { ...query, after: page.seq, afterTerm: page.term });
+      rows.push(...page.rows.filter((row) => clients.some(({ name }) => name === row.function)));
+    }
+    const starts = clients.map(({ name }): Figure => [
       name,
       rows.filter((row) => row.kind === 'placed' && row.function === name).length,
     ]);
@@ -143,20 +169,41 @@ class DatabaseRun {
     };
   }
 
-  /** Gives each function a working sandbox on the victim. */
-  async #arrange(clients: readonly Client[], victim: HostMachine): Promise<void> {
+  async arrange(victim: HostMachine): Promise<Group> {
     const { stage, functions, random } = this.#play;
-    await functions.confineTo([victim]);
-    for (const client of clients) if (client.min < 2) await this.#deploy(client);
-    await functions.confineTo([victim, pick(random, stage.testbed.othersThan(victim))]);
-    for (const client of clients) if (client.min === 2) await this.#deploy(client);
-    const failed = (await this.#call(WARM_UP_SECONDS)).find(([, count]) => count > 0);
-    if (failed !== undefined) throw new Error(`${failed[0]} failed before the fault`);
-    const { rows } = await stage.api.call('listSandboxes', {});
-    for (const { name } of clients)
-      if (!rows.some((row) => row.function === name && row.worker === victim.worker))
-        throw new Error(`${name} has no sandbox on ${victim.name}`);
+    const database = await startDatabase();
+    const number = ++this.#groups;
+    const clients = Object.entries(database).flatMap(([fault, port]): Client[] => [
+      { name: `${fault}${number}-eager`, min: 1, port, isEager: true },
+      ...[0, 1, 2].map((min) => ({ name: `${fault}${number}-min-${min}`, min, port })),
+    ]);
+    const placeOn = async (hosts: readonly HostMachine[], some: readonly Client[]): Promise<void> => {
+      await functions.confineTo(hosts);
+      await Promise.all(some.map((client) => this.#deploy(client)));
+      await this.#call(some, 1);
+      for (const host of hosts)
+        await stage.until(`the functions run on ${host.name}`, () => this.#runOn(host, some));
+    };
+    const other = pick(random, stage.testbed.othersThan(victim));
+    const pairs = clients.filter(({ min }) => min === 2);
+    const singles = clients.filter(({ min }) => min < 2);
+    await placeOn([victim, other], pairs);
+    await placeOn([victim], singles);
     await functions.confineTo(stage.testbed.hosts);
+    return { database, victim, clients };
+  }
+
+  async #runOn({ worker }: HostMachine, clients: readonly Client[]): Promise<boolean> {
+    const { rows } = await this.#play.stage.api.call('listSandboxes', {});
+    const ready = rows.filter((row) => row.worker === worker && row.state === 'ready');
+    return clients.every(({ name }) => ready.some((row) => row.function === name));
+  }
+
+  async #warmUp({ clients, victim }: Group): Promise<void> {
+    const failed = (await this.#call(clients, WARM_UP_SECONDS)).find(([, count]) => count > 0);
+    if (failed !== undefined) throw new Error(`${failed[0]} failed before the fault`);
+    if (!(await this.#runOn(victim, clients)))
+      throw new Error(`a function left ${victim.name} before the fault`);
   }
 
   #deploy({ name, min, port, isEager }: Client): Promise<unknown> {
@@ -170,7 +217,7 @@ class DatabaseRun {
   }
 
   /** One request a second for each function, each through any host. @returns the failures of each */
-  #call(seconds: number): Promise<Figure[]> {
+  #call(clients: readonly Client[], seconds: number): Promise<Figure[]> {
     const { stage, random } = this.#play;
     const { chronicle, testbed } = stage;
     const fails = async (name: string, second: number): Promise<boolean> => {
@@ -180,8 +227,9 @@ class DatabaseRun {
       chronicle.ended(chronicle.now(), failure === '', chronicle.now() - sentMs);
       return failure !== '';
     };
+    const called = clients.filter(({ isEager }) => !isEager);
     return Promise.all(
-      CLIENTS.map(async ({ name }): Promise<Figure> => {
+      called.map(async ({ name }): Promise<Figure> => {
         const results = await Promise.all(
           Array.from({ length: seconds }, (_, second) => fails(name, second)),
         );

@@ -126,7 +126,7 @@ const OUTAGES: readonly Outage[] = [
 
 export const hostScenarios: readonly HostScenario[] = [
   ...OUTAGES.map(repeated),
-  onHosts('host-database', 'the database refuses or ignores one host, and then all', refuseHosts),
+  onHosts('host-database', 'a database refuses or ignores one host, or all', refuseHosts),
   onHosts('host-hang', 'a process of each role hangs', hangProcesses),
   onHosts('host-full', 'the disk of a host is full', fillDisks),
   onHosts('host-power', 'one host or all lose power around a deployment', losePower),
