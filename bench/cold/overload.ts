@@ -43,6 +43,6 @@ export async function measureOverload(
     ok: holds(rows),
     rows,
     figures: { overload: { highest, rate, served, ratio } },
-    text: `  served in overload: ${served} a second, ${ratio} of the highest rate (goal: ≥ 0.85)\n`,
+    text: `  served in overload: ${served} a second, ${ratio} of the highest rate\n`,
   };
 }
