@@ -39,7 +39,7 @@ export async function bringInNpm(
   try {
     if (found === undefined)
       await withProgress(at.progress, 'downloading npm', () => downloadNpm(at, join(release, PLACE)));
-    else copyTree(found, join(release, PLACE), [], copyFile);
+    else copyTree(found, join(release, PLACE), () => false, copyFile);
     for (const name of PROGRAMS) setLink(join(bin, name), `../${PLACE}/bin/${name}-cli.js`);
     await run(at.machine, [join(bin, 'npm'), '--version'], { env: { PATH: bin } });
   } catch (error) {

@@ -10,7 +10,7 @@ import {
   realpathSync,
   statSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { readJson } from './files.ts';
 
 type Ranges = Readonly<Record<string, string>>;
@@ -29,13 +29,17 @@ export interface Manifest {
 export const manifestOf = (directory: string): Manifest =>
   (readJson(join(directory, 'package.json')) as Manifest | undefined) ?? {};
 
-/** The files that `npm pack` would include. */
+/** The files that `npm pack` would include. An exclusion in `files` is one path, or one name at any depth. */
 export function copyOwnFiles(source: string, target: string): void {
   const { files = [] } = manifestOf(source);
-  const excluded = files.filter((name) => name.startsWith('!')).map((name) => join(source, name.slice(1)));
+  const excluded = new Set(
+    files.filter((name) => name.startsWith('!')).map((name) => join(source, name.slice(1))),
+  );
+  const isExcluded = (path: string): boolean => excluded.has(path) || files.includes(`!**/${basename(path)}`);
   mkdirSync(target, { recursive: true });
   for (const name of ['package.json', 'README.md', 'LICENSE', ...files])
-    if (existsSync(join(source, name))) copyTree(join(source, name), join(target, name), excluded, copyFile);
+    if (existsSync(join(source, name)))
+      copyTree(join(source, name), join(target, name), isExcluded, copyFile);
 }
 
 /** The directory of each dependency, by its path in the copy. */
@@ -89,15 +93,20 @@ export function planDependencies(source: string, resolve: Resolver): DependencyP
 
 export function copyDependencies(plan: DependencyPlan, target: string): void {
   for (const [place, directory] of plan)
-    copyTree(directory, join(target, place), [join(directory, 'node_modules')], linkOrCopy);
+    copyTree(directory, join(target, place), (path) => path === join(directory, 'node_modules'), linkOrCopy);
 }
 
-export function copyTree(from: string, to: string, excluded: readonly string[], copy: typeof copyFile): void {
+export function copyTree(
+  from: string,
+  to: string,
+  isExcluded: (path: string) => boolean,
+  copy: typeof copyFile,
+): void {
   const stat = statSync(from, { throwIfNoEntry: false });
-  if (stat === undefined || excluded.includes(from)) return;
+  if (stat === undefined || isExcluded(from)) return;
   if (!stat.isDirectory()) return copy(from, to);
   mkdirSync(to, { recursive: true });
-  for (const name of readdirSync(from)) copyTree(join(from, name), join(to, name), excluded, copy);
+  for (const name of readdirSync(from)) copyTree(join(from, name), join(to, name), isExcluded, copy);
 }
 
 const publicMode = (mode: number): number => ((mode & 0o100) === 0 ? 0o644 : 0o755);

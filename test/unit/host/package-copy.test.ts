@@ -12,6 +12,7 @@ import {
   type Manifest,
 } from '../../../cluster/host/package-copy.ts';
 import { bringInBinaries } from '../../../cluster/host/stage.ts';
+import { packageRoot } from '../../../cluster/package-root.ts';
 import { root, useRoot } from '../provision/machine.ts';
 import { ok, put, surroundings } from './fixtures.ts';
 
@@ -49,6 +50,17 @@ it('a copy loads the same versions as a package whose dependencies are hoisted, 
     (top) => statSync(join(top, 'node_modules/a/index.js')).mode & 0o777,
   );
   expect(modes).toEqual([0o644, 0o600]);
+});
+
+it('a copy of a checkout omits the local clusters and installed packages in its examples', () => {
+  const source = installed('baton', 'baton', { files: manifestOf(packageRoot()).files ?? [] });
+  for (const path of ['app.py', '.baton/secrets.key', '.venv/pyvenv.cfg', 'node_modules/a/index.js'])
+    put(join(source, 'examples/python', path), '');
+  const copy = join(root, 'copy');
+
+  copyOwnFiles(source, copy);
+
+  expect(readdirSync(join(copy, 'examples/python'))).toEqual(['app.py']);
 });
 
 it('a missing dependency is named', () => {
