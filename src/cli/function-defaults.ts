@@ -32,7 +32,7 @@ export function releaseOf({ defaults, packaging }: StoredKeys): string {
  * @param asked by a flag or a project file
  * @param inForce undefined: the function is new
  * @param isStorable false while a replica could not store the key
- * @param latest for a new function. A leader refuses a release after its own
+ * @param latest for a new function, and for `latest`. A leader refuses a release after its own
  * @throws BatonError `invalid-argument` for an unknown release
  */
 export function chooseDefaults(
@@ -44,7 +44,10 @@ export function chooseDefaults(
   const before = inForce && releaseOf(inForce);
   const isAssumed = inForce?.defaults === undefined;
   if (asked !== undefined) {
-    const release = releaseNamed(typeof asked === 'string' ? asked : JSON.stringify(asked));
+    const text = typeof asked === 'string' ? asked : JSON.stringify(asked);
+    // `latest` undoes no adoption when a replica returns to an older release.
+    const isLimited = text === 'latest' && isStorable && before !== LATEST_DEFAULTS;
+    const release = isLimited ? latest : releaseNamed(text);
     // A function of 0.4 looks like one of 0.5 once that release has deployed it, but still lacks its defaults.
     if (isAssumed && before === LAST_UNSTORED && release !== before)
       return { release, before: '0.4', assumed: before, storing: 'always' };

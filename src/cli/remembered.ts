@@ -59,8 +59,8 @@ export async function recall(context: Context, given: Described, options: Recall
   const { document, path, base } = given;
   if (path === undefined && document['image'] === undefined) return given;
   const isFile = path !== undefined && !locate(path).stat.isDirectory();
-  const found = await lookUp(context, given, options);
   const asked = options.changes?.find(({ key }) => key === 'defaults')?.value ?? document['defaults'];
+  const found = await lookUp(context, given, options, asked === 'latest');
   const defaults = chooseDefaults(asked, found.spec, found.storesDefaults !== false, found.latestDefaults);
   for (const line of changedDefaultsLines(String(document.name), defaults)) context.progress(line);
   const described = { ...given, defaults };
@@ -138,12 +138,13 @@ async function lookUp(
   context: Context,
   described: Described,
   { replica, isPlan = false }: RecallOptions,
+  asksForLatest: boolean,
 ): Promise<Found> {
   try {
     return await context.withClient(async (client) => {
       const spec = (await currentFunction(client, String(described.document.name)))?.spec;
       // The leader accepts a key that the function has already.
-      if (isPlan || spec?.defaults !== undefined) return { spec };
+      if (isPlan || (spec?.defaults !== undefined && !asksForLatest)) return { spec };
       const status = await client.call('getStatus', { brief: true, quick: true });
       return {
         spec,

@@ -38,9 +38,10 @@ it('a new function has those of 0.5 while a replica is older', () => {
 it.each([
   [['0.7.0', '0.6.0+g79d11f1'], '0.6'],
   [['9.9.0', ''], LATEST_DEFAULTS],
-])('with replicas of %j, a new function stores %s', (versions, defaults) => {
+])('with replicas of %j, a new function and `latest` store %s', (versions, defaults) => {
   const latest = commonRelease({ replicas: versions.map((version) => ({ version })) } as never);
   expect(defaultsKey(chooseDefaults(undefined, undefined, true, latest), undefined)).toEqual({ defaults });
+  expect(defaultsKey(chooseDefaults('latest', {}, true, latest), undefined)).toEqual({ defaults });
 });
 
 it('an adoption lists each newer default, and an unknown release is refused', () => {
