@@ -12,6 +12,7 @@
  *   SR6  a function with a setting of a later release is kept, but no name, route or revision leads to it.
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
+import { IssuerUsers } from '../access/issuer-users.ts';
 import { KeyIndex } from '../access/key-index.ts';
 import { revisionAt, revisionOf, splitAddress } from '../model/address.ts';
 import type { SpecBatch, SpecSnapshot } from '../model/broadcast.ts';
@@ -57,6 +58,7 @@ export class SpecReplica {
   keys: KeyIndex = new KeyIndex();
   /** From the latest beacon that had one, or from the table file. */
   voucherKey: string | undefined = undefined;
+  readonly issuerUsers: IssuerUsers = new IssuerUsers();
   readonly #byUid = new Map<FunctionUid, RoutedFunction>();
   /** The same as a list, until a function changes. The table file is saved far more often, for its endpoints. */
   #saved: readonly RoutedFunction[] | undefined;
@@ -265,6 +267,8 @@ export class SpecReplica {
     for (const { id } of before?.revisions ?? []) this.#byRevision.delete(id);
     for (const { id } of fn.revisions) this.#byRevision.set(id, fn.uid);
     this.#byUid.set(fn.uid, fn);
+    if (before !== undefined) this.issuerUsers.remove(before);
+    this.issuerUsers.add(fn);
     this.#saved = undefined;
     this.#digest =
       (this.#digest + routingDigest(fn) - (before === undefined ? 0 : routingDigest(before))) >>> 0;
@@ -287,6 +291,7 @@ export class SpecReplica {
     if (before === undefined) return;
     for (const { id } of before.revisions) this.#byRevision.delete(id);
     this.#byUid.delete(uid);
+    this.issuerUsers.remove(before);
     this.#saved = undefined;
     this.#digest = (this.#digest - routingDigest(before)) >>> 0;
     if (this.#byName.get(before.name) === before) this.#byName.delete(before.name);

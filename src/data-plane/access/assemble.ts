@@ -44,5 +44,5 @@ export function assembleAccess(
   });
   const vouchers = new Vouchers(clock, logger, peers);
   const gate = new Gate({ specs, vouchers, jwt: new JwtCheck(clock, jwt, keySets), rateLimits, metrics });
-  return { gate, keySets, rateLimits, faults: () => keySets.faults(specs.functions()) };
+  return { gate, keySets, rateLimits, faults: () => keySets.faults(specs.issuerUsers) };
 }

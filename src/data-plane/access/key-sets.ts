@@ -4,10 +4,10 @@
  *   KS1  callers cannot make a data plane fetch a key set more often than `FETCHES` allows;
  *   KS2  a failed fetch leaves the last key set in use, also after a restart.
  */
+import { keySetUrl, type IssuerUsers } from '../../core/access/issuer-users.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
 import type { JwtRule } from '../../core/model/access.ts';
 import type { Fault } from '../../core/model/condition.ts';
-import type { RoutedFunction } from '../../core/model/function.ts';
 import { explain, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { JwtPort, KeySet } from '../../ports/jwt.ts';
@@ -37,8 +37,6 @@ export interface Source {
   failure: string | undefined;
 }
 
-const urlOf = ({ jwksUrl, issuer }: JwtRule): string => jwksUrl ?? issuer;
-
 export class KeySets {
   readonly #options: KeySetsOptions;
   readonly #sources = new RecentMap<string, Source>(limits.keySets);
@@ -65,24 +63,24 @@ export class KeySets {
 
   /** Refreshes an old key set in the background. */
   of(rule: JwtRule): Source {
-    const source = this.#at(urlOf(rule));
+    const source = this.#at(keySetUrl(rule));
     if (this.#options.clock.now() >= source.refreshAtMs) void this.refresh(source, rule);
     return source;
   }
 
-  /** The issuers of these functions whose last fetch failed. They are fetched again, so that a fault ends without a new request. */
-  faults(functions: Iterable<RoutedFunction>): Fault[] {
-    if (this.#failures.size === 0) return [];
-    const faults = new Map<string, Fault>();
-    for (const { name, settings } of functions) {
-      const rule = settings?.jwt;
-      const detail = rule && this.#failures.get(urlOf(rule));
-      if (rule === undefined || detail === undefined || faults.has(urlOf(rule))) continue;
-      faults.set(urlOf(rule), { kind: 'issuer', subject: name, place: rule.issuer, detail });
-      this.of(rule);
+  /** The issuers in use whose last fetch failed. They are fetched again, so that a fault ends without a new request. */
+  faults(users: IssuerUsers): Fault[] {
+    const faults: Fault[] = [];
+    for (const [url, detail] of this.#failures) {
+      const fn = users.first(url);
+      const rule = fn?.settings?.jwt;
+      if (fn === undefined || rule === undefined) this.#failures.delete(url);
+      else {
+        faults.push({ kind: 'issuer', subject: fn.name, place: rule.issuer, detail });
+        this.of(rule);
+      }
     }
-    for (const url of this.#failures.keys()) if (!faults.has(url)) this.#failures.delete(url);
-    return [...faults.values()];
+    return faults;
   }
 
   /** Resolves at once if KS1 forbids a fetch. Never rejects. */
@@ -102,7 +100,7 @@ export class KeySets {
       const keySet = await jwt.fetchKeySet(rule);
       source.refreshAtMs = clock.now() + limits.keySetAgeMs;
       source.failure = undefined;
-      this.#failures.delete(urlOf(rule));
+      this.#failures.delete(keySetUrl(rule));
       onFetch('ok');
       if (keySet.json === source.keySet?.json) return;
       source.keySet = keySet;
@@ -110,7 +108,7 @@ export class KeySets {
     } catch (error) {
       source.refreshAtMs = clock.now() + limits.keySetPauseMs;
       source.failure = isBatonError(error) ? error.message : 'its response broke off or is invalid';
-      this.#failures.set(urlOf(rule), source.failure);
+      this.#failures.set(keySetUrl(rule), source.failure);
       onFetch('failed');
       logger.warn({ issuer: rule.issuer, error: explain(error) }, 'cannot fetch the key set of a JWT issuer');
     }

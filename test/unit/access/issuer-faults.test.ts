@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { joseJwt } from '../../../src/adapters/jwt/jose-jwt.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { IssuerUsers } from '../../../src/core/access/issuer-users.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import { KeySets } from '../../../src/data-plane/access/key-sets.ts';
 import { Issuer } from '../../fixtures/issuer.ts';
@@ -15,8 +16,13 @@ it('lasts until no function uses the issuer', async () => {
   const keySets = new KeySets({ clock: systemClock, logger: quiet, jwt: joseJwt, file: undefined, onFetch });
   await keySets.of(rule).fetching;
   const shop = { name: 'shop', settings: { jwt: rule } } as RoutedFunction;
-  expect(keySets.faults([shop, shop])).toMatchObject([
-    { kind: 'issuer', subject: 'shop', place: rule.issuer },
-  ]);
-  expect(keySets.faults([])).toEqual([]);
+  const blog = { ...shop, name: 'blog' } as RoutedFunction;
+  const users = new IssuerUsers();
+  users.add(shop);
+  users.add(blog);
+  expect(keySets.faults(users)).toMatchObject([{ kind: 'issuer', subject: 'shop', place: rule.issuer }]);
+  users.remove(shop);
+  expect(keySets.faults(users)).toMatchObject([{ subject: 'blog' }]);
+  users.remove(blog);
+  expect(keySets.faults(users)).toEqual([]);
 });

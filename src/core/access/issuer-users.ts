@@ -1,0 +1,28 @@
+/** The functions that use each JWT key set. */
+import type { JwtRule } from '../model/access.ts';
+import type { RoutedFunction } from '../model/function.ts';
+
+export const keySetUrl = ({ jwksUrl, issuer }: JwtRule): string => jwksUrl ?? issuer;
+
+export class IssuerUsers {
+  readonly #byUrl = new Map<string, Set<RoutedFunction>>();
+
+  add(fn: RoutedFunction): void {
+    if (fn.settings?.jwt === undefined) return;
+    const url = keySetUrl(fn.settings.jwt);
+    this.#byUrl.set(url, (this.#byUrl.get(url) ?? new Set()).add(fn));
+  }
+
+  remove(fn: RoutedFunction): void {
+    if (fn.settings?.jwt === undefined) return;
+    const url = keySetUrl(fn.settings.jwt);
+    const users = this.#byUrl.get(url);
+    users?.delete(fn);
+    if (users?.size === 0) this.#byUrl.delete(url);
+  }
+
+  first(url: string): RoutedFunction | undefined {
+    const [fn] = this.#byUrl.get(url) ?? [];
+    return fn;
+  }
+}
