@@ -1,5 +1,6 @@
 /** Replicas, data planes and workers get their Node flags however they are started. */
-import { spawnSync } from 'node:child_process';
+import { fork, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { missingFlags, roleFlags } from '../../src/os/role-flags.ts';
@@ -29,6 +30,19 @@ it.each(['control-plane', 'data-plane', 'worker'] as const)(
   'baton %s adds its flags, under the same pid',
   (role) => {
     expect(flagsOf([role])).toEqual(roleFlags(role));
+  },
+);
+
+it.each(['json', 'advanced'] as const)(
+  'keeps an IPC channel of the kind %s to its parent',
+  async (serialization) => {
+    const report = `--import=data:text/javascript,process.on('exit', () => process.send(process.execArgv))`;
+    const child = fork(batonProgram(), ['worker', '--config', 'missing.yaml'], {
+      execArgv: [report],
+      serialization,
+      stdio: 'ignore',
+    });
+    expect(await once(child, 'message')).toContainEqual([...roleFlags('worker'), report]);
   },
 );
 
