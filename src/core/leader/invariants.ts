@@ -214,8 +214,11 @@ function oversleeps(s: LeaderState, node: RevisionNode): boolean {
   const { active, deciding, arrived } = s.scaling;
   if (!s.closed || deciding.has(id) || arrived.has(id)) return false;
   const scale = scaleOf(s, node);
-  // The end of a rollout wakes the revisions that it has replaced.
-  if (!active.has(id)) return load > 0 || (scale.ready > min && !s.rollouts.open.has(node.record.uid));
+  if (!active.has(id)) {
+    // The end of a rollout wakes the revisions that it has replaced.
+    const hasSurplus = scale.ready > min && !s.rollouts.open.has(node.record.uid);
+    return hasSurplus || scale.ready < min || load + leavingOf(s, node).length > 0;
+  }
   if ((active.wakeMs(id) ?? 0) <= s.nowMs + IDLE_STEP_MS) return false;
   return (
     load + rolloutFloor + scale.starting + leavingOf(s, node).length > 0 ||

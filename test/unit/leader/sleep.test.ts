@@ -1,6 +1,7 @@
 /** An idle revision is decided only at its deadlines, and after events (scaling/sleep.ts). */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RevisionScaler } from '../../../src/core/autoscaler/revision-scaler.ts';
+import { DueRevisions } from '../../../src/core/leader/scaling/due-revisions.ts';
 import { Stage } from './stage.ts';
 
 const WINDOW_MS = 60_000;
@@ -92,4 +93,23 @@ it('the invariants find a revision that sleeps past its deadline', () => {
   const sleep = vi.spyOn(RevisionScaler.prototype, 'sleep').mockReturnValue(10 * WINDOW_MS);
   onTestFinished(() => sleep.mockRestore());
   expect(() => inherited(0).stage.run(2 * WINDOW_MS)).toThrow('sleeps past a due decision');
+});
+
+it.each<[string, (stage: Stage) => void]>([
+  ['a drain', (stage) => stage.drain('w1')],
+  [
+    'the loss of its sandboxes',
+    (stage) => {
+      for (const { core } of stage.workers.values())
+        for (const { id } of stage.leader.sandboxes()) core.onGone(id, 'exit 1', '');
+    },
+  ],
+])('the invariants find a settled revision that stays asleep after %s', (_event, cause) => {
+  const { stage } = inherited(2);
+  stage.run(2 * WINDOW_MS);
+  const wake = vi.spyOn(DueRevisions.prototype, 'sleepUntil').mockReturnValue();
+  onTestFinished(() => wake.mockRestore());
+  for (const worker of stage.workers.values()) worker.starts = 'never';
+  cause(stage);
+  expect(() => stage.run(1_000)).toThrow('sleeps past a due decision');
 });
