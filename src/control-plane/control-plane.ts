@@ -12,7 +12,7 @@ import { CAPABILITIES } from '../core/model/capabilities.ts';
 import { limits } from '../lib/limits.ts';
 import type { DrainRow } from '../core/leader/types.ts';
 import type { RequestId } from '../core/model/metadata.ts';
-import { reaches, ROOT, type ApiToken } from '../core/model/token.ts';
+import { ROOT, type ApiToken } from '../core/model/token.ts';
 import type { EventKind } from '../core/leader/event-kinds.ts';
 import type { HistoryQuery } from '../core/metrics/function-history.ts';
 import { votersOf } from '../core/raft/membership.ts';
@@ -126,7 +126,7 @@ export class ControlPlane implements ControlPlaneBackend {
       },
       { clock: ports.clock, store: ports.artifacts, peers: ports.peers, logger: ports.logger },
       {
-        named: () => replica.driver().state.artifacts(),
+        named: () => replica.driver().state.tables.functions.artifacts(),
         isNamed: (digest) => replica.driver().state.names(digest),
         specIndex: () => replica.driver().state.specIndex,
         mayRemoveEarly: () => {
@@ -305,9 +305,9 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#replica.leadership?.service(LeaderCalls).index?.scheduler.queues ?? new Map();
   }
 
-  functionSeries(prefix: string): string {
-    const usage = this.#replica.leadership?.leader.usage();
-    return usage === undefined ? '' : functionSeries(usage.filter(({ name }) => reaches({ prefix }, name)));
+  async functionSeries(prefix: string): Promise<string> {
+    const term = this.#replica.leadership;
+    return term === undefined ? '' : functionSeries(term.ports.clock, term.leader.usage(), prefix);
   }
 
   events(query: EventQuery): EventPage {

@@ -19,7 +19,8 @@ export interface ArtifactStore {
   bytesOf(digest: Digest): number;
   /** @throws BatonError `not-found` or `damaged` */
   read(digest: Digest): AsyncIterable<Uint8Array>;
-  list(): readonly StoredArtifact[];
+  /** Reads as it is iterated. An artifact that is stored meanwhile may be missing. */
+  list(): Iterable<StoredArtifact>;
   /** `has` is false as soon as this is called. */
   remove(digest: Digest): Promise<void>;
   /** Of its file system. Undefined: unknown. */

@@ -63,8 +63,8 @@ it('counts each request once, ranks failing functions first, and forgets idle on
     const asleep = 'baton_function_requests_total{function="asleep",revision="1",status="5xx"} 0';
     expect(text.split('\n').filter((line) => line.includes('asleep'))).toEqual([asleep, asleep]);
     const leader = cluster.world.leader()?.controlPlane;
-    expect(leader?.functionSeries('')).toContain('{function="busy",revision="1",state="ready"} 1');
-    expect(leader?.functionSeries('sh')).not.toContain('busy');
+    expect(await leader?.functionSeries('')).toContain('{function="busy",revision="1",state="ready"} 1');
+    expect(await leader?.functionSeries('sh')).not.toContain('busy');
 
     // These data planes have no admin listener, so callers read their metrics.
     await cluster.deploy('busy', { initial: 0, access: 'internal' });

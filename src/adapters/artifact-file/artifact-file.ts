@@ -6,7 +6,16 @@
  *   AF2  what is read is verified again: a file that rotted is reported, never served whole.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { createReadStream, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import {
+  createReadStream,
+  existsSync,
+  mkdirSync,
+  opendirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskSpace } from '../../core/worker/cache-policy.ts';
@@ -102,14 +111,18 @@ export class FileArtifactStore implements ArtifactStore {
     return statSync(this.#path(digest), { throwIfNoEntry: false })?.size ?? 0;
   }
 
-  list(): readonly StoredArtifact[] {
-    const artifacts: StoredArtifact[] = [];
-    for (const name of readdirSync(this.#directory)) {
-      if (!/^[0-9a-f]{64}$/.test(name)) continue;
-      const stat = statSync(join(this.#directory, name), { throwIfNoEntry: false });
-      if (stat !== undefined) artifacts.push({ digest: parseDigest(name), bytes: stat.size });
+  *list(): Iterable<StoredArtifact> {
+    const directory = opendirSync(this.#directory);
+    try {
+      for (let entry = directory.readSync(); entry !== null; entry = directory.readSync()) {
+        const { name } = entry;
+        if (!/^[0-9a-f]{64}$/.test(name)) continue;
+        const stat = statSync(join(this.#directory, name), { throwIfNoEntry: false });
+        if (stat !== undefined) yield { digest: parseDigest(name), bytes: stat.size };
+      }
+    } finally {
+      directory.closeSync();
     }
-    return artifacts;
   }
 
   async remove(digest: Digest): Promise<void> {

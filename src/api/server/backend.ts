@@ -396,5 +396,5 @@ export interface ControlPlaneBackend {
   /** For /metrics. Series of functions are limited to the names that begin with `prefix`. */
   metrics(prefix: string): string;
   /** The leader's series by revision, as text. Empty on other replicas. */
-  functionSeries(prefix: string): string;
+  functionSeries(prefix: string): Promise<string>;
 }

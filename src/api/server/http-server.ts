@@ -158,7 +158,7 @@ export class HttpServer {
       const text =
         this.#backend.metrics(prefix) +
         processSeries(process) +
-        this.#backend.functionSeries(prefix) +
+        (await this.#backend.functionSeries(prefix)) +
         expirySeries(this.#options.facts) +
         (await this.#statusSeries.text(this.#backend));
       return sendText(response, 200, text, METRICS_CONTENT_TYPE);

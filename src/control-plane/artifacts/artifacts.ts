@@ -12,6 +12,7 @@ import { assert } from '../../lib/assert.ts';
 import { majorityOf } from '../../core/raft/membership.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import type { Digest, ReplicaId } from '../../lib/ids.ts';
+import { Slices } from '../../lib/slices.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
@@ -118,7 +119,7 @@ export class Artifacts {
   }
 
   list(): readonly StoredArtifact[] {
-    return this.#ports.store.list();
+    return [...this.#ports.store.list()];
   }
 
   bytesOf(digest: Digest): number {
@@ -224,7 +225,9 @@ export class Artifacts {
   async holdAll(digests: Iterable<Digest>): Promise<readonly Digest[]> {
     const missing: Digest[] = [];
     const lost: Digest[] = [];
+    const slices = new Slices(this.#ports.clock);
     for (const digest of digests) {
+      if (slices.count()) await slices.pause();
       if (this.#ports.store.has(digest)) continue;
       const failed = await this.#holdFromAny(digest);
       if (this.#ports.store.has(digest)) continue;

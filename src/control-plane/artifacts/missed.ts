@@ -1,5 +1,6 @@
 /** Fetches the artifacts of deployments that a replica has missed: it was down or cut off, or its disk was full. */
 import type { Digest } from '../../lib/ids.ts';
+import { Slices } from '../../lib/slices.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { SweeperView } from './sweeper.ts';
 
@@ -39,8 +40,15 @@ export class MissedArtifacts {
     }
     const specIndex = view.specIndex();
     if (specIndex === this.#specIndex || this.#clock.now() - this.#triedMs < this.#pauseMs) return;
-    const named = new Set(view.named());
-    const missing = await this.#holdAll([...named].filter((digest) => !this.#settled.has(digest)));
+    const named = new Set<Digest>();
+    const unsettled: Digest[] = [];
+    const slices = new Slices(this.#clock);
+    for (const digest of view.named()) {
+      named.add(digest);
+      if (!this.#settled.has(digest)) unsettled.push(digest);
+      if (slices.count()) await slices.pause();
+    }
+    const missing = await this.#holdAll(unsettled);
     for (const digest of missing) named.delete(digest);
     this.#settled = named;
     this.#triedMs = this.#clock.now();

@@ -17,7 +17,8 @@ import {
 import { explain } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
+import { Slices } from '../../lib/slices.ts';
+import type { ArtifactStore } from '../../ports/artifact-store.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 
 export interface SweeperOptions {
@@ -32,8 +33,8 @@ export interface SweeperPorts {
 }
 
 export interface SweeperView {
-  /** The digests that the applied state names. */
-  readonly named: () => ReadonlySet<Digest>;
+  /** The digests that the applied state names. They may change during an iteration. */
+  readonly named: () => Iterable<Digest>;
   readonly isNamed: (digest: Digest) => boolean;
   /** Changes whenever a function does. */
   readonly specIndex: () => number;
@@ -100,20 +101,37 @@ export class ArtifactSweeper {
 
   /** @returns the named artifacts that this replica lacks */
   async sweep(): Promise<readonly Digest[]> {
-    const { clock } = this.#ports;
-    const list = this.#list();
-    if (list === undefined || !this.#view.isCurrent()) {
+    const { clock, store } = this.#ports;
+    const { named, isNamed } = this.#view;
+    const slices = new Slices(clock);
+    const specIndex = this.#view.specIndex();
+    const stored = await this.#list(slices);
+    if (stored === undefined || !this.#view.isCurrent()) {
       this.#retention.restart(clock.now());
       return [];
     }
-    const stored = new Set(list.map(({ digest }) => digest));
-    const named = this.#view.named();
-    this.#specIndex = this.#view.specIndex();
-    this.#namedBytes = list.reduce((sum, { digest, bytes }) => sum + (named.has(digest) ? bytes : 0), 0);
-    this.#retention.onSweep(stored, named, clock.now());
-    // Decided for each artifact: it may have been requested while the one before was removed.
-    for (const digest of stored) if (this.#isDue(digest)) await this.#remove(digest);
-    return [...named].filter((digest) => !stored.has(digest));
+    this.#specIndex = specIndex;
+    const missing: Digest[] = [];
+    let namedBytes = 0;
+    for (const digest of named()) {
+      // A snapshot may have replaced the state during a pause.
+      if (isNamed(digest)) this.#retention.onNamed(digest);
+      if (!stored.has(digest)) missing.push(digest);
+      namedBytes += stored.get(digest) ?? 0;
+      if (slices.count()) await slices.pause();
+    }
+    this.#namedBytes = namedBytes;
+    for (const digest of this.#retention.known()) {
+      if (!isNamed(digest)) this.#retention.onUnnamed(digest, clock.now());
+      if (!stored.has(digest) && !store.has(digest)) this.#retention.onAbsent(digest, clock.now());
+      if (slices.count()) await slices.pause();
+    }
+    for (const digest of stored.keys()) {
+      // Decided for each artifact: it may have been requested while the one before was removed.
+      if (this.#isDue(digest)) await this.#remove(digest);
+      if (slices.count()) await slices.pause();
+    }
+    return missing;
   }
 
   #isDue(digest: Digest): boolean {
@@ -142,10 +160,15 @@ export class ArtifactSweeper {
     }
   }
 
-  /** Undefined: the folder cannot be read now, for example because descriptors ran out. The next sweep tries again. */
-  #list(): readonly StoredArtifact[] | undefined {
+  /** The bytes of each artifact. Undefined: the folder cannot be read now, for example because descriptors ran out. The next sweep tries again. */
+  async #list(slices: Slices): Promise<Map<Digest, number> | undefined> {
+    const stored = new Map<Digest, number>();
     try {
-      return this.#ports.store.list();
+      for (const { digest, bytes } of this.#ports.store.list()) {
+        stored.set(digest, bytes);
+        if (slices.count()) await slices.pause();
+      }
+      return stored;
     } catch (error) {
       this.#ports.logger.warn({ error: explain(error) }, 'cannot remove unused artifacts');
       return undefined;

@@ -1,14 +1,35 @@
 /** The leader's series by function and revision. */
 import type { RevisionUsage } from '../../core/leader/views/activity.ts';
+import { reaches } from '../../core/model/token.ts';
 import { family, OTHER_FUNCTIONS, type Labels, type Sample } from '../../lib/exposition.ts';
 import { limits } from '../../lib/limits.ts';
+import { Slices } from '../../lib/slices.ts';
+import type { Clock } from '../../ports/system.ts';
 
 const MIB = 1_048_576;
+const OTHERS: Labels = { function: OTHER_FUNCTIONS, revision: '' };
 
 type Row = Omit<RevisionUsage, 'name' | 'number'> & { readonly labels: Labels };
 
-export function functionSeries(usage: readonly RevisionUsage[]): string {
-  const rows = capped(usage);
+export async function functionSeries(
+  clock: Clock,
+  usage: Iterable<RevisionUsage | undefined>,
+  prefix: string,
+): Promise<string> {
+  const slices = new Slices(clock);
+  let rows: Row[] = [];
+  for (const one of usage) {
+    if (one !== undefined && reaches({ prefix }, one.name)) {
+      const { name, number, ready, starting, memoryMiB } = one;
+      rows.push({ labels: { function: name, revision: number }, ready, starting, memoryMiB });
+    }
+    if (rows.length > 2 * limits.revisionSeries) rows = capped(rows);
+    if (slices.count()) await slices.pause();
+  }
+  return render(capped(rows));
+}
+
+function render(rows: readonly Row[]): string {
   const sandboxes = rows.flatMap((row) =>
     (['ready', 'starting'] as const).map((state): Sample => [{ ...row.labels, state }, row[state]]),
   );
@@ -20,14 +41,14 @@ export function functionSeries(usage: readonly RevisionUsage[]): string {
 }
 
 /** The revisions that use the most memory keep their own series. */
-function capped(usage: readonly RevisionUsage[]): Row[] {
-  const rows = usage
-    .toSorted((a, b) => b.memoryMiB - a.memoryMiB)
-    .map(({ name, number, ...row }): Row => ({ labels: { function: name, revision: number }, ...row }));
-  const others = rows.splice(limits.revisionSeries);
+function capped(all: readonly Row[]): Row[] {
+  const rows = all.filter(({ labels }) => labels !== OTHERS).sort((a, b) => b.memoryMiB - a.memoryMiB);
+  const others = [...rows.splice(limits.revisionSeries), ...all.filter(({ labels }) => labels === OTHERS)];
   if (others.length === 0) return rows;
   const sum = (key: Exclude<keyof Row, 'labels'>): number =>
     others.reduce((total, row) => total + row[key], 0);
-  const labels = { function: OTHER_FUNCTIONS, revision: '' };
-  return [...rows, { labels, ready: sum('ready'), starting: sum('starting'), memoryMiB: sum('memoryMiB') }];
+  return [
+    ...rows,
+    { labels: OTHERS, ready: sum('ready'), starting: sum('starting'), memoryMiB: sum('memoryMiB') },
+  ];
 }

@@ -253,7 +253,7 @@ export class LeaderViews {
     return canaryProgress(this.#s, uid);
   }
 
-  usage(): RevisionUsage[] {
+  usage(): Iterable<RevisionUsage | undefined> {
     return allUsage(this.#s);
   }
 

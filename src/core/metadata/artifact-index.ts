@@ -26,8 +26,8 @@ export class ArtifactIndex {
     return this.#archives.has(archive);
   }
 
-  archives(): ReadonlySet<Digest> {
-    return new Set(this.#archives.keys());
+  archives(): Iterable<Digest> {
+    return this.#archives.keys();
   }
 
   listOf(artifact: Digest): readonly Digest[] | undefined {

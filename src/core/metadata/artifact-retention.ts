@@ -85,24 +85,25 @@ export class ArtifactRetention {
 
   /** Cheap enough for short intervals, so that a revision is noticed even if it is gone before the next sweep. */
   checkUnnamed(isNamed: (digest: Digest) => boolean): void {
-    for (const digest of [...this.#awaited, ...this.#retired]) if (isNamed(digest)) this.#onNamed(digest);
+    for (const digest of [...this.#awaited, ...this.#retired]) if (isNamed(digest)) this.onNamed(digest);
   }
 
-  onSweep(stored: ReadonlySet<Digest>, named: ReadonlySet<Digest>, nowMs: number): void {
-    for (const digest of this.#named) {
-      if (named.has(digest)) continue;
-      this.#named.delete(digest);
-      this.#retired.add(digest);
-      this.#usedMs.set(digest, nowMs);
-    }
-    for (const digest of named) this.#onNamed(digest);
-    // One that is awaited may still be in transfer.
-    for (const digest of this.#usedMs.keys())
-      if (
-        !stored.has(digest) &&
-        (!this.#awaited.has(digest) || this.idleMs(digest, nowMs) > limits.unusedArtifactMs)
-      )
-        this.forget(digest);
+  /** The artifacts that a sweep must review. Some occur twice. */
+  *known(): Iterable<Digest> {
+    yield* this.#named;
+    yield* this.#usedMs.keys();
+  }
+
+  onUnnamed(digest: Digest, nowMs: number): void {
+    if (!this.#named.delete(digest)) return;
+    this.#retired.add(digest);
+    this.#usedMs.set(digest, nowMs);
+  }
+
+  /** It is not on the disk. One that is awaited may still be in transfer. */
+  onAbsent(digest: Digest, nowMs: number): void {
+    if (!this.#awaited.has(digest) || this.idleMs(digest, nowMs) > limits.unusedArtifactMs)
+      this.forget(digest);
   }
 
   idleMs(digest: Digest, nowMs: number): number {
@@ -118,7 +119,7 @@ export class ArtifactRetention {
     for (const known of [this.#usedMs, this.#awaited, this.#retired]) known.delete(digest);
   }
 
-  #onNamed(digest: Digest): void {
+  onNamed(digest: Digest): void {
     this.#named.add(digest);
     this.#awaited.delete(digest);
     this.#retired.delete(digest);

@@ -124,7 +124,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return this.#artifacts.names(digest);
   }
 
-  artifacts(): ReadonlySet<Digest> {
+  /** Not a copy, so an iteration sees later changes. */
+  artifacts(): Iterable<Digest> {
     return this.#artifacts.archives();
   }
 

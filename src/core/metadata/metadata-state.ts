@@ -203,7 +203,7 @@ export class MetadataState {
   }
 
   artifacts(): ReadonlySet<Digest> {
-    return this.tables.functions.artifacts();
+    return new Set(this.tables.functions.artifacts());
   }
 }
 

@@ -54,7 +54,8 @@ export class RequestMeter {
   /** RM2, for up to `limits.idleSeries` revisions that had errors. Oldest first. */
   readonly #idleErrors = new Map<RevisionId, number>();
   readonly #shared = new Totals();
-  #ownTotals = 0;
+  /** The revisions with series of their own. */
+  readonly #own = new Map<RevisionId, Totals>();
   #expiredMs = 0;
 
   /** @param ms from the request's arrival to the response headers */
@@ -123,12 +124,17 @@ export class RequestMeter {
     busy: readonly RevisionId[],
     nowMs: number,
   ): { readonly own: ReadonlyMap<RevisionId, Totals>; readonly shared: Totals | undefined } {
+    this.expire(busy, nowMs);
+    return {
+      own: new Map(this.#own),
+      shared: this.#own.size < this.#revisions.size ? this.#shared : undefined,
+    };
+  }
+
+  /** Ends the series of idle revisions. @param busy as in {@link totals} */
+  expire(busy: readonly RevisionId[], nowMs: number): void {
     for (const revision of busy) this.#touch(revision, nowMs);
     this.#expire(nowMs);
-    const own = new Map<RevisionId, Totals>();
-    for (const [revision, { totals }] of this.#revisions)
-      if (totals !== this.#shared) own.set(revision, totals);
-    return { own, shared: own.size < this.#revisions.size ? this.#shared : undefined };
   }
 
   /** Undefined: the revision is not idle, so {@link totals} covers it. */
@@ -142,12 +148,15 @@ export class RequestMeter {
       this.#expire(nowMs);
       metered = { totals: this.#shared, lastMs: nowMs, increment: undefined };
       this.#revisions.set(revision, metered);
+    } else if (periodOf(nowMs) > periodOf(metered.lastMs)) {
+      this.#revisions.delete(revision);
+      this.#revisions.set(revision, metered);
     }
-    if (metered.totals === this.#shared && this.#ownTotals < limits.revisionSeries) {
+    if (metered.totals === this.#shared && this.#own.size < limits.revisionSeries) {
       metered.totals = new Totals();
       metered.totals.byClass[ERROR_CLASS] = this.#idleErrors.get(revision) ?? 0;
       this.#idleErrors.delete(revision);
-      this.#ownTotals++;
+      this.#own.set(revision, metered.totals);
     }
     metered.lastMs = nowMs;
     return metered;
@@ -172,11 +181,13 @@ export class RequestMeter {
     if (nowMs - this.#expiredMs < EXPIRE_EVERY_MS) return;
     this.#expiredMs = nowMs;
     for (const [revision, { totals, lastMs }] of this.#revisions) {
+      // They are in the order of their last periods.
+      if (periodOf(lastMs) > periodOf(nowMs - limits.seriesIdleMs)) break;
       if (nowMs - lastMs < limits.seriesIdleMs) continue;
       this.#revisions.delete(revision);
       this.#unreported.delete(revision);
       if (totals === this.#shared) continue;
-      this.#ownTotals--;
+      this.#own.delete(revision);
       const errors = totals.byClass[ERROR_CLASS] ?? 0;
       if (errors > 0) this.#idleErrors.set(revision, errors);
     }
@@ -187,6 +198,7 @@ export class RequestMeter {
   }
 }
 
+const periodOf = (ms: number): number => Math.floor(ms / EXPIRE_EVERY_MS);
 const classOf = (status: number): number => Math.min(4, Math.max(0, Math.floor(status / 100) - 1));
 
 function addOne(counts: Float64Array, at: number): void {

@@ -4,7 +4,10 @@ import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import { LATENCY_BOUNDS_MS, type RequestMeter, type Totals } from '../../core/metrics/request-meter.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { family, histogramSamples, OTHER_FUNCTIONS, type Labels, type Sample } from '../../lib/exposition.ts';
+import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { Slices } from '../../lib/slices.ts';
+import type { Clock } from '../../ports/system.ts';
 
 const LATENCY_BOUNDS_SECONDS = LATENCY_BOUNDS_MS.map((ms) => ms / 1_000);
 
@@ -23,13 +26,19 @@ interface Row {
   readonly queued: number;
 }
 
-export function functionSeries(sources: SeriesSources, nowMs: number): string {
-  const rows = rowsOf(sources, nowMs);
+export async function functionSeries(sources: SeriesSources, clock: Clock): Promise<string> {
+  // First, so that a series that ends now continues as an idle one.
+  sources.meter.expire(
+    sources.dispatcher.presentLoads().map(({ revision }) => revision),
+    clock.now(),
+  );
+  const idle = await idleRevisions(sources, new Slices(clock));
+  const rows = rowsOf(sources, clock.now());
   const each = (value: (row: Row) => number): Sample[] => rows.map((row) => [row.labels, value(row)]);
   return [
     family('baton_function_requests_total', 'counter', 'Requests, by status class', [
       ...rows.flatMap(classesOf),
-      ...idleErrors(sources),
+      ...idleErrors(sources, idle),
     ]),
     family(
       'baton_function_request_seconds',
@@ -87,18 +96,27 @@ function rowsOf({ meter, dispatcher, specs, isPublic }: SeriesSources, nowMs: nu
 const isInternal = (fn: RoutedFunction | undefined): boolean => fn?.settings?.access === 'internal';
 
 /** A series that appeared with its first error would hide that error from `increase()`, so idle revisions with traffic have one too. */
-function idleErrors({ meter, specs, isPublic }: SeriesSources): Sample[] {
-  const samples: Sample[] = [];
+async function idleRevisions(
+  { meter, specs, isPublic }: SeriesSources,
+  slices: Slices,
+): Promise<RevisionId[]> {
+  const idle: RevisionId[] = [];
   for (const fn of specs.functions()) {
-    if (samples.length >= limits.idleSeries) break;
+    if (idle.length >= limits.idleSeries) break;
+    if (slices.count()) await slices.pause();
     if (isPublic && isInternal(fn)) continue;
-    for (const { revision } of fn.routes) {
-      const [errors, named] = [meter.idleErrors(revision), specs.revision(revision)];
-      if (errors === undefined || named === undefined) continue;
-      samples.push([{ function: named.name, revision: named.revision.number, status: '5xx' }, errors]);
-    }
+    for (const { revision } of fn.routes) if (meter.idleErrors(revision) !== undefined) idle.push(revision);
   }
-  return samples;
+  return idle;
+}
+
+/** Leaves out those that have had a request meanwhile. */
+function idleErrors({ meter, specs }: SeriesSources, idle: readonly RevisionId[]): Sample[] {
+  return idle.flatMap((revision): Sample[] => {
+    const [errors, named] = [meter.idleErrors(revision), specs.revision(revision)];
+    if (errors === undefined || named === undefined) return [];
+    return [[{ function: named.name, revision: named.revision.number, status: '5xx' }, errors]];
+  });
 }
 
 /** Classes at zero are exported, or `rate()` would miss their first request. Only upgrades end with 1xx. */

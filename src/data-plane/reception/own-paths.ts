@@ -57,7 +57,7 @@ export async function serveOwnPath(
       const text =
         ((await sources.processMetrics?.()) ?? '') +
         metrics.render(sources.figures()) +
-        functionSeries(ofFunctions, context.clock.now()) +
+        (await functionSeries(ofFunctions, context.clock)) +
         expirySeries(sources.facts);
       return respondText(request, callId, 200, METRICS_CONTENT_TYPE, text);
     }

@@ -67,7 +67,7 @@ describe('an artifact', () => {
   it('outlives the process that stored it', async () => {
     const { digest: id } = await new FileArtifactStore(directory).put(chunks('durable'));
     const next = new FileArtifactStore(directory);
-    expect(next.list()).toEqual([{ digest: id, bytes: 7 }]);
+    expect([...next.list()]).toEqual([{ digest: id, bytes: 7 }]);
   });
 
   it('is taken away, and taking it away twice is no error', async () => {
@@ -75,7 +75,7 @@ describe('an artifact', () => {
     const { digest: id } = await store.put(chunks('x'));
     await store.remove(id);
     await store.remove(id);
-    expect([store.has(id), store.list()]).toEqual([false, []]);
+    expect([store.has(id), [...store.list()]]).toEqual([false, []]);
     expect((await read(store, id)).error).toMatchObject({ code: 'not-found', fields: { digest: id } });
   });
 });
@@ -134,7 +134,7 @@ describe('what is not stored', () => {
     writeFileSync(join(directory, 'README'), 'not ours');
     const store = new FileArtifactStore(directory);
     expect(readdirSync(directory).sort()).toEqual([id, 'README'].sort());
-    expect(store.list().map((stored) => stored.digest)).toEqual([id]);
+    expect([...store.list()].map((stored) => stored.digest)).toEqual([id]);
   });
 });
 
@@ -154,7 +154,7 @@ describe('a file that rotted', () => {
     expect(error).toMatchObject({ code: 'damaged', fields: { digest: id } });
     expect(bytes.length).toBeLessThan(Math.max(1, rotten.length));
     // Gone from here, so that another replica's copy takes its place.
-    expect([store.has(id), store.list()]).toEqual([false, []]);
+    expect([store.has(id), [...store.list()]]).toEqual([false, []]);
     expect(readFileSync(join(directory, `${id}.damaged`)).equals(rotten)).toBe(true);
     await store.put(chunks(content), id);
     expect((await read(store, id)).error).toBeUndefined();

@@ -12,6 +12,7 @@ import { upload } from '../../../src/cli/upload.ts';
 import { Artifacts } from '../../../src/control-plane/artifacts/artifacts.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { digest, replicaId, type Digest } from '../../../src/lib/ids.ts';
+import { SLICE_ROWS } from '../../../src/lib/slices.ts';
 import type { ArtifactPeers } from '../../../src/ports/artifact-peers.ts';
 import type { LogFields, Logger } from '../../../src/ports/system.ts';
 import { quiet } from '../system/quiet-logger.ts';
@@ -399,6 +400,18 @@ describe('the artifact of a revision that is gone', () => {
     await change();
     await seconds(60);
     expect(isKept()).toBe(true);
+  });
+
+  it('is found among many files, of which a sweep reads one slice in a turn', async () => {
+    let read = 0;
+    vi.spyOn(leader().store, 'list').mockImplementation(function* () {
+      for (read = 1; read < 2 * SLICE_ROWS; read++) yield { digest: digestOf(`${read}`), bytes: 1 };
+      yield { digest: ARTIFACT, bytes: 1 };
+    });
+    clock.advance(2_000);
+    expect(read).toBe(SLICE_ROWS);
+    await seconds(90);
+    expect(isKept()).toBe(false);
   });
 
   it('gets its half minute again after an election', async () => {

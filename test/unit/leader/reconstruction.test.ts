@@ -212,6 +212,6 @@ it('reports no usage by revision before its state is rebuilt, instead of partial
   stage.put('hello', 2);
   stage.reconciled().failover();
   stage.run(100);
-  expect([stage.leader.counts().ready, stage.leader.usage()]).toEqual([2, []]);
-  expect(stage.reconciled().leader.usage()).toMatchObject([{ name: 'hello', ready: 2 }]);
+  expect([stage.leader.counts().ready, [...stage.leader.usage()]]).toEqual([2, []]);
+  expect([...stage.reconciled().leader.usage()]).toMatchObject([{ name: 'hello', ready: 2 }]);
 });

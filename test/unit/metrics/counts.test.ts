@@ -1,15 +1,23 @@
 /** Counts of requests in a data plane and in the leader. */
 import { describe, expect, it } from 'vitest';
+import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { functionSeries } from '../../../src/control-plane/monitoring/function-series.ts';
 import { RequestHistory } from '../../../src/core/metrics/request-history.ts';
 import { RequestMeter } from '../../../src/core/metrics/request-meter.ts';
 import { functionName, revisionId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
+import { SLICE_ROWS } from '../../../src/lib/slices.ts';
 
 const ONE = revisionId(1);
 const ids = (count: number) => Array.from({ length: count }, (_, i) => revisionId(i + 1));
 
 describe('a data plane', () => {
+  it('ends an idle series behind an older one that is in use', () => {
+    const meter = new RequestMeter();
+    meter.totals(ids(2), 0);
+    expect([...meter.totals([ONE], limits.seriesIdleMs).own.keys()]).toEqual([ONE]);
+  });
+
   it('sums the revisions beyond the limit, and still reports each to the leader', () => {
     const meter = new RequestMeter();
     for (const id of ids(limits.revisionSeries + 30)) meter.ended(id, 500, 1, 0);
@@ -65,16 +73,18 @@ describe('the leader', () => {
     expect(series?.p99Ms[0]).toBeGreaterThan(360);
   });
 
-  it('caps its series too', () => {
-    const usage = ids(limits.revisionSeries + 7).map((number) => ({
-      name: functionName('f'),
-      number,
-      ready: 2,
-      starting: 0,
-      memoryMiB: 1,
-    }));
-    const lines = functionSeries(usage).split('\n');
+  it('caps its series too, and reads one slice of the revisions in a turn', async () => {
+    const count = limits.revisionSeries + 2_000;
+    let read = 0;
+    function* usage() {
+      while (read < count)
+        yield { name: functionName('f'), number: ++read, ready: 2, starting: 0, memoryMiB: read };
+    }
+    const text = functionSeries(systemClock, usage(), '');
+    expect(read).toBe(SLICE_ROWS);
+    const lines = (await text).split('\n');
     expect(lines.filter((line) => line.includes('state="ready"'))).toHaveLength(limits.revisionSeries + 1);
-    expect(lines).toContain('baton_function_sandboxes{function="(other)",revision="",state="ready"} 14');
+    expect(lines).toContain('baton_function_sandboxes{function="f",revision="2001",state="ready"} 2');
+    expect(lines).toContain('baton_function_sandboxes{function="(other)",revision="",state="ready"} 4000');
   });
 });

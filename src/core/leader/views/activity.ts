@@ -128,12 +128,10 @@ export function revisionActivity(s: LeaderState, id: RevisionId): RevisionActivi
   return { history, inFlight, queued, desired, paused: s.sandboxes.paused.of(id).size, waiting, ...usage };
 }
 
-/** Of the revisions with sandboxes. Empty during reconstruction: the counts would be partial, and each call visits every sandbox. */
-export function allUsage(s: LeaderState): RevisionUsage[] {
-  const rows: RevisionUsage[] = [];
-  if (!s.closed) return rows;
-  for (const node of s.revisions.touched()) if (node.placed.size > 0) rows.push(usageOf(s, node));
-  return rows;
+/** One step for each revision; undefined: it has no sandbox. Empty during reconstruction, because the counts would be partial. */
+export function* allUsage(s: LeaderState): Iterable<RevisionUsage | undefined> {
+  if (!s.closed) return;
+  for (const node of s.revisions.touched()) yield node.placed.size > 0 ? usageOf(s, node) : undefined;
 }
 
 function usageOf(s: LeaderState, node: RevisionNode): RevisionUsage {
