@@ -95,13 +95,13 @@ export class Deployer {
       (replaced === undefined ||
         tree.endsWith(replaced) ||
         !readdirSync(dirname(tree)).some((name) => name.includes(replaced)));
-    if (this.release.name === 'now')
+    const artifactBytes = Number(document['artifactBytes']);
+    // Release 0.5 prints no such line. It always sends the whole artifact, and its workers prefetch nothing.
+    const [line, sent = artifactBytes, unit = 'B'] = /; sent ([\d.]+) (\w+) of/.exec(stderr) ?? [];
+    if (line !== undefined)
       await this.cluster.until('only this revision on both workers', PREFETCH_MS, () =>
         this.treesOf(String(document['artifact'])).every(isOnlyNewTree),
       );
-    const artifactBytes = Number(document['artifactBytes']);
-    // Release 0.5 prints no such line, and always sends the whole artifact.
-    const [, sent = artifactBytes, unit = 'B'] = /; sent ([\d.]+) (\w+) of/.exec(stderr) ?? [];
     return {
       ...(JSON.parse(stdout.slice(stdout.lastIndexOf('\n'))) as Probed),
       ms,
