@@ -143,7 +143,10 @@ export const getCluster: Call<'getCluster'> = {
 export const listDataPlanes: Call<'listDataPlanes'> = {
   role: 'view',
   http: [{ route: 'GET /v1/data-planes', summary: 'Lists the data planes as last reported' }],
-  handle: (_request, { backend }) => ({ rows: backend.leading().dataPlanes().map(dataPlaneView) }),
+  handle: (_request, { backend }) => ({
+    rows: backend.leading().dataPlanes().map(dataPlaneView),
+    silent: backend.leading().silentDataPlanes(),
+  }),
 };
 
 export const transferLeadership: Call<'transferLeadership'> = {

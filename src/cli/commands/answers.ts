@@ -93,10 +93,15 @@ export function warnSilent(context: Context, silent: readonly string[], what: st
     );
 }
 
-/** Changes several functions in order. If one fails, the error names it and the functions already changed. */
+/** For a change whose reply names no data planes. */
+export async function warnOfCutOff(context: Context, what: string): Promise<void> {
+  warnSilent(context, (await context.call('listDataPlanes', {})).silent, what);
+}
+
+/** Changes several functions in order. If one fails, the error names it, the functions already changed, and their laggards. */
 export async function oneByOne<
   Item extends { readonly where: string },
-  Reply extends { readonly name: string },
+  Reply extends { readonly name: string; readonly laggards: readonly string[] },
 >(items: readonly Item[], done: string, change: (item: Item) => Promise<Reply>): Promise<Reply[]> {
   const replies: Reply[] = [];
   for (const item of items) {
@@ -104,7 +109,11 @@ export async function oneByOne<
       replies.push(await change(item));
     } catch (error) {
       if (!isBatonError(error)) throw error;
-      const before = replies.map(({ name }) => name).join(', ');
+      const before = replies
+        .map(({ name, laggards }) =>
+          laggards.length === 0 ? name : `${name} except at ${laggards.join(' and ')}`,
+        )
+        .join(', ');
       const { code, message, fields, hint, cause } = error;
       throw new BatonError(
         code,
@@ -128,6 +137,7 @@ const OUTCOME_KEYS = [
   'removed',
   'traffic',
   'urls',
+  'laggards',
 ] as const;
 
 /** The fields of a reply that both `deploy` and `apply` print as JSON. */

@@ -17,6 +17,7 @@ import type { Context } from '../context.ts';
 import { usage } from '../flags.ts';
 import { nowAndThen } from '../progress.ts';
 import type { UserCommand } from '../user-command.ts';
+import { warnOfCutOff } from './answers.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -152,6 +153,7 @@ async function restoreInto(
       ),
     ),
   );
+  await warnOfCutOff(context, 'lack the restored functions');
   report(context, path, contents, 'restored from');
   for (const [name, other] of renamed)
     context.progress(`this cluster has its own token ${name}, so the backup’s is named ${other}; both work`);

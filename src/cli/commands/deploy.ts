@@ -395,7 +395,7 @@ type Answer = Omit<
 };
 
 function answerOf({ reply, described }: Deployed): Answer {
-  const { urls, laggards } = reply;
+  const { urls } = reply;
   const { tag = '', preview } = described.document;
   const tagUrls = tag === '' ? [] : urls.map((url) => `${url}--${String(tag)}`);
   const hostUrls = [...urls, ...tagUrls].flatMap((url) => hostUrl(url) ?? []);
@@ -410,7 +410,6 @@ function answerOf({ reply, described }: Deployed): Answer {
     ...(reply.notCloned !== undefined && { notCloned: reply.notCloned }),
     triggers: reply.triggers,
     ...(reply.triggerWarnings.length > 0 && { triggerWarnings: reply.triggerWarnings }),
-    laggards,
     ...(reply.stagedSecrets.length > 0 && { stagedSecrets: reply.stagedSecrets }),
   };
 }

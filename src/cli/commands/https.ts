@@ -9,7 +9,7 @@ import { ageText, type Column } from '../output.ts';
 import { variable } from '../target.ts';
 import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
-import { warnSilent } from './answers.ts';
+import { warnOfCutOff, warnSilent } from './answers.ts';
 
 type Certificate = ReplyOf<'listCertificates'>['rows'][number];
 
@@ -161,6 +161,7 @@ function addCertCommands(program: UserCommand): void {
     .argument('<host>', 'host of a route, a tag or a preview')
     .runs(async (context, name: string) => {
       const reply = await context.withClient((client) => client.mutate('renewCertificate', { name }));
+      await warnOfCutOff(context, 'serve the present certificate after its renewal');
       const line = `new certificate for ${name} requested; baton cert list shows the progress`;
       context.value(reply, () => changeText([line], reply.served));
     });
@@ -193,6 +194,7 @@ async function enable(context: Context, flags: EnableFlags): Promise<void> {
     ignoreRateLimits: flags.ignoreRateLimits === true,
   };
   const { account, warnings } = await context.withClient((client) => client.mutate('enableHttps', request));
+  await warnOfCutOff(context, 'serve callers without the new certificates');
   const lines = [
     `certificates for all routes are now ordered from ${account?.directory}`,
     account?.terms

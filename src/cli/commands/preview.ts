@@ -74,9 +74,9 @@ async function remove(
   name: string,
   { ifExists = false }: { ifExists?: boolean },
 ): Promise<void> {
-  const functions = await context.withClient(async (client) => {
+  const removed = await context.withClient(async (client) => {
     const members = (await previewsOf(client)).find((row) => row.name === name)?.functions ?? [];
-    await oneByOne(
+    const replies = await oneByOne(
       members.map((member) => ({ member, where: '' })),
       'deleted',
       async ({ member }) => {
@@ -84,18 +84,23 @@ async function remove(
           // It has expired meanwhile.
           if (!isBatonError(error, 'not-found')) throw error;
         });
-        warnLaggards(context, member, reply?.laggards ?? []);
-        return { name: member };
+        const laggards = reply?.laggards ?? [];
+        warnLaggards(context, member, laggards);
+        return { name: member, laggards };
       },
     );
     const { rows } = await client.call('listSecrets', { name: '' });
     const left = rows.filter((row) => row.name.endsWith(`--${name}`));
     const secrets = [...new Map(left.map((row) => [`${row.name} ${row.key}`, row])).values()];
     const deleted = await deleteUndeployedSecrets(client, secrets);
-    if (members.length > 0 || deleted > 0 || ifExists) return members;
+    if (members.length > 0 || deleted > 0 || ifExists) return replies;
     throw new BatonError('not-found', `no preview ${JSON.stringify(name)}`, {
       hint: 'baton preview list shows the previews; --if-exists ignores one that has expired',
     });
   });
-  context.value({ name, functions }, () => functions.map((one) => `deleted ${one}\n`).join(''));
+  const functions = removed.map((one) => one.name);
+  const laggards = [...new Set(removed.flatMap((one) => one.laggards))];
+  context.value({ name, functions, ...(laggards.length > 0 && { laggards }) }, () =>
+    functions.map((one) => `deleted ${one}\n`).join(''),
+  );
 }

@@ -297,7 +297,11 @@ export class Registrations {
     const isAskedFor = generation === 1 && splitAddress(name) === undefined;
     // It cannot ask for a new host route if another route matches.
     const hasHostRoutes = this.#replica.driver().state.byUid(uid)?.settings?.routes !== undefined;
-    const laggards = isAskedFor && !hasHostRoutes ? [] : await this.#laggards(leadership, uid, specIndex);
+    // A silent one cannot ask, and may still serve a deleted function of this name.
+    const laggards =
+      isAskedFor && !hasHostRoutes
+        ? leadership.leader.silentDataPlanes({ uid, specIndex })
+        : await this.#laggards(leadership, uid, specIndex);
     // The function was deleted meanwhile and has no routes; the change took effect all the same.
     const record = this.#replica.driver().state.byUid(uid) ?? {
       uid,

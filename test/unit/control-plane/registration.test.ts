@@ -315,6 +315,13 @@ describe('a data plane that has lost its lease', () => {
     expect(reply?.laggards).toEqual(['dp1']);
   });
 
+  it('is named by the first deployment of a function, and by the list of data planes', async () => {
+    const first = { ...scaled('2', 'b', 1), name: functionName('other') };
+    expect((await ended(leader().put(first))).laggards).toEqual(['dp1']);
+    const listed = await ended(Promise.resolve(world.leader()?.service?.call('listDataPlanes', {}, false)));
+    expect(listed?.silent).toEqual(['dp1']);
+  });
+
   it('is named until it is forgotten', async () => {
     await pass(300_000);
     expect((await ended(leader().put(scaled('2', 'b', 4)))).laggards).toEqual(['dp1']);

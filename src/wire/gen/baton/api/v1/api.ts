@@ -1506,6 +1506,8 @@ export interface DataPlane {
 
 export interface ListDataPlanesReply {
   readonly rows: readonly DataPlane[];
+  /** Data planes without contact, which may still serve an earlier state. One that has never reported to this leader has no row. */
+  readonly silent: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -15300,13 +15302,16 @@ export const DataPlane: MessageFns<DataPlane> = {
 };
 
 function createBaseListDataPlanesReply(): ListDataPlanesReply {
-  return { rows: [], _unknownFields: {} };
+  return { rows: [], silent: [], _unknownFields: {} };
 }
 
 export const ListDataPlanesReply: MessageFns<ListDataPlanesReply> = {
   encode(message: ListDataPlanesReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.rows) {
       DataPlane.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.silent) {
+      writer.uint32(18).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -15338,6 +15343,14 @@ export const ListDataPlanesReply: MessageFns<ListDataPlanesReply> = {
             }
 
             message.rows.push(DataPlane.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.silent.push(reader.string());
             continue;
           }
         }
