@@ -68,6 +68,10 @@ export const DEFAULTS = {
     release: '0.7',
     text: 'a build does not get the function’s proxies and authorities, even if the shell sets none',
   },
+  earlyComparison: {
+    release: '0.7',
+    text: 'requests that stall, are abandoned or fail now and then can start a sandbox on another host',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

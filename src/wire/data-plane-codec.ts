@@ -139,7 +139,7 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
 }
 
 /** By their numbers on the wire. */
-const RESULTS: readonly RequestResult[] = ['succeeded', 'failed', 'abandoned', 'loading'];
+const RESULTS: readonly RequestResult[] = ['succeeded', 'failed', 'abandoned', 'loading', 'stalled'];
 
 function resultsTo(row: SandboxResults): wire.SandboxResults {
   return { ...row, results: row.results.map((result) => RESULTS.indexOf(result)) };

@@ -34,9 +34,9 @@ export interface Suspicion extends ConnectionCheck {
 
 /**
  * `failed`: a server error, a timeout or a broken connection. `abandoned`: the caller left after a long wait. `loading`: status 503 from a
- * sandbox that may still load.
+ * sandbox that may still load. `stalled`: it still waits at a sandbox that has stopped responding, and gets another result when it ends.
  */
-export type RequestResult = 'succeeded' | 'failed' | 'abandoned' | 'loading';
+export type RequestResult = 'succeeded' | 'failed' | 'abandoned' | 'loading' | 'stalled';
 
 /** The latest requests at one sandbox that no earlier report had. */
 export interface SandboxResults {

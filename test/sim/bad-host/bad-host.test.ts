@@ -43,6 +43,31 @@ describe.each(['refused', 'dropped'] as const)('when the connections of one host
   });
 });
 
+it('a long connect timeout fails at most ten requests too', () => assertHostIsLeft(1, 'dropped for 10 s'));
+
+it('a working program keeps its only sandbox at its maximum, and with earlier defaults', async () => {
+  const site = new Site();
+  const functions = { single: { min: 1, max: 1 }, earlier: { min: 1, defaults: '0.6' } };
+  const use = async (name: string): Promise<void> => {
+    await site.call(name, 15_000, (n) => (n < 4 ? 'error' : 'db'));
+    await site.call(name, 12_000, () => 'slow');
+    await site.call(name, 12_000, () => 'slow', { patienceMs: 3_000 });
+    await site.call(name, 12_000);
+    await site.call(name, 90_000, (n) => (n % 3 === 0 ? 'error' : 'db'));
+    expect(site.startsOf(name)).toBe(1);
+  };
+  await site.run(functions, async () => void (await Promise.all(Object.keys(functions).map(use))));
+});
+
+it('a function that is only slow gets one further start, and stays on its host', async () => {
+  const site = new Site();
+  await site.run({ report: { min: 1 } }, async () => {
+    for (let burst = 0; burst < 3; burst++) expect(await site.call('report', 12_000, () => 'slow')).toBe(0);
+    expect([site.startsOf('report'), await site.verdicts()]).toEqual([2, []]);
+    expect(await site.workersOf('report')).toEqual([site.victim]);
+  });
+});
+
 it('an avoided host is used again after its repair', () => assertHostIsUsedAgain(1, 'refused', 0));
 
 it('an outage for all hosts blames none', () => assertOutageBlamesNoHost(1, 'dropped', 30_000));

@@ -6,18 +6,19 @@ const CONNECT_TIMEOUT_MS = 3_000;
 /** The default of a worker. */
 const START_TIMEOUT_MS = 10_000;
 
-export type DatabaseFault = 'refused' | 'dropped' | 'unavailable' | 'hanging';
+export type DatabaseFault = 'refused' | 'dropped' | 'dropped for 10 s' | 'unavailable' | 'hanging';
 
 const RESPONSES: Readonly<Record<DatabaseFault, Scripted>> = {
   refused: { status: 500, takesMs: 2 },
   dropped: { status: 500, takesMs: CONNECT_TIMEOUT_MS },
+  'dropped for 10 s': { status: 500, takesMs: 10_000 },
   /** The function reports a refusal as a program does that still loads. */
   unavailable: { status: 503, takesMs: 2 },
   /** The function has no timeout of its own. */
   hanging: { takesMs: 3_600_000, mayTimeOut: true },
 };
 
-/** Requests to `/db` use it. So do all commands, and functions named `eager…` while they load. `/error` always fails. */
+/** Requests to `/db` use it. So do all commands, and functions named `eager…` while they load. `/error` always fails, and `/slow` takes 8 s. */
 export class SimDatabase {
   /** By worker. */
   readonly faults: Map<string, DatabaseFault> = new Map();
@@ -31,6 +32,7 @@ export class SimDatabase {
       const fault = this.faults.get(worker);
       this.requests.push({ name, worker, atMs: world.nowMs });
       if (target.endsWith('/error')) return RESPONSES.refused;
+      if (target.endsWith('/slow')) return { takesMs: 8_000 };
       return fault !== undefined && target.endsWith('/db') ? RESPONSES[fault] : { takesMs: 20 };
     };
     sandboxes.failedLoad = (name, worker) => {

@@ -4,21 +4,23 @@ import type { DatabaseFault } from './database.ts';
 import { MINIMUMS, MINUTE_MS, Site } from './site.ts';
 
 const FUNCTIONS = { ...MINIMUMS, single: { min: 1, max: 1 }, limited: { min: 1, concurrency: 4 } };
-const NAMES = Object.keys(FUNCTIONS);
 
 export function assertHostIsLeft(seed: number, fault: DatabaseFault): Promise<void> {
   const site = new Site(seed);
-  return site.run(FUNCTIONS, async () => {
-    await site.callAll(NAMES, 10_000);
+  // At `max`, nothing may happen before the first timeout, when ten requests have been sent.
+  const functions = fault === 'dropped for 10 s' ? MINIMUMS : FUNCTIONS;
+  const names = Object.keys(functions);
+  return site.run(functions, async () => {
+    await site.callAll(names, 10_000);
     site.database.faults.set(site.victim, fault);
-    const failures = site.callAll(NAMES, 2 * MINUTE_MS);
+    const failures = site.callAll(names, 2 * MINUTE_MS);
     await site.cluster.sleep(MINUTE_MS);
     expect(await site.problems()).toContain(`(${site.victim})`);
-    for (const [name, keys] of Object.entries(FUNCTIONS)) await site.deploy(name, keys);
+    for (const [name, keys] of Object.entries(functions)) await site.deploy(name, keys);
     await site.deploy('newcomer', { min: 1 });
     expect(await failures).toBeLessThanOrEqual(10);
-    for (const name of [...NAMES, 'newcomer']) expect(await site.workersOf(name)).not.toContain(site.victim);
-    for (const name of NAMES)
+    for (const name of [...names, 'newcomer']) expect(await site.workersOf(name)).not.toContain(site.victim);
+    for (const name of names)
       expect(await site.avoidedBy(name)).toEqual([
         expect.stringMatching(`^${site.victim}: .* requests failed`),
       ]);

@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import { writtenToWire } from '../../../src/api/resources/document.ts';
 import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
+import { LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
 import { CallCluster, type Sent } from '../calls/cluster.ts';
 import { ARTIFACT } from '../clients.ts';
 import { SimDatabase } from './database.ts';
@@ -52,7 +53,8 @@ export class Site {
   /** A new revision, with a trial and without retries. */
   async deploy(name: string, keys: Keys = {}): Promise<void> {
     const env = { VERSION: `${++this.#deployments}` };
-    const document = writtenToWire({ name, artifact: ARTIFACT, entry: 'index.mjs', env, ...keys });
+    const code = { artifact: ARTIFACT, entry: 'index.mjs', defaults: LATEST_DEFAULTS };
+    const document = writtenToWire({ name, ...code, env, ...keys });
     const request = { function: document, trial: true, requestId: `0-deployment${env.VERSION}` };
     const service = this.cluster.world.leader()?.service;
     if (service === undefined) throw new Error('there is no leader');

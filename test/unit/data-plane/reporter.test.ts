@@ -1,6 +1,5 @@
 /** What a new leader is told: first what is held, in parts, then the load. */
 import { describe, expect, it } from 'vitest';
-import { Results } from '../../../src/core/dispatch/results.ts';
 import { EndpointReplica } from '../../../src/core/endpoints/endpoint-replica.ts';
 import { controlPlaneDefaults } from '../../../src/control-plane/config.ts';
 import type { DataPlaneMessage } from '../../../src/core/model/data-plane-report.ts';
@@ -44,7 +43,8 @@ function reporting(
     dispatcher: {
       loads: () => loads,
       withdrawing: () => [],
-      health: { results: new Results(), refused: () => [], failing: () => 0, quarantined: () => [] },
+      takeResults: () => [],
+      health: { refused: () => [], failing: () => 0, quarantined: () => [] },
       owned: () => owned,
     },
     endpoints: () => table,

@@ -1,7 +1,8 @@
 /** Enters results into the functions' records of hosts (host-record.ts), and turns those into preferences for placements. */
+import { hasDefault } from '../../../lib/defaults.ts';
 import type { DataPlaneId, FunctionName } from '../../../lib/ids.ts';
 import type { SandboxResults } from '../../model/data-plane-report.ts';
-import type { FunctionRecord, FunctionSpec } from '../../model/function.ts';
+import { keepsCallers, type FunctionRecord, type FunctionSpec } from '../../model/function.ts';
 import type { Candidate } from '../../placement/filter.ts';
 import { isDoubted } from '../cluster/suspicions.ts';
 import { isEnding, type Placed, type RevisionNode, type Sandbox, type WorkerNode } from '../nodes.ts';
@@ -65,6 +66,10 @@ export function noteRunning(
   if (troubles.every(isProof)) noteStarted(s, name, { worker, work, spec });
 }
 
+/** A working program may have long polls or one broken route, and a second sandbox would split the state in its memory. */
+export const comparesEarly = ({ sandbox, routing }: FunctionSpec): boolean =>
+  hasDefault(sandbox.defaults, 'earlyComparison') && !keepsCallers(routing);
+
 export function noteRequests(
   s: LeaderState,
   node: RevisionNode,
@@ -84,7 +89,10 @@ export function noteRequests(
   const mayLoad = verdict === 'open' && !s.scaling.blamed.has(worker.host);
   for (const result of row.results) {
     if (result === 'succeeded') record.succeeded(attempt, s.nowMs, isServing);
-    else if (!isExcused && !(result === 'loading' && mayLoad))
+    else if (result === 'stalled') {
+      if (!isExcused && comparesEarly(node.spec) && record.stalled(attempt, s.nowMs))
+        edit(s.scaling).troubled.set(node.name, node.record.uid);
+    } else if (!isExcused && !(result === 'loading' && mayLoad))
       noteFailure(s, node.record, { reason: '', sentMs, isAbandoned: result === 'abandoned', ...attempt });
   }
   // One that exits soon after its start may serve a request first.

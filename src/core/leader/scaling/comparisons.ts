@@ -3,7 +3,7 @@
  *
  *   HQ1  a sandbox on a suspect worker gets a replacement on another host, unless a sibling runs on one already. Both serve until the
  *        verdict. If the replacement fails too, or the sandbox recovers, the replacement stops;
- *   HQ2  a revision at its maximum cannot serve from both, so its sandbox moves before the verdict, unless its callers have merely left;
+ *   HQ2  a revision at its maximum cannot serve from both, so its sandbox moves before the verdict. That takes stronger evidence;
  *   HQ3  an avoided worker that is due gets one further sandbox of a revision with requests. It stops at its first failure;
  *   HQ4  these starts use free room only, so they move no other function's sandbox.
  */
@@ -21,7 +21,14 @@ import type { LeaderState } from '../state.ts';
 import { noteRunningProcesses } from '../tasks/processes.ts';
 import { blamedHosts, placeOf } from '../views/avoided.ts';
 import { decideNextTick, watchScale } from './agenda.ts';
-import { forgetHostRecord, hostRecordOf, noteRequests, noteRunning, troublesFor } from './avoidance.ts';
+import {
+  comparesEarly,
+  forgetHostRecord,
+  hostRecordOf,
+  noteRequests,
+  noteRunning,
+  troublesFor,
+} from './avoidance.ts';
 import { cancelFailedMoves, isAtMax, movesLeft, whyMoved } from './draining.ts';
 import { edit } from './edit.ts';
 import type { HostRecord, Trouble } from './host-record.ts';
@@ -35,6 +42,8 @@ const FUNCTIONS_PER_ROUND = 256;
 const COMPARISON_MS = 120_000;
 /** Older failures and requests cause no start. */
 const RECENT_MS = 30_000;
+/** More than a caller's few retries of one bad request. */
+const BROKEN = { failures: 5, lastingMs: 3_500 } as const;
 
 export function onResults(s: LeaderState, via: DataPlaneId, rows: readonly SandboxResults[]): void {
   const troubled = new Set<RevisionNode>();
@@ -122,17 +131,25 @@ function otherHost(s: LeaderState, node: RevisionNode): WorkerNode | undefined {
   return typeof worker === 'string' || has(worker) ? undefined : worker;
 }
 
+/** Little is lost with the state in its memory, because the sandbox no longer does its work. */
+function isBroken(trouble: Trouble): boolean {
+  const { failures, failuresInARow, attempts, sinceMs, failedMs } = trouble;
+  if (trouble.isMostlyAbandoned || failures < BROKEN.failures || failedMs - sinceMs < BROKEN.lastingMs)
+    return false;
+  return failuresInARow >= BROKEN.failures || 2 * failures >= attempts;
+}
+
 /** HQ1, HQ2. @returns whether a replacement starts */
 function compare(s: LeaderState, node: RevisionNode, record: HostRecord, trouble: Trouble): boolean {
   const [placed, ...beside] = failingOf(s, node, trouble);
-  if (placed === undefined || trouble.failuresInARow === 0 || soundOf(s, node).length > 0) return false;
+  if (placed === undefined || trouble.successesInARow > 0 || soundOf(s, node).length > 0) return false;
   // A caller with a session chooses its sandbox, and must not end the sessions of others.
   if (keepsCallers(node.spec.routing) && trouble.failures < trouble.attempts) return false;
   if (isAtMax(node) || quotaLack(s, node.quotas, node.spec.sandbox.resources, false) !== undefined) {
     const failsOnSeveral =
       stayingOf(s, node).length > beside.length + 1 && record.suspectHosts('requests') > 1;
-    if (failsOnSeveral || trouble.isMostlyAbandoned) return false;
-  }
+    if (failsOnSeveral || !isBroken(trouble)) return false;
+  } else if (!comparesEarly(node.spec) && !isBroken(trouble)) return false;
   const worker = otherHost(s, node);
   return (
     worker !== undefined && record.takeComparison(s.nowMs) && replace(s, node, placed, worker, 'compared')
@@ -199,7 +216,8 @@ function settleComparison(s: LeaderState, record: HostRecord, placed: Placed, mo
     return cancel(s, placed, move, `requests fail on ${placeOf(replacement.worker)} too`);
   if (!isOverdue(s, move)) return;
   // A function that is rarely called gets its next request on the other host.
-  if (!failsToo && own.errors === own.attempts) complete(s, placed, { kind: 'avoided', replacement });
+  if (!failsToo && own.errors > 0 && own.errors === own.attempts)
+    complete(s, placed, { kind: 'avoided', replacement });
   else cancel(s, placed, move, 'the comparison of two hosts had no result');
 }
 

@@ -7,7 +7,8 @@
  *        outage of all hosts may just have ended. Without such a sandbox, the latest failure must be its own;
  *   HZ3  if a suspect worker recovers by itself, the fault was no host's, and the other suspicions end too;
  *   HZ4  after a growing pause, the worker is due for another attempt;
- *   HZ5  only requests through the same data planes are compared. Each prefers near sandboxes, and may have callers of its own.
+ *   HZ5  only requests through the same data planes are compared. Each prefers near sandboxes, and may have callers of its own;
+ *   HZ6  stalled requests make one worker suspect before they time out. They may only be slow, so a verdict still needs failures.
  */
 import type { DataPlaneId } from '../../../lib/ids.ts';
 import { TokenBucket } from '../../../lib/token-bucket.ts';
@@ -38,6 +39,8 @@ const SUCCESSES_PER_ATTEMPT = 20;
 const FORGOTTEN_MS = { due: 900_000, any: 86_400_000 } as const;
 /** Starts on another host before there is a verdict. */
 const COMPARISONS = { burst: 3, perSecond: 1 / 600 } as const;
+/** HZ6: after a false alarm, stalls are ignored until there has been none for this long. */
+const SLOW_MS = 600_000;
 const MAX_TROUBLES = 16;
 const MAX_AVOIDED = 8;
 
@@ -81,6 +84,8 @@ class Episode {
   elsewhereSinceMs = 0;
   /** HZ2: the work has not failed on another host since its last failure. */
   isLatest = true;
+  /** HZ6: a sign of an outage. */
+  stallsElsewhere = false;
   /** Where the work has succeeded. */
   witness: WorkerNode | undefined = undefined;
   pauseMs: number;
@@ -109,6 +114,7 @@ class Episode {
 
   /** HZ2 */
   get worksElsewhere(): boolean {
+    if (this.work === 'requests' && this.failures < STREAK.least) return false;
     if (this.isMostlyAbandoned && this.elsewhere < RECOVERY_SUCCESSES) return false;
     return (1 - this.failures / this.attempts) ** this.elsewhere < CHANCE;
   }
@@ -137,6 +143,9 @@ export class HostRecord {
   #episodes: Episode[] = [];
   #streak: number = STREAK.least;
   #falseAlarmMs = Number.NEGATIVE_INFINITY;
+  /** HZ6: since the latest success. */
+  #stalls: { readonly worker: WorkerNode; readonly sinceMs: number; count: number } | undefined;
+  #slowUntilMs = Number.NEGATIVE_INFINITY;
   #comparisons: TokenBucket | undefined;
   readonly #onVerdict: (trouble: Trouble, isAvoided: boolean) => void;
 
@@ -185,15 +194,35 @@ export class HostRecord {
     episode.postpone(nowMs);
     if (episode.verdict === 'open' && this.#keepsFailing(episode, nowMs)) episode.verdict = 'suspect';
     // HZ2: a request may time out after the end of an outage. Waiting for a later one fails more, so it takes a sign of an outage.
-    const mayBeOutage = others.some(({ verdict }) => verdict !== 'avoided');
+    const mayBeOutage = episode.stallsElsewhere || others.some(({ verdict }) => verdict !== 'avoided');
     const evidenceMs = mayBeOutage ? (failure.sentMs ?? nowMs) : nowMs;
     if (evidenceMs - episode.elsewhereSinceMs >= REORDER_MS) this.#judge(episode);
+  }
+
+  /** HZ6. @returns whether the worker has become suspect */
+  stalled(attempt: Attempt, nowMs: number): boolean {
+    const { worker, work, via } = attempt;
+    if (nowMs < this.#slowUntilMs) {
+      this.#slowUntilMs = nowMs + SLOW_MS;
+      return false;
+    }
+    const suspects = this.#episodes.filter((one) => one.work === work && one.verdict === 'suspect');
+    for (const one of suspects) if (one.worker.host !== worker.host) one.stallsElsewhere = true;
+    if (suspects.length > 0 || this.#find(worker, work) !== undefined) return false;
+    if (this.#stalls?.worker !== worker) this.#stalls = { worker, sinceMs: nowMs, count: 0 };
+    if (++this.#stalls.count < STREAK.least || nowMs - this.#stalls.sinceMs < LASTING_MS) return false;
+    const episode = this.#begin({ reason: '', ...attempt }, nowMs);
+    episode.verdict = 'suspect';
+    episode.failedVia.add(via);
+    episode.postpone(nowMs);
+    return true;
   }
 
   /** @param isServing whether the same code still gets requests on that worker */
   succeeded(attempt: Attempt, nowMs: number, isServing: (worker: WorkerNode) => boolean): void {
     const { worker, work, spec, via } = attempt;
     this.workedOn = worker;
+    this.#stalls = undefined;
     if (this.#episodes.length === 0) return;
     const own = this.#find(worker, work);
     if (own !== undefined) return this.#recover(own, nowMs);
@@ -251,7 +280,8 @@ export class HostRecord {
     const { work, verdict } = episode;
     episode.attempts++;
     episode.failuresInARow = 0;
-    if (work === 'requests' && ++episode.successesInARow < RECOVERY_SUCCESSES) return;
+    if (episode.failures === 0) this.#slowUntilMs = nowMs + SLOW_MS;
+    else if (work === 'requests' && ++episode.successesInARow < RECOVERY_SUCCESSES) return;
     // HZ3
     const isShared = (one: Episode): boolean =>
       verdict === 'suspect' && one.work === work && one.verdict !== 'avoided';

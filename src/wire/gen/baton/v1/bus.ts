@@ -528,7 +528,10 @@ export interface SandboxResultList {
 /** The latest requests at one sandbox that no earlier report had. */
 export interface SandboxResults {
   readonly sandbox: string;
-  /** In the order of their ends. 0: succeeded, 1: failed, 2: abandoned by its caller after a long wait, 3: status 503 while it may still load. */
+  /**
+   * In the order of their ends. 0: succeeded, 1: failed, 2: abandoned by its caller after a long wait, 3: status 503 while it may still load,
+   * 4: it has not ended, and the sandbox has not responded for seconds.
+   */
   readonly results: readonly number[];
   /** How long ago the latest one was sent that did not succeed. */
   readonly failedAgoMs: number;
