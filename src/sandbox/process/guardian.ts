@@ -7,11 +7,12 @@
  *   GU3  each incarnation of a worker has its own mark, so the guardian of an earlier one cannot kill sandboxes of a later one or of
  *        another worker. An incarnation whose guardian runs is left alone, even under the same directory: many containers use the same
  *        path;
- *   GU4  without /proc, no mark can be read. The guardian then gets the process groups of the sandboxes through its pipe.
+ *   GU4  without /proc, no mark can be read. The guardian then gets the process groups of the sandboxes through its pipe;
+ *   GU5  containers may share /dev/shm without seeing each other's guardians, so a folder there also names the inode of the worker's directory.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { ProcessGroups, survivingGroups } from '../../os/process-groups.ts';
@@ -58,6 +59,8 @@ done`;
 /** The guardian's name in argv; its mark follows. */
 const GUARDIAN = 'baton-guardian';
 
+const shortHash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 10);
+
 export interface GuardianOptions {
   /** The worker's own directory. Its hash is the part of the mark that all incarnations share. */
   readonly directory: string;
@@ -73,6 +76,8 @@ export class Guardian {
   readonly memory: string;
   readonly #options: GuardianOptions;
   readonly #directoryMark: string;
+  /** GU5. Empty if the directory does not exist. */
+  readonly #inode: string;
   readonly #cgroup: string | undefined;
   readonly #groups: ProcessGroups | undefined;
   #shell: ChildProcess;
@@ -83,10 +88,15 @@ export class Guardian {
 
   constructor(options: GuardianOptions) {
     this.#options = options;
-    this.#directoryMark = createHash('sha256').update(resolve(options.directory)).digest('hex').slice(0, 10);
+    this.#directoryMark = shortHash(resolve(options.directory));
     this.mark = `${this.#directoryMark}.${randomBytes(4).toString('hex')}`;
     this.sockets = join(SOCKETS, `baton-${this.mark}`);
-    this.memory = MEMORY === undefined ? join(this.sockets, '.secrets') : join(MEMORY, `baton-${this.mark}`);
+    const stats = statSync(options.directory, { bigint: true, throwIfNoEntry: false });
+    this.#inode = stats === undefined ? '' : `@${shortHash(`${stats.dev} ${stats.ino}`)}`;
+    this.memory =
+      MEMORY === undefined
+        ? join(this.sockets, '.secrets')
+        : join(MEMORY, `baton-${this.mark}${this.#inode}`);
     this.#groups = ProcessGroups.ifNeeded(this.sockets);
     this.#cgroup = makeCgroup(`baton-${this.mark}`);
     this.#shell = this.#watch();
@@ -132,11 +142,12 @@ export class Guardian {
       removeCgroup(folder);
     }
     for (const parent of [SOCKETS, MEMORY ?? []].flat().filter((folder) => existsSync(folder)))
-      for (const name of readdirSync(parent))
-        if (name.startsWith('baton-') && isOver(name.slice('baton-'.length))) {
-          for (const group of survivingGroups(join(parent, name))) killOne(-group);
-          rmSync(join(parent, name), { recursive: true, force: true });
-        }
+      for (const name of readdirSync(parent)) {
+        const [, mark = '', inode = this.#inode] = /^baton-([^@]+)(@.+)?$/.exec(name) ?? [];
+        if (inode !== this.#inode || !isOver(mark)) continue;
+        for (const group of survivingGroups(join(parent, name))) killOne(-group);
+        rmSync(join(parent, name), { recursive: true, force: true });
+      }
   }
 
   /**

@@ -218,7 +218,7 @@ describe.runIf(canIsolate)('a jail', () => {
       const mark = await attempt(await bench.start(MODULE), 'return process.env.BATON_WORKER_LIFE');
       const rule = join(bench.directory, 'clean.conf');
       expect(spawnSync('rmdir', [`/tmp/baton-${mark}`]).status).toBe(0);
-      writeFileSync(rule, `d /dev/shm/baton-${mark} - - - 0\n`);
+      writeFileSync(rule, `e /dev/shm/baton-${mark}@* - - - 0\n`);
       expect(spawnSync('systemd-tmpfiles', ['--clean', rule]).status).toBe(0);
       expect(await attempt(await bench.start(MODULE), `return 'here'`)).toBe('here');
     },
