@@ -26,14 +26,12 @@ export async function hangProcesses(play: HostPlay): Promise<Record<string, Verd
     traffic.watchLongWork(fromMs, false);
     for (const role of ROLES) {
       times.get(role)?.push(await hang(play, scene, role));
+      const id = role === 'host' ? 'agent' : idOf(victim, role);
+      await untilReported(play, id, fromWallMs).catch(() => unreported.push(`${id} has no event`));
       await play.stage.untilWhole();
     }
     over('five suspended processes were replaced');
     const toMs = chronicle.now();
-    const ids = ROLES.filter((role) => role !== 'host').map((role) => idOf(victim, role));
-    await untilReported(play, ids, fromWallMs).catch(() =>
-      unreported.push(`not all of ${ids.join(', ')} have an event`),
-    );
     return { fromMs, toMs };
   };
   await play.repeat(ROUNDS, ['leader', 'follower'], (aim) => play.round(aim, strike));
@@ -41,7 +39,7 @@ export async function hangProcesses(play: HostPlay): Promise<Record<string, Verd
     ...Object.fromEntries(
       [...times].map(([role, all]) => [role === 'host' ? 'agent' : role, judgeTimes(all)]),
     ),
-    events: verdict(unreported, 'each restart by an agent has an event'),
+    events: verdict(unreported, 'each restart has an event'),
   };
 }
 
@@ -77,15 +75,15 @@ async function hang(play: HostPlay, { cast, victim: host }: Scene, role: Role): 
   return Math.round(stage.chronicle.now() - fromMs);
 }
 
-function untilReported({ stage }: HostPlay, ids: readonly string[], fromWallMs: number): Promise<boolean> {
-  return stage.until('the restarts have events', async () => {
+function untilReported({ stage }: HostPlay, id: string, fromWallMs: number): Promise<boolean> {
+  return stage.until('the restart has an event', async () => {
     const { rows } = await stage.api.call('listEvents', {
       after: 0,
       afterTerm: 0,
       function: '',
       kinds: ['process-hung'],
     });
-    return ids.every((id) => rows.some(({ subject, wallMs }) => subject === id && wallMs >= fromWallMs));
+    return rows.some(({ subject, wallMs }) => subject === id && wallMs >= fromWallMs);
   });
 }
 

@@ -9,6 +9,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
+import { unlink } from 'node:fs/promises';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import type { SyncHostReply, SyncHostRequest } from '../../src/api/client/client.ts';
 import { BatonError, explain, isBatonError, isTransient } from '../../src/lib/errors.ts';
@@ -27,7 +28,7 @@ import { ClusterLink, refusalOf } from './cluster-link.ts';
 import { natsConfOf, type Documents } from './documents.ts';
 import { completeFounding } from './founding.ts';
 import { publicKeysOf } from './keys.ts';
-import { hostCommand, keeperSocket, type HostPaths } from './paths.ts';
+import { hostCommand, hungFile, keeperSocket, type HostPaths } from './paths.ts';
 import { PortKeeper } from './port-keeper.ts';
 import {
   acceptedSettingsFile,
@@ -147,7 +148,11 @@ export class Agent {
 
   /** It does not wait for the configuration to be applied, which a hung process may prevent. */
   #watchForHangs(): void {
-    const { logger, signal } = this.#options;
+    const { paths, logger, signal } = this.#options;
+    unlink(hungFile(paths)).then(
+      () => this.#noteHang('agent'),
+      () => undefined,
+    );
     feedSystemdWatchdog((error) => logger.warn(fieldsOf(error), 'cannot notify the watchdog of systemd'));
     const list = (): Watched[] => {
       const { config } = this.#received;
@@ -155,9 +160,15 @@ export class Agent {
     };
     const onHang = (id: string): void => {
       logger.warn({}, `${id} ${HANGS}`);
-      this.#hung.add(id);
+      this.#noteHang(id);
     };
     void killHungProcesses(list, onHang, signal);
+  }
+
+  #noteHang(id: string): void {
+    this.#hung.add(id);
+    // A call that reports an earlier one does not wait.
+    if (this.#hung.size === 1) this.#events.emit('news');
   }
 
   /** HA4 */
@@ -195,7 +206,7 @@ export class Agent {
       const certificatesUntil = new Date(certificates.expiresMs).toISOString();
       logger.info({ version: config.version, run: config.run, certificatesUntil }, 'configuration applied');
       this.#report({ isApplied: received === this.#received });
-      this.#events.emit('applied');
+      this.#events.emit('news');
     }
   }
 
@@ -259,7 +270,7 @@ export class Agent {
     return isStarting && this.#received.config?.run.includes('control-plane') === true && isTransient(error);
   }
 
-  /** Undefined: a configuration was applied meanwhile, which the next call reports at once. */
+  /** Undefined: a configuration was applied or a process hung meanwhile, which the next call reports at once. */
   async #poll(waitMs: number, timeouts: number): Promise<SyncHostReply | undefined> {
     const { config, certificates } = this.#received;
     const [hungProcess] = this.#hung;
@@ -276,9 +287,9 @@ export class Agent {
     };
     const timeoutMs = Math.min(LONGEST_CALL_MS, (WAIT_MS + REPLY_MS) * 2 ** Math.max(0, timeouts - 1));
     const ended = new AbortController();
-    const applied = once(this.#events, 'applied', { signal: ended.signal }).then(() => undefined);
+    const news = once(this.#events, 'news', { signal: ended.signal }).then(() => undefined);
     try {
-      const reply = await Promise.race([applied, this.#link.client.call('syncHost', request, timeoutMs)]);
+      const reply = await Promise.race([news, this.#link.client.call('syncHost', request, timeoutMs)]);
       if (hungProcess !== undefined && reply?.host?.live === true) this.#hung.delete(hungProcess);
       return reply;
     } finally {

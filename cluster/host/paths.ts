@@ -108,6 +108,9 @@ export const clusterKeyFile = ({ config }: HostPaths): string => join(config, 'k
 /** Leads to port-keeper.ts. The data planes cannot enter the agent's directory. */
 export const keeperSocket = ({ state }: HostPaths): string => join(state, 'ports.sock');
 
+/** Exists from the kill of a hung agent until the next one has started. baton-host.service names it too. */
+export const hungFile = ({ agent }: HostPaths): string => join(agent, 'hung');
+
 /** Has the log and the pid of each process, without systemd. */
 export const logsDirectory = ({ state }: HostPaths): string => join(state, 'processes');
 

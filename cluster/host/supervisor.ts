@@ -7,6 +7,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, existsSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -18,7 +19,15 @@ import { keepRunning, type Exited, type RestartPolicy } from '../restarts.ts';
 import { HANGS, killHungProcesses } from '../watchdog/watchdog.ts';
 import { makePrivateDirectory } from './files.ts';
 import { memoryEnvironment } from './memory.ts';
-import { configFile, DATA_PLANES, logsDirectory, STOP_ORDER, unitOf, type HostPaths } from './paths.ts';
+import {
+  configFile,
+  DATA_PLANES,
+  hungFile,
+  logsDirectory,
+  STOP_ORDER,
+  unitOf,
+  type HostPaths,
+} from './paths.ts';
 import type { Service } from './services.ts';
 import { serviceDirectory, socketPath, type SupervisorReply } from './supervised.ts';
 
@@ -83,7 +92,12 @@ export class Supervisor {
     const agent = { id: 'the agent', find: () => this.#services.get('host')?.process };
     void killHungProcesses(
       () => [agent],
-      (id) => this.#log(`${id} ${HANGS}`),
+      (id) => {
+        this.#log(`${id} ${HANGS}`);
+        writeFile(hungFile(this.#paths), '').catch((error: unknown) =>
+          this.#log(`cannot record the restart: ${explain(error)}`),
+        );
+      },
       this.#closing.signal,
     );
   }

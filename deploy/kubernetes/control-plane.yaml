@@ -93,18 +93,12 @@ spec:
           ports:
             - { name: nats, containerPort: 4222 }
             - { name: route, containerPort: 6222 }
-          # The index page, because /healthz fails without a JetStream leader, and waits for the disk.
+          # It requests the index page, because /healthz fails without a JetStream leader, and waits for the disk.
           livenessProbe:
-            exec:
-              command:
-                - bash
-                - -c
-                - |
-                  exec 3<>/dev/tcp/127.0.0.1/8222 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && read -r -t 5 _ <&3
-            initialDelaySeconds: 10
+            exec: { command: [bash, /opt/baton/deploy/liveness.sh, '8222'] }
             periodSeconds: 5
-            timeoutSeconds: 5
-            failureThreshold: 3
+            timeoutSeconds: 300
+            failureThreshold: 2
             terminationGracePeriodSeconds: 1
           # Ready once its copy of the queue is current, so that a rollout never leaves the queue without a majority.
           readinessProbe:
@@ -153,10 +147,10 @@ spec:
             failureThreshold: 300
           # It needs neither a leader nor NATS. A hung process cannot handle SIGTERM, so it gets no grace period.
           livenessProbe:
-            httpGet: { path: /healthz, port: http, scheme: HTTPS }
+            exec: { command: [bash, /opt/baton/deploy/liveness.sh, '7200'] }
             periodSeconds: 5
-            timeoutSeconds: 5
-            failureThreshold: 3
+            timeoutSeconds: 300
+            failureThreshold: 2
             terminationGracePeriodSeconds: 1
           resources:
             requests: { cpu: 250m, memory: 384Mi }

@@ -129,10 +129,10 @@ spec:
             failureThreshold: 300
           # It needs neither a leader nor NATS. A hung process cannot handle SIGTERM, so it gets no grace period.
           livenessProbe:
-            httpGet: { path: /healthz, port: caller, scheme: HTTPS }
+            exec: { command: [bash, /opt/baton/deploy/liveness.sh, '7400'] }
             periodSeconds: 5
-            timeoutSeconds: 5
-            failureThreshold: 3
+            timeoutSeconds: 300
+            failureThreshold: 2
             terminationGracePeriodSeconds: 1
           lifecycle:
             # Callers may still be routed to a pod for a moment after it starts terminating.

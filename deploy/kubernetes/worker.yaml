@@ -97,10 +97,10 @@ spec:
             failureThreshold: 300
           # It needs neither a leader nor NATS. A hung process cannot handle SIGTERM, so it gets no grace period.
           livenessProbe:
-            httpGet: { path: /healthz, port: admin }
+            exec: { command: [bash, /opt/baton/deploy/liveness.sh, '7401'] }
             periodSeconds: 5
-            timeoutSeconds: 5
-            failureThreshold: 3
+            timeoutSeconds: 300
+            failureThreshold: 2
             terminationGracePeriodSeconds: 1
           # The worker offers its functions the requested memory, less its own need.
           resources:

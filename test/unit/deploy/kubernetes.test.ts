@@ -15,7 +15,7 @@ interface Container {
   readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
   readonly resources: { readonly requests: { readonly cpu: string; readonly memory: string } };
   readonly readinessProbe?: { readonly httpGet?: { readonly path: string; readonly port: string } };
-  readonly livenessProbe?: object;
+  readonly startupProbe?: object;
   readonly securityContext: object;
   readonly volumeMounts: readonly {
     readonly name: string;
@@ -212,7 +212,7 @@ describe('Kubernetes', () => {
     const probe = { httpGet: { scheme: 'HTTPS' } };
     for (const name of ['control-plane', 'data-plane'])
       expect(named('StatefulSet', name).spec.template.spec.containers).toMatchObject([
-        { readinessProbe: probe, livenessProbe: probe },
+        { readinessProbe: probe, startupProbe: probe },
       ]);
     const { callerUrl } = workerOf(secretData.get('worker')?.['worker-0.json'] ?? '');
     expect(callerUrl).toBe(`tls://functions:${named('Service', 'functions').spec.ports?.[0]?.port}`);

@@ -6,7 +6,6 @@ patches:
     patch: |
       - { op: replace, path: /spec/template/spec/containers/0/readinessProbe/httpGet/scheme, value: HTTP }
       - { op: replace, path: /spec/template/spec/containers/0/startupProbe/httpGet/scheme, value: HTTP }
-      - { op: replace, path: /spec/template/spec/containers/0/livenessProbe/httpGet/scheme, value: HTTP }
   - target: { kind: Service, name: functions }
     patch: |
       - { op: replace, path: /spec/ports, value: [{ name: http, port: 80, targetPort: caller }] }
