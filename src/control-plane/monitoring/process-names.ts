@@ -1,5 +1,5 @@
-/** Writes the names of new, lost and removed workers and data planes to the replicated state, for function-logs.ts and histories.ts. */
-import { changedProcesses } from '../../core/leader/cluster/known-processes.ts';
+/** Writes the names of new, lost and removed workers and data planes to the replicated state, for function-logs.ts, histories.ts and upkeep/observer.ts. */
+import { changedExpectations, changedProcesses } from '../../core/leader/cluster/known-processes.ts';
 import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import type { KnownProcess } from '../../core/model/metadata.ts';
 import { explain } from '../../lib/errors.ts';
@@ -56,14 +56,20 @@ export class ProcessNames implements LeaderService {
 
   /** The next poll repeats a failure. */
   async #poll(): Promise<void> {
-    const { raft, ports, leader } = this.#term;
-    const times = { wallMs: ports.clock.wall(), termAgeMs: leader.reconstruction().ageMs };
-    await this.#write(
-      changedProcesses(raft.state.tables.processes.list(), leader.heardProcesses(), times),
-    ).catch((error: unknown) =>
+    const { ports } = this.#term;
+    await this.#update().catch((error: unknown) =>
       ports.logger.debug({ error: explain(error) }, 'cannot record the names of processes'),
     );
     if (!this.#term.isOver) this.#timer = ports.clock.after(POLL_MS, () => void this.#poll());
+  }
+
+  async #update(): Promise<void> {
+    const { raft, ports, leader } = this.#term;
+    const times = { wallMs: ports.clock.wall(), termAgeMs: leader.reconstruction().ageMs };
+    const heard = leader.heardProcesses();
+    await this.#write(changedProcesses(raft.state.tables.processes.list(), heard, times));
+    if (raft.state.clusterVersion >= CAPABILITIES.expectedDataPlanes.replica)
+      await this.#write(changedExpectations(raft.state.tables.processes.list(), heard));
   }
 
   async #write(processes: readonly KnownProcess[]): Promise<void> {

@@ -106,17 +106,21 @@ export class Observer {
         { kind: 'worker', subject: workerOf(host) },
         ...dataPlanesOf(host).map((subject) => ({ kind: 'data-plane', subject })),
       ]);
-    // The table of processes cannot tell a data plane that has left from a lost one.
-    const named = processes.list().filter(({ isDataPlane }) => !isDataPlane);
+    const rows = processes.list();
+    const named = rows
+      .filter(({ isDataPlane, isExpected }) => !isDataPlane || isExpected === true)
+      .map(({ id, isDataPlane }) => ({ kind: isDataPlane ? 'data-plane' : 'worker', subject: id }));
+    const gone = new Set(rows.filter(({ isExpected }) => isExpected === false).map(({ id }) => id));
     const alerted = [...upkeep.receivers.keys()]
       .flatMap((name) => upkeep.ledgerOf(name).alerts)
-      .filter(({ kind, subject }) => (kind === 'worker' || kind === 'data-plane') && subject !== OTHERS);
-    const expected = ofHosts.length > 0 ? ofHosts : named.map(({ id }) => ({ kind: 'worker', subject: id }));
+      .filter(({ kind, subject }) => (kind === 'worker' || kind === 'data-plane') && subject !== OTHERS)
+      .filter(({ subject }) => !gone.has(subject));
+    const expected = ofHosts.length > 0 ? ofHosts : named;
     const unheard = new Map<string, ClusterFacts['unheard'][number]>(
       [...alerted, ...expected].map((one) => [one.subject, one]),
     );
     for (const { id } of this.#term.leader.heardProcesses()) unheard.delete(id);
-    for (const { id, isRemoved } of processes.list()) if (isRemoved) unheard.delete(id);
+    for (const { id, isRemoved } of rows) if (isRemoved) unheard.delete(id);
     for (const id of this.#forgotten) unheard.delete(id);
     return [...unheard.values()];
   }

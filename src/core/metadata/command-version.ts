@@ -66,7 +66,9 @@ function usedBy(command: ProposedCommand): Used {
     case 'note-call-store':
       return ['asyncCalls'];
     case 'put-processes':
-      return ['processNames'];
+      return command.processes.some(({ isExpected }) => isExpected !== undefined)
+        ? ['expectedDataPlanes']
+        : ['processNames'];
     case 'claim-task':
     case 'end-release':
       return ['tasks'];

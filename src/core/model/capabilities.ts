@@ -64,6 +64,7 @@ export const CAPABILITIES = {
   hostDataPlanes: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // a host has several data planes
   signalChildren: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the key signalChildren
   upkeep: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the replicated state stores the receivers of alerts and the schedule of backups
+  expectedDataPlanes: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the replicated state stores which data planes should run
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

@@ -201,6 +201,8 @@ export interface KnownProcess {
   /** When it was last heard, by a leader's clock. 0: no leader has recorded its loss. */
   readonly lostMs: number;
   readonly isRemoved: boolean;
+  /** Of a data plane. True: its absence is a problem. False: it has left, or was replaced. Absent in rows of earlier releases, which did not record that. */
+  readonly isExpected?: boolean | undefined;
 }
 
 export interface PutProcesses {

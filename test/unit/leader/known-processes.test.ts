@@ -1,6 +1,10 @@
 /** The replicated names of workers and data planes follow the cluster with few writes. */
 import { expect, it } from 'vitest';
-import { changedProcesses, type HeardProcess } from '../../../src/core/leader/cluster/known-processes.ts';
+import {
+  changedExpectations,
+  changedProcesses,
+  type HeardProcess,
+} from '../../../src/core/leader/cluster/known-processes.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { KnownProcess } from '../../../src/core/model/metadata.ts';
 import { limits } from '../../../src/lib/limits.ts';
@@ -101,4 +105,28 @@ it('a full table forgets the worker that was lost first, also after a snapshot, 
   expect(copy.hash()).toBe(state.hash());
   expect(changes([...state.tables.processes.list()], [heard('e')])).toEqual([]);
   expect([...state.backup()]).toEqual([]);
+});
+
+const plane = (id: string, isExpected?: boolean): KnownProcess => ({
+  ...row(id),
+  isDataPlane: true,
+  isExpected,
+});
+const reports = (id: string, isLeaving = false): HeardProcess => heard(id, { isDataPlane: true, isLeaving });
+
+it.each([
+  ['reports is expected', [plane('a')], [reports('a')], [plane('a', true)]],
+  ['is absent stays expected', [plane('a', true), plane('b', true)], [reports('b')], []],
+  ['is absent, with a row of 0.6, is not expected', [plane('a')], [], []],
+  ['leaves is no longer expected', [plane('a', true)], [reports('a', true)], [plane('a', false)]],
+  ['returns replaces no other', [plane('a', false), plane('b', true)], [reports('a')], [plane('a', true)]],
+  [
+    'is new replaces one absent one',
+    [plane('a', true), plane('b', true), plane('c')],
+    [reports('c')],
+    [plane('c', true), plane('a', false)],
+  ],
+])('a data plane that %s', (_what, known, reporting, changed) => {
+  const stored = put(new MetadataState(), ...known).tables.processes.list();
+  expect(changedExpectations(stored, reporting)).toEqual(changed);
 });

@@ -11,6 +11,8 @@ const LOST_AFTER_MS = 600_000;
 export interface HeardProcess extends Pick<KnownProcess, 'id' | 'isDataPlane'> {
   readonly state: 'up' | 'down' | 'removed';
   readonly heardMsAgo: number;
+  /** A data plane has announced that it leaves the cluster. */
+  readonly isLeaving?: boolean;
   /** False for a data plane, for simulated sandboxes, and for a worker that only data planes have named. */
   readonly hasLogs: boolean;
 }
@@ -25,6 +27,7 @@ export function heardProcesses(s: LeaderState): HeardProcess[] {
       isDataPlane,
       state: isListed(node) ? (isUp ? 'up' : 'down') : 'removed',
       heardMsAgo: s.nowMs - node.heardMs,
+      isLeaving: isDataPlane && node.info?.leaving === true,
       hasLogs: !isDataPlane && node.view.driver !== '' && node.view.driver !== 'simulated',
     };
   });
@@ -45,7 +48,7 @@ export function changedProcesses(
   for (const row of known) {
     const { state = 'down', heardMsAgo = termAgeMs } = unknown.get(processKey(row)) ?? {};
     unknown.delete(processKey(row));
-    if (state === 'up' && row.lostMs > 0) changed.push(running(row));
+    if (state === 'up' && row.lostMs > 0) changed.push({ ...row, ...running(row) });
     const lostMs = row.lostMs || Math.max(1, Math.round(wallMs - heardMsAgo));
     // A new leader must still wait for a data plane that has just left (stored-seq.ts).
     if (state === 'removed' && !row.isRemoved && !row.isDataPlane)
@@ -57,6 +60,29 @@ export function changedProcesses(
   const room = limits.knownProcesses - known.filter(({ lostMs }) => lostMs === 0).length;
   const added = [...unknown.values()].filter(({ state }) => state === 'up').slice(0, room);
   return [...changed, ...added.map(running)];
+}
+
+/**
+ * The rows of data planes whose `isExpected` changes. One is expected from its first report until it announces its leaving, or until a
+ * new one takes its place while it is absent, as a pod with another name does.
+ */
+export function changedExpectations(
+  known: readonly KnownProcess[],
+  heard: readonly HeardProcess[],
+): KnownProcess[] {
+  const byId = new Map(heard.filter(({ isDataPlane }) => isDataPlane).map((one) => [one.id, one]));
+  const changed: KnownProcess[] = [];
+  const absent: KnownProcess[] = [];
+  let newcomers = 0;
+  for (const row of known.filter(({ isDataPlane, isRemoved }) => isDataPlane && !isRemoved)) {
+    const { state, isLeaving = false } = byId.get(row.id) ?? {};
+    if (state === 'up' || isLeaving) {
+      if (row.isExpected !== !isLeaving) changed.push({ ...row, isExpected: !isLeaving });
+      if (row.isExpected === undefined && !isLeaving) newcomers++;
+    } else if (row.isExpected === true) absent.push(row);
+  }
+  for (const row of absent.slice(0, newcomers)) changed.push({ ...row, isExpected: false });
+  return changed;
 }
 
 function running({ id, isDataPlane }: HeardProcess | KnownProcess): KnownProcess {

@@ -364,6 +364,7 @@ export interface KnownProcess {
   readonly lostMs: number;
   readonly isRemoved: boolean;
   readonly isDataPlane: boolean;
+  readonly isExpected?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4293,7 +4294,7 @@ export const NoteCallStore: MessageFns<NoteCallStore> = {
 };
 
 function createBaseKnownProcess(): KnownProcess {
-  return { id: "", lostMs: 0, isRemoved: false, isDataPlane: false, _unknownFields: {} };
+  return { id: "", lostMs: 0, isRemoved: false, isDataPlane: false, isExpected: undefined, _unknownFields: {} };
 }
 
 export const KnownProcess: MessageFns<KnownProcess> = {
@@ -4309,6 +4310,9 @@ export const KnownProcess: MessageFns<KnownProcess> = {
     }
     if (message.isDataPlane !== false) {
       writer.uint32(32).bool(message.isDataPlane);
+    }
+    if (message.isExpected !== undefined) {
+      writer.uint32(40).bool(message.isExpected);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4364,6 +4368,14 @@ export const KnownProcess: MessageFns<KnownProcess> = {
             }
 
             message.isDataPlane = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isExpected = reader.bool();
             continue;
           }
         }
