@@ -24,6 +24,7 @@ import type {
   LeaderState,
   LeaderView,
   MemberView,
+  RelayUpload,
   PutRequest,
   PutResult,
   ReadEvents,
@@ -377,8 +378,12 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#artifacts.read(digest);
   }
 
-  uploadArtifact(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact> {
-    return this.#intake.upload(content, expected);
+  uploadArtifact(
+    content: AsyncIterable<Uint8Array>,
+    expected: Digest | undefined,
+    relay?: RelayUpload,
+  ): Promise<StoredArtifact> {
+    return this.#intake.upload(content, expected, relay);
   }
 
   /** Nobody leads: says which replicas are missing, as far as this one can tell. */

@@ -74,6 +74,18 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
   });
   afterAll(() => Promise.all([browser.close(), cluster.close()]));
 
+  it('is degraded, like baton status, while a function is in a crash loop', async () => {
+    await open('cluster');
+    await shows(page.locator('body'), /^Healthy$/);
+    const { digest, entry } = await cluster.upload('process.exit(1);');
+    await deploy('crashing', { artifact: digest, entry, min: 1 });
+    await shows(page.locator('body'), 'crashing is failing');
+    await shows(page.locator('body'), /^Degraded$/);
+    expect(await cluster.json('status')).toMatchObject({ health: 'degraded' });
+    await cluster.json('delete', 'crashing');
+    await shows(page.locator('body'), /^Healthy$/);
+  });
+
   it('lists failing functions first, gives the reason for a wait, and is searched by keyboard', async () => {
     await deploy('needs-gpu', { min: 1, selector: { gpu: 'yes' } });
     await page.goto((cluster.view as { dashboard?: string }).dashboard ?? '');

@@ -1,5 +1,6 @@
 /** Leaders that are alive, with a disk or links that are much worse than a follower's. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import type { RelayUpload } from '../../src/api/server/backend.ts';
 import { controlPlaneDefaults } from '../../src/control-plane/config.ts';
 import { digest } from '../../src/lib/ids.ts';
 import { limits } from '../../src/lib/limits.ts';
@@ -157,7 +158,7 @@ it('a second handover waits for a minute, and the leader knows meanwhile that it
     expect(cluster.world.leader()?.id).toBe(b.id);
   }));
 
-it('a follower with a hung disk sends an upload to another replica, unless its client returns at once', () =>
+it('a follower with a hung disk stores no upload, and relays it to the leader', () =>
   play(async ({ a, termsAfter }) => {
     syncIn(HUNG_MS, a);
     await termsAfter(HANDOVER_MS);
@@ -165,8 +166,21 @@ it('a follower with a hung disk sends an upload to another replica, unless its c
       code: 'not-leader',
       message: expect.stringContaining(`the disk of ${a.id}`),
     });
-    await expect(a.controlPlane?.uploadArtifact(content(), ARTIFACT)).resolves.toMatchObject({
-      digest: ARTIFACT,
+    const relay = vi.fn<RelayUpload>().mockResolvedValue({ digest: ARTIFACT, bytes: 1 });
+    await a.controlPlane?.uploadArtifact(content(), ARTIFACT, relay);
+    expect(relay.mock.calls.map(([{ id }]) => id)).toEqual([a.controlPlane?.raft().leader]);
+  }));
+
+it('the status does not wait for a silent replica', () =>
+  play(async ({ cluster, a, b, c }) => {
+    b.process?.pause();
+    await cluster.until('its silence', () => a.controlPlane?.raft().reachable.length === 2);
+    const status = await Promise.race([a.service?.call('getStatus', {}, false), cluster.sleep(200)]);
+    expect(status).toMatchObject({
+      replicas: expect.arrayContaining([
+        expect.objectContaining({ id: b.id, role: 'unreachable' }),
+        expect.objectContaining({ id: c.id, role: 'follower' }),
+      ]),
     });
   }));
 

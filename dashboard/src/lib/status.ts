@@ -4,12 +4,33 @@ import { useRepeated, type Loaded } from './poll.ts';
 
 const WORKERS_PER_PAGE = 120;
 
-export type Status = Loaded<api.ClusterStatus>;
+export interface Status extends Loaded<api.ClusterStatus> {
+  /** Those of `baton status`. They are read less often than `data`. */
+  readonly allProblems: readonly api.Problem[];
+}
 
 const isSettled = (status: api.ClusterStatus): boolean => status.reconstruction?.phase === 'reconciled';
 
-/** Without a leader, the workers and data planes are those of the last one. */
 export function useStatus(isWatched: boolean, pageToken: string | undefined): Status {
+  return { ...useBriefStatus(isWatched, pageToken), allProblems: useAllProblems() };
+}
+
+/** The leader visits every function for them, so a slow reply lengthens the pause. */
+function useAllProblems(): readonly api.Problem[] {
+  const path = withQuery('/v1/status', { brief: true, allProblems: true, pageSize: 1 });
+  const { data } = useRepeated<{ status: api.ClusterStatus; tookMs: number }>(
+    path,
+    async () => {
+      const fromMs = performance.now();
+      return { status: await get<api.ClusterStatus>(path), tookMs: performance.now() - fromMs };
+    },
+    ({ tookMs }) => Math.min(2_000 + 10 * tookMs, 15_000),
+  );
+  return data !== undefined && isSettled(data.status) ? problemsOf({ problems: data.status.problems }) : [];
+}
+
+/** Without a leader, the workers and data planes are those of the last one. */
+function useBriefStatus(isWatched: boolean, pageToken: string | undefined): Loaded<api.ClusterStatus> {
   const path = withQuery('/v1/status', { brief: true, pageSize: WORKERS_PER_PAGE, pageToken });
   return useRepeated<api.ClusterStatus>(
     path,
@@ -23,7 +44,10 @@ export function useStatus(isWatched: boolean, pageToken: string | undefined): St
   );
 }
 
-export function healthOf({ data, error }: Status): { tone: 'good' | 'warn' | 'bad' | 'plain'; text: string } {
+export function healthOf({ data, error, allProblems }: Status): {
+  tone: 'good' | 'warn' | 'bad' | 'plain';
+  text: string;
+} {
   if (error !== undefined)
     return { tone: 'bad', text: error.reason === 'no-leader' ? 'No leader' : 'Unreachable' };
   if (data === undefined) return { tone: 'plain', text: 'Connecting' };
@@ -34,7 +58,7 @@ export function healthOf({ data, error }: Status): { tone: 'good' | 'warn' | 'ba
       ? { tone: 'bad', text: 'No quorum' }
       : { tone: 'warn', text: 'Electing a leader' };
   if (!isSettled(data)) return { tone: 'warn', text: 'Rebuilding state' };
-  const problems = problemsOf(data);
+  const problems = [...problemsOf(data), ...allProblems];
   if (problems.some(({ severity }) => severity === 'critical')) return { tone: 'bad', text: 'Unhealthy' };
   const isWhole =
     lost + problems.length + data.failingTriggers.length === 0 &&

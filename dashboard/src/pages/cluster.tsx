@@ -19,12 +19,16 @@ const CAUSES: Readonly<Record<string, string>> = {
   transfer: 'Leadership was transferred',
 };
 
+/** Problems that neither the brief status nor the diagram shows. */
+const FURTHER_KINDS = new Set(['function', 'backlog', 'versions', 'divergence']);
+
 const collator = new Intl.Collator('en', { numeric: true });
 const byId = (a: { id: string }, b: { id: string }): number => collator.compare(a.id, b.id);
 
 export function ClusterPage({ status }: { status: Status }): VNode {
   const { tone, text } = healthOf(status);
   const { leader, term, reconstruction, earliestCertificate, backups } = status.data ?? {};
+  const further = status.allProblems.filter(({ kind }) => FURTHER_KINDS.has(kind));
   return (
     <>
       <PageHead title="Cluster">
@@ -43,7 +47,7 @@ export function ClusterPage({ status }: { status: Status }): VNode {
         {backups && <LastBackup of={backups} />}
       </PageHead>
       {status.data &&
-        problemsOf(status.data).map(({ severity, message, hint }) => (
+        [...problemsOf(status.data), ...further].map(({ severity, message, hint }) => (
           <Notice key={message} tone={severity === 'critical' ? 'bad' : 'warn'}>
             {sentence(message)}. {sentence(hint)}
           </Notice>

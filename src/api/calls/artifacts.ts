@@ -25,10 +25,11 @@ export const uploadArtifact: Call<'uploadArtifact'> = {
       },
     },
   ],
-  async upload({ expectedDigest }, context, content) {
-    const { backend, by, untilRevoked } = context;
+  async upload({ expectedDigest }, context, content, forwarded) {
+    const { backend, by, options, untilRevoked } = context;
     const expected = expectedDigest === '' ? undefined : digest(expectedDigest, 'expectedDigest');
-    const stored = await backend.uploadArtifact(untilRevoked(content), expected);
+    const relay = forwarded ? undefined : options.relayUpload;
+    const stored = await backend.uploadArtifact(untilRevoked(content), expected, relay);
     if (by.prefix !== '') await reportUpload(context, stored.digest);
     return { digest: stored.digest, bytes: stored.bytes };
   },

@@ -15,7 +15,7 @@ import type {
 } from '../methods.ts';
 import type { CallAliases } from '../resources/call-aliases.ts';
 import type { Right } from '../resources/rights.ts';
-import type { ControlPlaneBackend, MemberView } from '../server/backend.ts';
+import type { ControlPlaneBackend, MemberView, RelayUpload } from '../server/backend.ts';
 import type { Body, Parameter } from './http-input.ts';
 import type { ProcessFacts } from '../../core/model/process-info.ts';
 import type { ReplicaCertificates } from '../resources/certificate-views.ts';
@@ -49,6 +49,7 @@ export interface ServiceOptions {
   readonly authorities?: (() => string) | undefined;
   /** Absent in simulations. */
   readonly sendTestCall?: SendTestCall;
+  readonly relayUpload?: RelayUpload;
   /** For the aliases of calls; the same on all replicas. Absent in simulations. */
   readonly aliasSecret?: string;
 }
@@ -150,6 +151,7 @@ interface Upload<Request, Reply> {
     first: Request,
     context: CallContext,
     content: AsyncIterable<Uint8Array>,
+    forwarded: boolean,
   ) => Promise<Reply>;
 }
 

@@ -14,6 +14,7 @@ import { allScales, sumOf } from '../resources/function-views.ts';
 import { certificateProblems, listenerProblem, visibleRows } from '../resources/https-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { disksOf } from '../resources/disks.ts';
+import { FAILURE_KINDS, problemsOf } from '../resources/health.ts';
 import { findProblems, MAX_PROBLEMS } from '../resources/problems.ts';
 import { spreadProblem } from '../resources/spread-problems.ts';
 import { processProblem, withoutLogs } from '../resources/runs.ts';
@@ -22,6 +23,7 @@ import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody } from './http-input.ts';
 
 const SILENT_REPLICA_MS = 100;
+const MAX_FAILURES = 200;
 const RETRY_MS = 20;
 
 export const getStatus: Call<'getStatus'> = {
@@ -31,7 +33,10 @@ export const getStatus: Call<'getStatus'> = {
     {
       route: 'GET /v1/status',
       summary: 'Returns the leader’s view of the cluster and the state of every replica',
-      query: { brief: flag('leave out the functions', false) },
+      query: {
+        brief: flag('leave out the functions', false),
+        allProblems: flag('list every problem of baton status in problems', false),
+      },
     },
   ],
   isLocal: ({ pageToken = '' }, backend) =>
@@ -43,14 +48,14 @@ export const getStatus: Call<'getStatus'> = {
     await holdsWithin(clock, isSettled, { everyMs: RETRY_MS, timeoutMs: options.peerTimeoutMs });
     const raft = backend.raft();
     const leads = backend.leader().kind === 'self';
-    const isQuick = leads && request.quick === true;
+    const isSilent = ({ id }: MemberView): boolean => leads && id !== raft.id && !raft.reachable.includes(id);
+    // The queue's leader may have been on the host of a silent replica.
+    const queueWaitMs = backend.members.some(isSilent) ? SILENT_REPLICA_MS : undefined;
     const [queue, replicas] = await Promise.all([
-      leads && !isQuick ? backend.calls.status() : undefined,
-      Promise.all(
-        backend.members.map((member) =>
-          replicaAt(member, context, isQuick && !raft.reachable.includes(member.id)),
-        ),
-      ).then((all) => context.replicaCertificates.complete(all)),
+      leads && request.quick !== true ? backend.calls.status(queueWaitMs) : undefined,
+      Promise.all(backend.members.map((member) => replicaAt(member, context, isSilent(member)))).then((all) =>
+        context.replicaCertificates.complete(all),
+      ),
     ]);
     const term = leads ? backend.term() : undefined;
     const others = leads
@@ -75,14 +80,15 @@ export const getStatus: Call<'getStatus'> = {
     });
     const upkeep = leads ? upkeepOf(context) : {};
     // Last: on a slow machine, a pass over all functions can outlast the time for which the leader may act.
-    const scales = leads && request.brief !== true ? await functionScales(context) : [];
+    const { brief = false, allProblems = false } = request;
+    const scales = leads && (!brief || allProblems) ? await functionScales(context) : [];
     const { rows, nextPageToken } = pageOf(
-      [...(others?.workers ?? []), ...scales],
+      [...(others?.workers ?? []), ...(brief ? [] : scales)],
       request,
       (row) => ('id' in row ? `worker.${row.id}` : `function.${row.name}`),
       (row) => ('id' in row ? bytesOf(api.Worker, workerView(row)) : bytesOf(api.FunctionScale, row)),
     );
-    return {
+    const status: api.ClusterStatus = {
       cluster: backend.cluster,
       leader: raft.leader,
       term: raft.term,
@@ -102,8 +108,29 @@ export const getStatus: Call<'getStatus'> = {
       reconstruction: term && reconstructionOf(term),
       failingTriggers,
     };
+    if (!allProblems) return status;
+    const whole = { ...status, workers: others?.workers.map(workerView) ?? [], functions: scales };
+    return { ...status, problems: await allProblemsOf(whole, context) };
   },
 };
+
+async function allProblemsOf(
+  status: api.ClusterStatus,
+  { call, clock, secret }: CallContext,
+): Promise<api.Problem[]> {
+  const failures = { after: 0, afterTerm: 0, kinds: [...FAILURE_KINDS], function: '', limit: MAX_FAILURES };
+  const isBelowScale = status.functions.some(({ ready, desired }) => ready < desired);
+  const events = isBelowScale ? (await call('listEvents', failures, secret)).rows : [];
+  return problemsOf(status, undefined, { events, nowMs: clock.wall() }).map(
+    ({ kind, subject, tone, text, hint }) => ({
+      kind,
+      subject,
+      severity: tone === 'bad' ? 'critical' : 'warning',
+      message: text,
+      hint,
+    }),
+  );
+}
 
 function upkeepOf({ backend }: CallContext): Pick<api.ClusterStatus, 'backups' | 'pausedReceivers'> {
   const receivers = backend.alerts().list();
@@ -223,8 +250,10 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
   };
 }
 
-/** A learner's own log may lack its addition or its promotion, so this replica's membership decides. */
-/** @param isSilent it does not respond to Raft, and the caller must not wait for it */
+/**
+ * A learner's own log may lack its addition or its promotion, so this replica's membership decides.
+ * @param isSilent it does not respond to Raft, and the caller must not wait for it
+ */
 async function replicaAt(member: MemberView, context: CallContext, isSilent: boolean): Promise<api.Replica> {
   const report = reportOf(member, context);
   const reported =

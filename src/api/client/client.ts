@@ -191,8 +191,8 @@ export class ApiClient {
           return channel.upload(bytes, digest, leftMs + sendingMs, onSent);
         });
       } catch (error) {
-        // That replica cannot store the artifact or pass it on, but the others may.
-        if (!isBatonError(error, 'io') || failures + 1 >= this.#channels.length) throw error;
+        // That replica cannot store the artifact or pass it on, but the others may. An only one relays the second attempt.
+        if (!isBatonError(error, 'io') || failures + 1 >= Math.max(2, this.#channels.length)) throw error;
         if (used === this.#channel()) this.#preferred++;
       }
     }

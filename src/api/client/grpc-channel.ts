@@ -145,6 +145,33 @@ export class GrpcChannel {
     return answer as ReplyOf<M>;
   }
 
+  /** Passes on an upload while it arrives. If `content` fails, the call is cancelled, so that no part counts as the whole. */
+  async relay(
+    content: AsyncIterable<Uint8Array>,
+    expectedDigest: string,
+    timeoutMs: number,
+  ): Promise<Artifact> {
+    const deadline = Date.now() + timeoutMs;
+    await this.#connected(deadline);
+    return new Promise((resolve, reject) => {
+      const call = this.#client.uploadArtifact(this.#metadata, { deadline }, (error, reply) => {
+        if (error === null) resolve(reply);
+        else reject(fromGrpc(error));
+      });
+      call.on('error', () => undefined);
+      const send = async (): Promise<void> => {
+        call.write({ expectedDigest, data: new Uint8Array(), image: true });
+        for await (const data of content)
+          if (!call.write({ expectedDigest: '', data, image: false })) await once(call, 'drain');
+        call.end();
+      };
+      send().catch((error: Error) => {
+        reject(error);
+        call.cancel();
+      });
+    });
+  }
+
   async upload(
     bytes: Uploaded,
     expectedDigest: string,

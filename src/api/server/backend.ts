@@ -387,7 +387,11 @@ export interface ControlPlaneBackend {
   listArtifacts(): readonly StoredArtifact[];
   readArtifact(digest: Digest): AsyncIterable<Uint8Array>;
   /** Resolves once this replica and a majority that includes the leader have stored the artifact. */
-  uploadArtifact(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact>;
+  uploadArtifact(
+    content: AsyncIterable<Uint8Array>,
+    expected: Digest | undefined,
+    relay?: RelayUpload,
+  ): Promise<StoredArtifact>;
   /** Internal: stores the artifact here, pulling it from `sourceHttp` if it is missing. */
   holdArtifact(digest: Digest, sourceHttp: string): Promise<void>;
   /** Internal, leader only: stores the artifact on a majority. */
@@ -398,3 +402,10 @@ export interface ControlPlaneBackend {
   /** The leader's series by revision, as text. Empty on other replicas. */
   functionSeries(prefix: string): Promise<string>;
 }
+
+/** Passes an upload to another replica, which does not pass it on again. */
+export type RelayUpload = (
+  member: MemberView,
+  content: AsyncIterable<Uint8Array>,
+  expected: Digest | undefined,
+) => Promise<StoredArtifact>;

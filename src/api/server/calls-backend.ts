@@ -58,7 +58,8 @@ export interface Purged {
 }
 
 export interface CallsBackend {
-  status(): Promise<QueueView>;
+  /** @param waitMs for a new check of the store; after that, the last one counts */
+  status(waitMs?: number): Promise<QueueView>;
   /** Undefined: it has no open calls and is not paused, or the leader is still reading the queue. */
   backlog(uid: FunctionUid): (QueueFigures & { readonly paused: boolean }) | undefined;
   /** Of all functions that have open calls. */

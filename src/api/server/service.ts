@@ -120,8 +120,10 @@ export class ApiService {
     first: unknown,
     content: AsyncIterable<Uint8Array>,
     secret: string | undefined,
+    forwarded = false,
   ): Promise<unknown> {
-    return callOf(method).upload(first, this.#admit(method, await this.#caller(secret), secret), content);
+    const context = this.#admit(method, await this.#caller(secret), secret);
+    return callOf(method).upload(first, context, content, forwarded);
   }
 
   async *stream(

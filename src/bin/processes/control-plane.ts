@@ -209,6 +209,7 @@ export async function serveReplica(
     leaderWaitMs: LEADER_WAIT_MS,
     peerTimeoutMs: PEER_TIMEOUT_MS,
     authorities: identity && (() => identity.authorities),
+    relayUpload: forwarder.relayUpload,
     sendTestCall: testCallSender(identity),
   });
   const access = { tokens: file.tokens, identity, servesAnonymous: file.clientCertificates === 'optional' };

@@ -2,9 +2,10 @@
  * A replica's part in an upload. Two sound replicas complete it, whichever the third is:
  *
  *   AI1  a fault of the receiving replica is an `io` error that names it, and the client then tries its next replica;
- *   AI2  a leader hands over if it cannot store an artifact that a follower has stored, or if no follower can fetch one from it.
+ *   AI2  a leader hands over if it cannot store an artifact that a follower has stored, or if no follower can fetch one from it;
+ *   AI3  a replica whose disk is sick, or has just failed to store an upload, relays uploads to another, so one address is enough.
  */
-import type { LeaderView, MemberView } from '../../api/server/backend.ts';
+import type { LeaderView, MemberView, RelayUpload } from '../../api/server/backend.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { Digest, ReplicaId } from '../../lib/ids.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
@@ -12,9 +13,11 @@ import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
 import { describeSickness, placeOf } from '../raft/sickness.ts';
 import type { Replica } from '../replica.ts';
 import { transferMs, type Artifacts } from './artifacts.ts';
-import { replicateByLeader, UploadDiversion } from './upload.ts';
+import { replicateByLeader, unless } from './upload.ts';
 
 export const ARTIFACT_TIMEOUT_MS = 30_000;
+/** After a failed write. A disk with room for its probe may have none for an artifact. */
+const RELAY_FOR_MS = 60_000;
 
 interface UploadParts {
   readonly self: MemberView;
@@ -28,23 +31,50 @@ export class ArtifactIntake {
   readonly #config: ControlPlaneConfig;
   readonly #ports: ControlPlanePorts;
   readonly #parts: UploadParts;
-  readonly #diversion: UploadDiversion;
+  #relaysUntilMs = 0;
 
   constructor(config: ControlPlaneConfig, ports: ControlPlanePorts, parts: UploadParts) {
     this.#config = config;
     this.#ports = ports;
     this.#parts = parts;
-    this.#diversion = new UploadDiversion(ports.clock, () => this.#sickDisk());
   }
 
-  async upload(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact> {
+  async upload(
+    content: AsyncIterable<Uint8Array>,
+    expected: Digest | undefined,
+    relay?: RelayUpload,
+  ): Promise<StoredArtifact> {
+    const substitute = this.#substitute();
+    if (relay === undefined || substitute === undefined) return this.#store(content, expected);
+    return relay(substitute, content, expected).catch((error: unknown) => {
+      // This disk may be the better one by now.
+      if (isBatonError(error, 'io')) this.#relaysUntilMs = 0;
+      throw error;
+    });
+  }
+
+  /** AI3 */
+  #substitute(): MemberView | undefined {
+    if (this.#sickDisk() === undefined && this.#ports.clock.now() >= this.#relaysUntilMs) return undefined;
+    const { replica, self } = this.#parts;
+    const leader = this.#parts.leader();
+    if (leader.kind === 'other') return leader.member;
+    const raft = replica.driver();
+    return raft.members.find(({ id }) => id !== self.id && raft.status().reachable.includes(id));
+  }
+
+  async #store(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact> {
     const { clock, peers } = this.#ports;
     const { self, artifacts, leader, noLeader } = this.#parts;
-    const stored = await this.#diversion
-      .store(expected, () => artifacts.put(content, expected))
-      .catch((error: unknown) => {
-        throw isBatonError(error, 'io') ? this.#ownFault(error.message) : error;
-      });
+    // Without a digest, the client is not baton's, and may not retry.
+    const refusal = (): BatonError | undefined => (expected === undefined ? undefined : this.#sickDisk());
+    const stored = await unless(clock, () => artifacts.put(content, expected), refusal).catch(
+      (error: unknown) => {
+        if (!isBatonError(error, 'io')) throw error;
+        this.#relaysUntilMs = clock.now() + RELAY_FOR_MS;
+        throw this.#ownFault(error.message);
+      },
+    );
     // The leader fetches it, and then another replica does.
     const timeoutMs = ARTIFACT_TIMEOUT_MS + 2 * transferMs(stored.bytes);
     await replicateByLeader(clock, this.#config.commitTimeoutMs, {
@@ -98,10 +128,13 @@ export class ArtifactIntake {
   }
 
   /** A leader keeps its uploads, so one replica accepts them even if all disks are slow. */
-  #sickDisk(): string | undefined {
+  #sickDisk(): BatonError | undefined {
     const { disk } = this.#ports;
     const { replica, self, leader } = this.#parts;
     const isSick = disk !== undefined && (disk.isSlow || disk.hasFailed) && leader().kind === 'other';
-    return isSick ? describeSickness(replica.driver(), self.id, 'disk') : undefined;
+    if (!isSick) return undefined;
+    const cause = describeSickness(replica.driver(), self.id, 'disk');
+    // Clients repeat the upload after this code.
+    return new BatonError('not-leader', `the artifact was not stored: ${cause}`, { hint: 'upload it again' });
   }
 }

@@ -1,12 +1,10 @@
 /** An upload is acknowledged once a majority holds it. The leader arranges that, also after a change of leadership. */
 import type { LeaderView, MemberView } from '../../api/server/backend.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import type { Digest } from '../../lib/ids.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 
 const RETRY_MS = 20;
-const RETURN_MS = 500;
 /** Long enough for a former leader's own refusal to arrive first. */
 const LOOK_EVERY_MS = 100;
 
@@ -44,34 +42,6 @@ export async function replicateByLeader(
   await until(clock, attempt, { everyMs: RETRY_MS, timeoutMs });
 }
 
-/** Sends uploads away from a hung or full disk: clients repeat them at their next replica after `not-leader`. */
-export class UploadDiversion {
-  readonly #clock: Clock;
-  readonly #sickness: () => string | undefined;
-  /** A client that returns at once has no other replica, and may wait for this disk. */
-  readonly #justRefused = new Set<Digest>();
-
-  /** @param sickness why this replica should store no upload now */
-  constructor(clock: Clock, sickness: () => string | undefined) {
-    this.#clock = clock;
-    this.#sickness = sickness;
-  }
-
-  /** @param digest undefined: the client is not baton's, and may not retry */
-  store<T>(digest: Digest | undefined, put: () => Promise<T>): Promise<T> {
-    if (digest === undefined || this.#justRefused.has(digest)) return put();
-    return unless(this.#clock, put, () => {
-      const cause = this.#sickness();
-      if (cause === undefined) return undefined;
-      this.#justRefused.add(digest);
-      this.#clock.after(RETURN_MS, () => this.#justRefused.delete(digest));
-      return new BatonError('not-leader', `the artifact was not stored: ${cause}`, {
-        hint: 'upload it to another replica',
-      });
-    });
-  }
-}
-
 const idOf = (leader: LeaderView): string => (leader.kind === 'other' ? leader.member.id : '');
 
 /** A leader on a host without power, or with a hung disk, never responds. */
@@ -81,7 +51,7 @@ function successionOf(asked: LeaderView, present: LeaderView): BatonError | unde
 }
 
 /** Stops waiting for the work once there is an obstacle, and rejects with that. */
-async function unless<T>(
+export async function unless<T>(
   clock: Clock,
   work: () => Promise<T>,
   obstacle: () => BatonError | undefined,

@@ -221,12 +221,12 @@ export class LeaderCalls implements LeaderService {
 
   // ---- the store ----------------------------------------------------------------------------------------------------
 
-  async status(): Promise<QueueView> {
+  async status(waitMs: number = STATUS_MS): Promise<QueueView> {
     const { clock } = this.#host.ports;
     if (this.#records !== undefined && this.#note.note !== undefined)
       await within(
         clock,
-        STATUS_MS,
+        waitMs,
         this.#check().catch((error: unknown) => this.#failed(error)),
       );
     const { health, index } = this;

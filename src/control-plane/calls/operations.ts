@@ -42,8 +42,8 @@ export class CallOperations implements CallsBackend {
     return this.#replica.leading().service(LeaderCalls);
   }
 
-  status(): Promise<QueueView> {
-    return this.#calls.status();
+  status(waitMs?: number): Promise<QueueView> {
+    return this.#calls.status(waitMs);
   }
 
   backlog(uid: FunctionUid): ReturnType<CallsBackend['backlog']> {

@@ -37,8 +37,12 @@ export interface GetStatusRequest {
   readonly brief?:
     | boolean
     | undefined;
-  /** For a client that needs only versions: leave out the queue, and do not wait for a replica that is silent to the leader. */
-  readonly quick?: boolean | undefined;
+  /** For a client that needs only versions: leave out the queue. */
+  readonly quick?:
+    | boolean
+    | undefined;
+  /** `problems` has every problem of `baton status`, also those that follow from the other fields. */
+  readonly allProblems?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3145,7 +3149,14 @@ export interface StopRunRequest {
 }
 
 function createBaseGetStatusRequest(): GetStatusRequest {
-  return { pageSize: undefined, pageToken: undefined, brief: undefined, quick: undefined, _unknownFields: {} };
+  return {
+    pageSize: undefined,
+    pageToken: undefined,
+    brief: undefined,
+    quick: undefined,
+    allProblems: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const GetStatusRequest: MessageFns<GetStatusRequest> = {
@@ -3161,6 +3172,9 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
     }
     if (message.quick !== undefined) {
       writer.uint32(2248).bool(message.quick);
+    }
+    if (message.allProblems !== undefined) {
+      writer.uint32(2256).bool(message.allProblems);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3216,6 +3230,14 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
             }
 
             message.quick = reader.bool();
+            continue;
+          }
+          case 282: {
+            if (tag !== 2256) {
+              break;
+            }
+
+            message.allProblems = reader.bool();
             continue;
           }
         }
