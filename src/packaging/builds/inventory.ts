@@ -8,6 +8,7 @@
 import { lstatSync, readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
 import { basename } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { hasReliableTime } from '../files/file-facts.ts';
 import { contains } from '../files/left-out.ts';
 import type { Mirror } from './mirror.ts';
 import { NODE_LOCKS } from './package-manager.ts';
@@ -22,13 +23,14 @@ const GENERATED = /(?:^|\/)node_modules\/(?:\.prisma\/|\.[^/]+$)/;
 /** Python checks bytecode against its source, and packaging leaves it out. */
 const BYTECODE = /(?:^|\/)\.venv\/.*\/__pycache__$/;
 
-/** Pairs of a path in the copy and its version. */
-type Versions = readonly (readonly [path: string, version: string])[];
+/** While a directory has the change time `completeAtMs`, all its entries are listed, so it need not be read. */
+type Listed = readonly [path: string, version: string, completeAtMs?: number];
 
 export interface Inventory {
-  readonly added: Versions;
+  /** Each directory after its content. */
+  readonly added: readonly Listed[];
   /** Sources whose copies the installation has changed, such as a lock file or a generated client. */
-  readonly rewritten: Versions;
+  readonly rewritten: readonly Listed[];
 }
 
 export interface HookTraces {
@@ -41,7 +43,7 @@ export interface HookTraces {
 
 /** @returns undefined if a hook has changed installed packages, since it could not run on the original ones again */
 export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | undefined {
-  const added: [string, string][] = [];
+  const added: Listed[] = [];
   let isPatched = false;
   const isOfHook = (path: string, { ctimeMs }: Stats): boolean => {
     if (OF_MANAGER.test(path) || NODE_LOCKS.includes(basename(path))) return false;
@@ -51,12 +53,15 @@ export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | un
     isPatched ||= isRecent;
     return false;
   };
-  const visit = (path: string): void => {
-    if (BYTECODE.test(path)) return;
+  /** @returns whether it is listed */
+  const visit = (path: string): boolean => {
+    if (BYTECODE.test(path)) return false;
     const stat = lstatSync(mirror.at(path));
-    const before = added.length;
-    if (stat.isDirectory()) for (const name of readdirSync(mirror.at(path))) visit(`${path}/${name}`);
-    if (!isOfHook(path, stat) || added.length > before) added.push([path, versionOf(mirror, path)]);
+    const areListed = stat.isDirectory() ? pathsIn(mirror, path).map(visit) : [];
+    if (isOfHook(path, stat) && !areListed.includes(true)) return false;
+    const isComplete = stat.isDirectory() && !areListed.includes(false) && hasReliableTime(stat);
+    added.push(isComplete ? [path, DIRECTORY, stat.ctimeMs] : [path, versionOf(mirror, path, stat)]);
+    return true;
   };
   for (const path of mirror.additions()) visit(path);
   const rewritten = mirror
@@ -79,17 +84,21 @@ export async function restoreInventory(
   const outdated = rewritten.find(([path, version]) => bothVersions(mirror, path) !== version);
   if (outdated !== undefined) return outdated[0];
   await mirror.write(new Set(rewritten.map(([path]) => path)));
-  const unseen = new Map(added);
-  const visit = (path: string): void => {
-    if (caches.includes(path) || BYTECODE.test(path)) return;
-    const version = versionOf(mirror, path);
-    if (unseen.get(path) === version) unseen.delete(path);
-    else if (!caches.some((cache) => contains(path, cache)))
-      return rmSync(mirror.at(path), { recursive: true, force: true });
-    if (version === DIRECTORY) for (const name of readdirSync(mirror.at(path))) visit(`${path}/${name}`);
+  const listed = new Set(added.map(([path]) => path));
+  const removeUnlisted = (path: string): void => {
+    if (listed.has(path) || caches.includes(path) || BYTECODE.test(path)) return;
+    if (!caches.some((cache) => contains(path, cache)))
+      rmSync(mirror.at(path), { recursive: true, force: true });
+    else if (lstatSync(mirror.at(path)).isDirectory()) pathsIn(mirror, path).forEach(removeUnlisted);
   };
-  for (const path of mirror.additions()) visit(path);
-  return unseen.keys().next().value;
+  mirror.additions().forEach(removeUnlisted);
+  for (const [path, version, completeAtMs] of added.toReversed()) {
+    const stat = statIn(mirror, path);
+    if (versionOf(mirror, path, stat) !== version || mirror.versionOfSource(path) !== undefined) return path;
+    if (version === DIRECTORY && stat?.ctimeMs !== completeAtMs)
+      pathsIn(mirror, path).forEach(removeUnlisted);
+  }
+  return undefined;
 }
 
 /** The first listed file that has changed or is gone. */
@@ -97,12 +106,19 @@ export function firstChanged(mirror: Mirror, { added }: Inventory): string | und
   return added.find(([path, version]) => versionOf(mirror, path) !== version)?.[0];
 }
 
+function pathsIn(mirror: Mirror, directory: string): readonly string[] {
+  return readdirSync(mirror.at(directory)).map((name) => `${directory}/${name}`);
+}
+
+function statIn(mirror: Mirror, path: string): Stats | undefined {
+  return lstatSync(mirror.at(path), { throwIfNoEntry: false });
+}
+
 function bothVersions(mirror: Mirror, path: string): string {
   return `${mirror.versionOfSource(path)}, ${versionOf(mirror, path)}`;
 }
 
-function versionOf(mirror: Mirror, path: string): string {
-  const stat = lstatSync(mirror.at(path), { throwIfNoEntry: false });
+function versionOf(mirror: Mirror, path: string, stat = statIn(mirror, path)): string {
   if (stat === undefined) return '';
   if (stat.isDirectory()) return DIRECTORY;
   const { mode, size, nlink, mtimeMs, ctimeMs } = stat;

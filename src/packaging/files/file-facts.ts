@@ -97,13 +97,15 @@ export function factOfAll<T>(question: string, files: () => readonly string[], r
   return knownOrRead(facts, hash.digest('base64url'), versions, read);
 }
 
+/** Whether any later change will move its change time. */
+export function hasReliableTime({ ctimeMs }: FileVersion): boolean {
+  return Date.now() - ctimeMs > SETTLED_MS && ctimeMs % COARSE_MS !== 0;
+}
+
 function knownOrRead<T>(facts: Facts, key: string, versions: readonly FileVersion[], read: () => T): T {
   const known = facts.get(key);
   if (known !== undefined) return known as T;
-  const nowMs = Date.now();
-  const isReliable = versions.every(
-    ({ ctimeMs }) => nowMs - ctimeMs > SETTLED_MS && ctimeMs % COARSE_MS !== 0,
-  );
+  const isReliable = versions.every(hasReliableTime);
   const value = read();
   if (isReliable && value !== undefined) facts.set(key, value);
   return value;
