@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { basename, relative } from 'node:path';
 import { isOnPath } from '../../os/machine.ts';
 import type { Project } from '../kinds/project.ts';
+import { contains } from '../files/left-out.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { isForDevelopment, isPython } from '../files/references.ts';
 import { PythonModules } from '../python/probe.ts';
@@ -31,12 +32,8 @@ export function runsOnHost(
   const listed = requirements.listed.filter(({ isConditional }) => !isConditional);
   const names = namesOf({ ...requirements, listed });
   // Django imports packages by their names in its settings, so its code need not be parsed.
-  if (
-    project.has('manage.py') &&
-    lookUp(directory, names, [])?.[0].some((name) => name !== 'gunicorn') === true
-  )
-    return false;
-  const missing = missingOnHost(directory, names, counted);
+  if (project.has('manage.py') && lacksDjangoPackage(directory, names)) return false;
+  const missing = missingOnHost(directory, names, requirements.locals, counted);
   if (missing === undefined) return false;
   const { packages, lacksImport } = missing;
   if (lacksImport)
@@ -51,13 +48,20 @@ export function runsOnHost(
   return !packages.some((name) => isOpaque || words.has(name));
 }
 
+function lacksDjangoPackage(directory: string, names: readonly string[]): boolean {
+  // Python finds a module much faster than a package.
+  if (names.includes('django') && lookUp(directory, [], ['django'])?.[1] === true) return true;
+  return lookUp(directory, names, [])?.[0].some((name) => name !== 'gunicorn') === true;
+}
+
 /** A file that cannot be parsed counts as a missing import. @returns undefined if this machine has no Python */
 function missingOnHost(
   directory: string,
   listed: readonly string[],
+  locals: readonly string[],
   counted: Imports,
 ): { packages: readonly string[]; lacksImport: boolean } | undefined {
-  const [files, ownNames] = ownCode(directory);
+  const [files, ownNames] = ownCode(directory, locals);
   const own = new Set([...ownNames, '', '__main__']);
   for (let at = 0; ; at += FILES_PER_PROBE) {
     const some = files.slice(at, at + FILES_PER_PROBE).map((file) => relative(directory, file));
@@ -91,10 +95,17 @@ function lookUp(
   return status === 0 ? (JSON.parse(stdout) as Missing) : undefined;
 }
 
-/** The project's Python files without its tests, and the names by which its own modules may be imported. */
-function ownCode(directory: string): readonly [files: readonly string[], names: readonly string[]] {
+/**
+ * The project's Python files without its tests, and the names by which its own modules may be imported.
+ * @param locals packages that are imported only after their installation
+ */
+function ownCode(
+  directory: string,
+  locals: readonly string[],
+): readonly [files: readonly string[], names: readonly string[]] {
   const { files, directories } = ownFiles(directory);
-  const code = files.filter(isPython);
+  const inner = locals.filter((path) => !contains(path, directory));
+  const code = files.filter((file) => isPython(file) && !inner.some((path) => contains(path, file)));
   const packages = directories.filter((path) => code.some((file) => file.startsWith(`${path}/`)));
   const names = [...code, ...packages.slice(1)].map((path) => basename(path, '.py'));
   const isRun = (file: string): boolean =>

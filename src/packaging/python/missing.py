@@ -5,10 +5,12 @@ The argument is the project's directory. Standard input has a JSON list: the pac
 
 import json
 import sys
-from importlib.metadata import distributions
 from importlib.util import find_spec
 
-sys.path.insert(0, sys.argv[1])
 packages, modules = json.load(sys.stdin.buffer)
+if packages:
+    # This import takes longer than all the rest.
+    from importlib.metadata import distributions
+sys.path.insert(0, sys.argv[1])
 missing = [name for name in packages if not any(distributions(name=name))]
 print(json.dumps([missing, not all(map(find_spec, modules))]))

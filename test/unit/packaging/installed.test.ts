@@ -289,6 +289,11 @@ describe('installed Python packages', () => {
     ).toBe(reason);
   });
 
+  it('of this machine do not replace a local package in the project', async () => {
+    const files = { 'main.py': 'import my_words', 'vendor/words/my_words.py': '' };
+    expect(await reasonFor({ ...files, 'requirements.txt': '-e ./vendor/words' })).not.toBe(AS_IT_IS);
+  });
+
   it('of this machine must have the pinned versions', async () => {
     folder.write(within('site', distribution('my_codec', '1.0')));
     vi.stubEnv('PYTHONPATH', folder.at('site'));
