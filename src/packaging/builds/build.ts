@@ -11,7 +11,8 @@ import { statOf } from '../files/source.ts';
 import { explainWithheld, masked, passedSecrets } from './build-secrets.ts';
 import { trimCache } from './cache-space.ts';
 import { cacheDirectory, CacheEntry, digestOf } from './cache.ts';
-import { emptyToolCaches, ignoresCaches } from './cache-use.ts';
+import { emptyToolCaches, emptyWheelCaches, ignoresCaches } from './cache-use.ts';
+import { isCompilerVariable } from './compiled-wheels.ts';
 import { install, installInPlace } from './installation.ts';
 import { Mirror } from './mirror.ts';
 import { isNetworkVariable, overShell } from './network-variables.ts';
@@ -63,7 +64,8 @@ export async function build<T>(
   const directory = mirror.placeOf(project.directory);
   const env = { ...environmentOf(surroundings, directory, entry.path), ...secrets };
   const downloads = join(entry.path, 'downloads');
-  const caches = ignoresCaches() ? emptyToolCaches(downloads) : {};
+  const mayCompile = entry.state.compiledWith !== undefined || Object.keys(env).some(isCompilerVariable);
+  const caches = ignoresCaches() ? emptyToolCaches(downloads) : mayCompile ? emptyWheelCaches(downloads) : {};
   const copy: WorkCopy = {
     directory,
     root: mirror.placeOf(root),
@@ -172,7 +174,17 @@ async function bringUpToDate(
     begin(line);
     await runStep(step, withManager);
   };
-  await (isInPlace ? installInPlace : install)({ entry, mirror, copy, steps, installed, env, run });
+  const ofFunction = digestOf(Object.entries(surroundings.variables).map(digestOf).sort());
+  await (isInPlace ? installInPlace : install)({
+    entry,
+    mirror,
+    copy,
+    steps,
+    installed,
+    env,
+    ofFunction,
+    run,
+  });
   await withOwnPackages(steps, copy, surroundings.fallbackPython, async () => {
     for (const step of steps.build) await run(step);
   });

@@ -5,16 +5,14 @@ import { join } from 'node:path';
 /** `downloads`: packages are installed again, but tools keep their downloads. */
 export type CacheUse = 'all' | 'downloads' | 'none';
 
+const OF_PYTHON = ['PIP_CACHE_DIR', 'UV_CACHE_DIR', 'POETRY_CACHE_DIR', 'PIPENV_CACHE_DIR'];
 /** pnpm's store is missing: it is addressed by content, and an installation works only with the store that it was made from. */
 const DIRECTORIES = [
   'npm_config_cache',
   'YARN_CACHE_FOLDER',
   'YARN_GLOBAL_FOLDER',
   'BUN_INSTALL_CACHE_DIR',
-  'PIP_CACHE_DIR',
-  'UV_CACHE_DIR',
-  'POETRY_CACHE_DIR',
-  'PIPENV_CACHE_DIR',
+  ...OF_PYTHON,
   'GOCACHE',
 ];
 
@@ -32,6 +30,11 @@ export function takeRenewal(entry: string, use: CacheUse): boolean {
   if (command?.use !== use || command.renewed.has(entry)) return false;
   command.renewed.add(entry);
   return true;
+}
+
+/** As {@link emptyToolCaches}, for Python's installers only. */
+export function emptyWheelCaches(directory: string): Readonly<Record<string, string>> {
+  return Object.fromEntries(OF_PYTHON.map((name) => [name, join(directory, name)]));
 }
 
 /** The variables that give package managers and build tools empty caches below the directory. */

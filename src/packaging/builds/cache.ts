@@ -18,6 +18,8 @@ export interface BuildState {
   readonly boot?: string;
   /** The digest of the last complete installation's steps and inputs. */
   readonly installed?: string;
+  /** If that installation has compiled wheels: the digest of the function's variables, any of which they may depend on. */
+  readonly compiledWith?: string | undefined;
   /** Under `baton dev`: paths that this installation added beside the sources. */
   readonly added?: readonly string[];
   /** The digest of the last complete build's steps and sources. */

@@ -6,6 +6,7 @@ import { statOf } from '../files/source.ts';
 import { takeRenewal } from './cache-use.ts';
 import { bootId } from '../../os/boot.ts';
 import type { CacheEntry } from './cache.ts';
+import { hasCompiledWheels } from './compiled-wheels.ts';
 import { changedInstallerVariable, variableDigests, type VariableDigests } from './installer-variables.ts';
 import {
   firstChanged,
@@ -31,6 +32,8 @@ export interface Installation {
   /** The digest of its steps and inputs. */
   readonly installed: string;
   readonly env: NodeJS.ProcessEnv;
+  /** The digest of the function's variables. */
+  readonly ofFunction: string;
   readonly run: (step: Step) => Promise<void>;
 }
 
@@ -53,13 +56,16 @@ export async function install(work: Installation): Promise<void> {
 }
 
 /** @returns why the installation cannot be used */
-async function reuse({ entry, mirror, copy, steps, env, run }: Installation): Promise<string | undefined> {
+async function reuse(work: Installation): Promise<string | undefined> {
+  const { entry, mirror, copy, steps, env, ofFunction, run } = work;
   const record = readRecord(entry);
   if (record === undefined) return 'the cache is incomplete';
   const { inventory, variables } = record;
   if (inventory === undefined) return 'the project’s install scripts may change its packages';
   const variable = changedInstallerVariable(variables, variableDigests(env), copy.root, steps.inputs);
   if (variable !== undefined) return `the variable ${variable} has changed`;
+  if ((entry.state.compiledWith ?? ofFunction) !== ofFunction)
+    return 'a package was compiled, and the function’s variables have changed';
   const { hooks = [], caches = [] } = steps;
   const kept = caches.map((name) => mirror.pathOf(join(copy.directory, name)));
   let changed = await restoreInventory(mirror, inventory, kept);
@@ -80,7 +86,7 @@ function readRecord({ path }: CacheEntry): InstallationRecord | undefined {
 
 async function installAnew(work: Installation): Promise<void> {
   const { entry, mirror, copy, steps, installed, env, run } = work;
-  entry.state = {};
+  entry.state = { compiledWith: entry.state.compiledWith };
   remove(mirror.at(''));
   dropOwnEnvironment(copy);
   await mirror.write();
@@ -95,7 +101,8 @@ async function installAnew(work: Installation): Promise<void> {
     variables: variableDigests(env),
   };
   writeFileSync(join(entry.path, RECORD), JSON.stringify(record));
-  await entry.recordInstallation({ installed });
+  const compiledWith = hasCompiledWheels(copy.directory) ? work.ofFunction : undefined;
+  await entry.recordInstallation({ installed, compiledWith });
 }
 
 /** @returns undefined if the output of the hooks cannot be told from the packages */

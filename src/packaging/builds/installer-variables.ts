@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { ownFiles } from '../files/own-files.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { digestOf } from './cache.ts';
+import { isCompilerVariable } from './compiled-wheels.ts';
 import { mentionedIn } from './mentions.ts';
 import { installedPackages } from './production-packages.ts';
 
 const OF_TOOLS =
-  /^(?:(?:npm_config|yarn|pnpm|bun|pip|pipenv|uv|poetry|prisma|puppeteer|playwright|cmake)_|(?:cc|cxx|\w+flags)$)/i;
+  /^(?:(?:npm_config|yarn|pnpm|bun|pip|pipenv|uv|poetry|prisma|puppeteer|playwright)_|\w+flags$)/i;
 /** These differ between two terminals, or are set by the installation's step. */
 const IGNORED = /^(?:_|PATH|OLDPWD|SHLVL|CI|NODE_ENV|npm_config_(?:user_agent|loglevel|yes))$/;
 const SCRIPTS = ['preinstall', 'install', 'postinstall'];
@@ -32,7 +33,7 @@ export function changedInstallerVariable(
   inputs: readonly string[],
 ): string | undefined {
   const changed = Object.keys({ ...before, ...now }).filter((name) => before[name] !== now[name]);
-  const ofTool = changed.find((name) => OF_TOOLS.test(name));
+  const ofTool = changed.find((name) => OF_TOOLS.test(name) || isCompilerVariable(name));
   if (changed.length === 0 || ofTool !== undefined) return ofTool;
   const scripted = installedPackages(root).filter((at) =>
     SCRIPTS.some((name) => manifestOf(at).scripts?.[name]),
