@@ -1,7 +1,9 @@
 /**
  * Decides which unchanged files revisions share through hard links. A program sees the number of a file's links, and tools such as gunzip
- * refuse a file with several. So its own files and all compressed files are copied. Packages work with links, as pnpm and uv install them.
+ * refuse a file with several. So its own files and all compressed files are copied. A mask hides the other links of an artifact
+ * (artifacts/masks.ts).
  */
+import { basename, dirname, join } from 'node:path';
 import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../lib/formats.ts';
 
 const PACKAGE = /(?:^|\/)(?:node_modules|site-packages|dist-packages)\//;
@@ -13,6 +15,21 @@ const DOCUMENTATION = /^usr\/share\/(?:doc|man|info)\//;
 export function isLinkedInArtifact(path: string): boolean {
   if (path.startsWith(`${ADAPTER_DIRECTORY}/`) || path.startsWith(`${INTERPRETER_DIRECTORY}/`)) return true;
   return PACKAGE.test(path) && !COMPRESSED.test(path);
+}
+
+export function isMasked(path: string): boolean {
+  return !path.startsWith(`${ADAPTER_DIRECTORY}/`) && isLinkedInArtifact(path);
+}
+
+/** @param trees the directory of a worker's unpacked artifacts */
+export function masksBeside(trees: string): string {
+  return `${trees}-masks`;
+}
+
+/** It exists only if the tree has a mask. */
+export function maskOf(tree: string): string {
+  const [artifact = ''] = basename(tree).split('.');
+  return join(masksBeside(dirname(tree)), artifact);
 }
 
 export function isLinkedInImage(path: string): boolean {

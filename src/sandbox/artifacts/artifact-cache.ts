@@ -23,6 +23,7 @@ import type {
 import { assemble, notProvided } from './assembly.ts';
 import { extract, isDiskFull, unpackError, type UnpackedLimits } from './extract.ts';
 import { FetchProgress } from './fetch-progress.ts';
+import { Masks } from './masks.ts';
 import { PartIndex } from './part-index.ts';
 import { removeTree } from './remove-tree.ts';
 import { isMarkedSynced, removeMark, syncAndMark } from './synced-mark.ts';
@@ -65,6 +66,7 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #owner: number | undefined;
   readonly #logger: Logger | undefined;
   readonly #index: PartIndex;
+  readonly #masks: Masks;
   readonly #inFlight = new Map<Digest, { readonly work: Promise<void>; readonly progress: FetchProgress }>();
   /** Artifacts that are being removed: a new request for one waits for that. */
   readonly #leaving = new Map<Digest, Promise<void>>();
@@ -89,10 +91,12 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#owner = options.owner;
     this.#logger = options.logger;
     this.#index = new PartIndex(`${directory}-parts`, this.#isReadOnly);
+    this.#masks = new Masks(directory, options.logger);
     this.#trees = new Trees(directory);
     for (const { digest, bytes } of store.list()) this.#archives.set(digest, bytes);
     for (const tree of this.#trees.all()) this.#adopt(tree);
     this.#index.prune();
+    this.#masks.keepOnly((digest) => this.#index.get(digest) !== undefined);
     void this.#measure(this.#trees.all().filter(({ shared }) => shared.length === 0));
   }
 
@@ -136,6 +140,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     for (let attempt = 0; attempt < SYNC_ATTEMPTS && this.#trees.at(tree.path) === tree; attempt++)
       try {
         await this.#index.sync(tree.digest);
+        await this.#masks.sync(tree.digest);
         return await syncAndMark(tree.path);
       } catch {
         // A directory without a mark is replaced after a restart.
@@ -261,7 +266,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#archives.delete(digest);
     const removals = this.#trees.of(digest).map((tree) => this.#trees.remove(tree));
     await Promise.all([this.#store.remove(digest), ...removals]);
-    await this.#index.remove(digest);
+    await Promise.all([this.#index.remove(digest), this.#masks.remove(digest)]);
   }
 
   async #provide(order: Order, owner: string | undefined): Promise<void> {
@@ -334,11 +339,12 @@ export class ArtifactCache implements UnpackedArtifacts {
       copiesOf: (part) => this.#index.copiesOf(part),
     });
     try {
-      await this.#index.add(digest, directory, tree);
+      const mask = this.#owner === undefined ? undefined : await this.#masks.add(digest, tree);
+      await this.#index.add(digest, directory, tree, mask);
       await rename(tree.root, directory);
     } catch (cause) {
       await removeTree(tree.root);
-      if (this.#trees.of(digest).length === 0) await this.#index.remove(digest);
+      if (this.#trees.of(digest).length === 0) await this.#remove(digest);
       throw unpackError('the artifact', cause);
     }
     const { fetchedBytes } = tree;

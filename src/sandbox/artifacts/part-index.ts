@@ -20,6 +20,7 @@ interface TreeSummary {
   readonly copiesOwnFiles?: true;
   /** Of its directories, listings and copied files, which no other tree shares. */
   readonly ownBytes: number;
+  readonly mask?: SharedFiles | undefined;
   readonly parts: Readonly<Record<Digest, SharedFiles & { readonly packedBytes: number }>>;
 }
 
@@ -44,7 +45,8 @@ export class PartIndex {
 
   sizeOf(artifact: Digest): TreeSize | undefined {
     const tree = this.#trees.get(artifact);
-    return tree && { bytes: tree.ownBytes, shared: tree.isReadOnly ? Object.values(tree.parts) : [] };
+    const shared = tree?.isReadOnly === true ? [Object.values(tree.parts), tree.mask ?? []].flat() : [];
+    return tree && { bytes: tree.ownBytes, shared };
   }
 
   /** The tree was renamed. */
@@ -78,7 +80,12 @@ export class PartIndex {
   }
 
   /** @param root where the tree will be */
-  async add(artifact: Digest, root: string, tree: AssembledTree): Promise<void> {
+  async add(
+    artifact: Digest,
+    root: string,
+    tree: AssembledTree,
+    mask: SharedFiles | undefined,
+  ): Promise<void> {
     const directory = join(this.#directory, artifact);
     await mkdir(directory, { recursive: true, mode: 0o700 });
     const parts: Record<Digest, TreeSummary['parts'][Digest]> = {};
@@ -90,7 +97,13 @@ export class PartIndex {
       ownBytes += text.length + fileBytesOf(listing) - bytes;
       parts[part] = { id: filesId, bytes, packedBytes };
     }
-    const summary: TreeSummary = { isReadOnly: this.#isReadOnly, copiesOwnFiles: true, ownBytes, parts };
+    const summary: TreeSummary = {
+      isReadOnly: this.#isReadOnly,
+      copiesOwnFiles: true,
+      ownBytes,
+      mask,
+      parts,
+    };
     await writeFile(join(directory, SUMMARY), JSON.stringify(summary));
     this.#trees.set(artifact, { root, ...summary });
   }

@@ -3,10 +3,12 @@ import { once } from 'node:events';
 import { parentPort, type MessagePort } from 'node:worker_threads';
 import type { BatonError } from '../../lib/errors.ts';
 import type { UnpackedLimits } from './extract.ts';
+import { maskPart } from './mask-files.ts';
 import { reusePart, unpackPart, type Listing, type Tree } from './part-files.ts';
 
 export type Job =
   | { readonly kind: 'unpack'; readonly tree: Tree; readonly limits: UnpackedLimits }
+  | { readonly kind: 'mask'; readonly tree: Tree; readonly listing: Listing; readonly mask: string }
   | { readonly kind: 'reuse'; readonly tree: Tree; readonly from: string; readonly listing: Listing };
 
 /** The reply to `more` is the next piece of the archive, or null at its end. */
@@ -32,6 +34,10 @@ async function* contentFrom(port: MessagePort): AsyncGenerator<Uint8Array> {
 
 async function run(job: Job, port: MessagePort): Promise<JobMessage> {
   try {
+    if (job.kind === 'mask') {
+      maskPart(job.tree.root, job.listing, job.mask);
+      return { kind: 'done', listing: job.listing };
+    }
     const listing = await (job.kind === 'unpack'
       ? unpackPart(contentFrom(port), job.tree, job.limits)
       : reusePart(job.from, job.listing, job.tree));
