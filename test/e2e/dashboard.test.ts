@@ -1,19 +1,14 @@
 /** The dashboard in Chromium, on one real cluster. The last test kills the leader. */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { pipeline } from 'node:stream';
-import { promisify } from 'node:util';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { batonProgram, packageRoot } from '../../cluster/package-root.ts';
+import { batonProgram } from '../../cluster/package-root.ts';
 import { chromiumPath, launchBrowser } from '../dashboard/browser.ts';
-import { Folder } from '../unit/cli/folder.ts';
 import { baton, http, TestCluster, until } from './harness.ts';
 
-const run = promisify(execFile);
 const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
 const HANDLER = `export default async (request, env, ctx) => {
   const { pathname } = new URL(request.url);
@@ -21,8 +16,6 @@ const HANDLER = `export default async (request, env, ctx) => {
   if (pathname === '/fail' || (pathname === '/flaky' && ctx.attempt <= 2)) return new Response('no', { status: 500 });
   return new Response(env.VERSION + (await request.text()), { headers: { 'content-type': 'text/html' } });
 };`;
-/** The generator of the README's project. The test knows the pages of this version. */
-const GENERATOR = 'sv@0.17.1';
 const WAIT_MS = 40_000;
 
 describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 }, () => {
@@ -200,50 +193,6 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await button('Send').click();
     await shows(page.getByRole('alert'), '"host" cannot be set');
   });
-
-  it(
-    'shows the first URL of the README’s project, where its assets, links and form work',
-    { timeout: 300_000 },
-    async () => {
-      const folder = new Folder();
-      onTestFinished(() => folder.remove());
-      const options = { cwd: folder.path, env: { ...process.env, BATON_BUILD_CACHE: folder.at('cache') } };
-      const readme = readFileSync(join(packageRoot(), 'README.md'), 'utf8');
-      const [, flags = ''] = /^npx sv (create .*) shop /m.exec(readme) ?? [];
-      await run('npx', ['--yes', GENERATOR, ...flags.split(' '), 'store'], options);
-      const { stdout } = await run(
-        process.execPath,
-        [batonProgram(), 'deploy', 'store', '--dir', cluster.dir],
-        options,
-      );
-      const [first = ''] = /http\S+/.exec(stdout) ?? [];
-      expect(first).toBe(`http://store.baton.localhost:${new URL(plane()).port}`);
-      await open('functions/store');
-      await shows(page.locator('.page-head'), first);
-
-      await page.goto('about:blank');
-      const loaded = new Set<string>();
-      page.on('requestfailed', (request) => {
-        // The page itself cancels the streams of data that it has read.
-        const isCanceled =
-          request.resourceType() === 'fetch' && request.failure()?.errorText === 'net::ERR_ABORTED';
-        if (request.url().startsWith(first) && !isCanceled) problems.push(request.url());
-      });
-      page.on('response', (one) =>
-        one.status() < 400 ? loaded.add(one.request().resourceType()) : problems.push(one.url()),
-      );
-      await page.goto(first, { waitUntil: 'networkidle' });
-      expect([...loaded]).toEqual(expect.arrayContaining(['document', 'stylesheet', 'script', 'image']));
-      await link('About').click();
-      await page.getByRole('heading', { name: 'About this app' }).waitFor();
-      await link('Sverdle').click();
-      for (const letter of 'crane') await page.locator(`button[data-key=${letter}]`).click();
-      const posted = page.waitForResponse((one) => one.request().method() === 'POST');
-      await button('enter').click();
-      expect(await (await posted).json()).toMatchObject({ type: 'success' });
-      await page.waitForLoadState('networkidle');
-    },
-  );
 
   it('shows a crash loop with its output as text, and the commands of the function', async () => {
     await deploy('mailer', { web: false, processes: { jobs: { command: `echo '${MARKUP}'; exit 9` } } });

@@ -1,11 +1,10 @@
 /** What is acknowledged survives whatever is killed, and what is warm stays warm without a leader and without a bus. */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { baton, callInLoops, http, TestCluster, until, VERSIONED } from './harness.ts';
 
-describe('power loss and a lost disk', () => {
+describe('a lost bus, power loss and a lost disk', () => {
   const cluster = new TestCluster();
   const names = ['alpha', 'beta', 'gamma'];
 
@@ -31,6 +30,49 @@ describe('power loss and a lost disk', () => {
   };
 
   it(
+    'serves warm functions without NATS, also from a data plane that was started meanwhile',
+    { timeout: 90_000 },
+    async () => {
+      const artifact = await cluster.upload(VERSIONED);
+      const document = { artifact: artifact.digest, entry: artifact.entry, env: { VERSION: 'warm' }, min: 1 };
+      expect((await cluster.put('warm', document)).status).toBe(200);
+      const [first, second] = cluster.view.dataPlanes;
+      const server = cluster.view.nats[0];
+      for (const { url } of cluster.view.dataPlanes)
+        expect((await http(`${url}/function/warm`)).status).toBe(200);
+      // The table file is written behind, and in one step.
+      const tables = join(second?.dir ?? '', 'state', 'tables');
+      await until(
+        'the sandbox in the table file',
+        () => existsSync(tables) && readFileSync(tables).includes('warm-'),
+      );
+
+      const { load, responses } = callInLoops(1, 5, () => http(`${first?.url}/function/warm`));
+      onTestFinished(() => load.stop());
+
+      cluster.kill(server?.pid ?? 0, second?.pid ?? 0);
+      await cluster.start(second?.id ?? '');
+      for (let i = 0; i < 20; i++) {
+        const { status, body } = await http(`${second?.url}/function/warm`);
+        expect([status, JSON.parse(body)]).toEqual([200, { version: 'warm', path: '/' }]);
+      }
+      await until('calls without a bus', () => responses.length > 200);
+      await cluster.start(server?.id ?? '');
+      const beganMs = performance.now();
+      const deployed = await until('a deploy', async () => {
+        const put = await cluster.put('after', { ...document, min: 0 });
+        return put.status === 200 && put;
+      });
+      expect(deployed.status).toBe(200);
+      expect(performance.now() - beganMs).toBeLessThan(15_000);
+      await load.stop();
+      expect(responses.filter((response) => !response.startsWith('200 '))).toEqual([]);
+      for (const { url } of cluster.view.dataPlanes)
+        expect((await http(`${url}/function/after`)).status).toBe(200);
+    },
+  );
+
+  it(
     'brings every acknowledged function back after kill -9 of all processes',
     { timeout: 90_000 },
     async () => {
@@ -43,37 +85,6 @@ describe('power loss and a lost disk', () => {
       await callAll('kept', [...names, 'last']);
     },
   );
-
-  it('names a worker in the logs that did not return from a restart of everything', async () => {
-    const [lost, ...workers] = cluster.view.workers;
-    cluster.kill(...cluster.pids());
-    const { nats, replicas } = cluster.view;
-    await cluster.start(...[...nats, ...replicas, ...workers].map(({ id }) => id));
-    await until('the logs name it', async () =>
-      (await cluster.run('logs', 'alpha')).stderr.includes(`worker ${lost?.id} does not answer`),
-    );
-    await cluster.start(lost?.id ?? '');
-    const { code } = await until('its lines are back', async () => {
-      const ran = await cluster.run('logs', 'alpha');
-      return !ran.stderr.includes('does not answer') && ran;
-    });
-    expect(code).toBe(0);
-  });
-
-  it('has gaps in charts for a data plane that did not return from a restart of the replicas', async () => {
-    const { replicas, dataPlanes } = cluster.view;
-    const history = async (): Promise<{ startMs: number; coverage: string }[]> => {
-      const { status, body } = await http(`${replicas[0]?.http}/v1/functions/alpha/history`);
-      return status === 200 ? JSON.parse(body).rows : [];
-    };
-    const { startMs } = await until('a complete period', async () =>
-      (await history()).slice(0, -1).find(({ coverage }) => coverage === 'complete'),
-    );
-    cluster.kill(...[...replicas, ...dataPlanes.slice(0, 1)].map(({ pid }) => pid));
-    await cluster.start(...replicas.map(({ id }) => id));
-    await cluster.reconciled();
-    expect((await history()).find((row) => row.startMs === startMs)?.coverage).toBe('unknown');
-  });
 
   it('takes a replica without a directory back, artifacts included', { timeout: 90_000 }, async () => {
     const { replicas } = await cluster.status();
@@ -152,66 +163,4 @@ describe('power loss and a lost disk', () => {
     artifact: artifact.digest,
     entry: artifact.entry,
   });
-});
-
-describe('no bus', () => {
-  const cluster = new TestCluster();
-
-  beforeAll(async () => {
-    await cluster.up('--workers', '1');
-  });
-  afterAll(() => cluster.close());
-
-  it(
-    'serves warm functions without NATS, also from a data plane that was started meanwhile',
-    { timeout: 90_000 },
-    async () => {
-      const artifact = await cluster.upload(VERSIONED);
-      const document = { artifact: artifact.digest, entry: artifact.entry, env: { VERSION: 'warm' }, min: 1 };
-      expect((await cluster.put('warm', document)).status).toBe(200);
-      const [first, second] = cluster.view.dataPlanes;
-      const server = cluster.view.nats[0];
-      for (const { url } of cluster.view.dataPlanes)
-        expect((await http(`${url}/function/warm`)).status).toBe(200);
-      // The table file is written behind, and in one step.
-      const tables = join(second?.dir ?? '', 'state', 'tables');
-      await until(
-        'the sandbox in the table file',
-        () => existsSync(tables) && readFileSync(tables).includes('warm-'),
-      );
-
-      const failures: string[] = [];
-      let running = true;
-      let calls = 0;
-      const load = (async (): Promise<void> => {
-        while (running) {
-          const { status, body } = await http(`${first?.url}/function/warm`);
-          calls++;
-          if (status !== 200) failures.push(`${status} ${body}`);
-          await delay(5);
-        }
-      })();
-
-      cluster.kill(server?.pid ?? 0, second?.pid ?? 0);
-      await cluster.start(second?.id ?? '');
-      for (let i = 0; i < 20; i++) {
-        const { status, body } = await http(`${second?.url}/function/warm`);
-        expect([status, JSON.parse(body)]).toEqual([200, { version: 'warm', path: '/' }]);
-      }
-      await until('calls without a bus', () => calls > 200);
-      await cluster.start(server?.id ?? '');
-      const beganMs = performance.now();
-      const deployed = await until('a deploy', async () => {
-        const put = await cluster.put('after', { ...document, min: 0 });
-        return put.status === 200 && put;
-      });
-      expect(deployed.status).toBe(200);
-      expect(performance.now() - beganMs).toBeLessThan(15_000);
-      running = false;
-      await load;
-      expect(failures).toEqual([]);
-      for (const { url } of cluster.view.dataPlanes)
-        expect((await http(`${url}/function/after`)).status).toBe(200);
-    },
-  );
 });

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { Agent, request } from 'node:http';
 import { freePorts } from '../../cluster/ports.ts';
 import { batonProgram, packageRoot } from '../../cluster/package-root.ts';
+import { Load, type Send } from '../../cluster/testbed/load.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { until as untilResult, type Attempt } from '../../src/lib/waiting.ts';
 import { isAlive, startTime, type StartedProcess } from '../../src/os/process-identity.ts';
@@ -155,30 +156,37 @@ export function until<T>(
   return untilResult(systemClock, look, { everyMs, timeoutMs, what });
 }
 
+/** Calls until the load is stopped. Each response is recorded as `STATUS BODY`, and each error as its text. */
+export function callInLoops(
+  loops: number,
+  pauseMs: number,
+  call: (loop: number) => Promise<Pick<Answer, 'status' | 'body'>>,
+): { readonly load: Load; readonly responses: string[] } {
+  const responses: string[] = [];
+  const send: Send = (loop, onEnd) =>
+    void call(loop)
+      .then(responseText, String)
+      .then((text) => {
+        responses.push(text);
+        return onEnd('');
+      });
+  return { load: new Load(send, () => undefined).closedLoop(loops, pauseMs), responses };
+}
+
+const responseText = ({ status, body }: Pick<Answer, 'status' | 'body'>): string => `${status} ${body}`;
+
 /** Calls each URL in a loop, from before `work` until after it. @returns the responses as `STATUS BODY`, in order */
 export async function responsesDuring<T>(
   urls: readonly string[],
   work: () => Promise<T>,
 ): Promise<{ readonly result: T; readonly responses: readonly string[] }> {
-  const responses: string[] = [];
-  let isOver = false;
-  const callers = urls.map((url) =>
-    untilResult(
-      systemClock,
-      async () => {
-        const isLast = isOver;
-        responses.push(await http(url).then(({ status, body }) => `${status} ${body}`, String));
-        return isLast;
-      },
-      { everyMs: POLL_MS, timeoutMs: 600_000, what: `the calls of ${url}` },
-    ),
-  );
+  const { load, responses } = callInLoops(urls.length, POLL_MS, (loop) => http(urls[loop] ?? ''));
   try {
     await until('the first response', () => responses.length > 0, 60_000);
     return { result: await work(), responses };
   } finally {
-    isOver = true;
-    await Promise.all(callers);
+    await load.stop();
+    for (const url of urls) responses.push(await http(url).then(responseText, String));
   }
 }
 

@@ -1,10 +1,9 @@
 /** Load and checks for the tests of `baton up` on an existing cluster. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { Agent, request } from 'undici';
 import { expect } from 'vitest';
-import { until, type TestCluster } from './harness.ts';
+import { callInLoops, until, type TestCluster } from './harness.ts';
 
 const PAUSE_MS = 10;
 
@@ -36,24 +35,17 @@ export async function underLoad(cluster: TestCluster, work: () => Promise<void>)
   const dispatcher = new Agent(
     certs === undefined ? {} : { connect: { ca: readFileSync(join(certs, 'ca.crt')) } },
   );
-  const results = new Set<string>();
-  const state = { isOver: false };
-  const callers = [1, 2].map(async () => {
-    for (; !state.isOver; await delay(PAUSE_MS)) {
-      const result = request(`${dataPlanes[0]?.url}/function/outer`, { dispatcher });
-      results.add(
-        await result.then(async ({ statusCode, body }) => `${statusCode} ${await body.text()}`, String),
-      );
-    }
+  const { load, responses } = callInLoops(2, PAUSE_MS, async () => {
+    const { statusCode, body } = await request(`${dataPlanes[0]?.url}/function/outer`, { dispatcher });
+    return { status: statusCode, body: await body.text() };
   });
   try {
     await work();
   } finally {
-    state.isOver = true;
-    await Promise.all(callers);
+    await load.stop();
     await dispatcher.close();
   }
-  expect([...results]).toEqual(['200 inner']);
+  expect([...new Set(responses)]).toEqual(['200 inner']);
 }
 
 /** Resizes a running cluster. The leader then lists exactly these processes, and none that stays was restarted. */
