@@ -77,51 +77,61 @@ const system: Options = {
 /** End-to-end files are only clients of a cluster, so they share processes, and the command line is loaded and optimized once. */
 const clients: Options = { ...system, maxWorkers: 3, isolate: false };
 
-/** Projects run in this order, one after the other. package.json groups them into tiers (docs/internals/testing.md). */
-const PROJECTS: Readonly<Record<string, Options>> = {
-  logic: {
-    ...sharing,
-    include: ['test/{unit,golden,property,sim}/**/*.test.ts'],
-    exclude: [...LONG, ...ISOLATED, ...PROGRAMS, ...MOCKING],
+/**
+ * Groups run one after the other. The projects of a group share one queue, in the order of their names, so no process idles while
+ * a project's last file ends. package.json combines projects into tiers (docs/internals/testing.md).
+ */
+const GROUPS: readonly Readonly<Record<string, Options>>[] = [
+  {
+    logic: {
+      ...sharing,
+      include: ['test/{unit,golden,property,sim}/**/*.test.ts'],
+      exclude: [...LONG, ...ISOLATED, ...PROGRAMS, ...MOCKING],
+    },
+    'logic-isolated': { ...native, include: ISOLATED },
   },
-  'logic-isolated': { ...native, include: ISOLATED },
-  failover: { ...processes, include: FAILOVER },
-  'system-programs': { ...sharing, include: PROGRAMS, exclude: LONG },
-  'system-exclusive': { ...system, maxWorkers: 1, include: EXCLUSIVE },
-  'system-integration': {
-    ...system,
-    maxWorkers: 3,
-    include: ['test/integration/**/*.test.ts', ...MOCKING],
-    exclude: [...LONG_SYSTEM, ...EXCLUSIVE],
+  { failover: { ...processes, include: FAILOVER } },
+  { 'system-exclusive': { ...system, maxWorkers: 1, include: EXCLUSIVE } },
+  {
+    'system-integration': {
+      ...system,
+      maxWorkers: 3,
+      include: ['test/integration/**/*.test.ts', ...MOCKING],
+      exclude: [...LONG_SYSTEM, ...EXCLUSIVE],
+    },
+    'system-parallel': {
+      ...clients,
+      include: ['test/e2e/**/*.test.ts'],
+      exclude: [...LONG_SYSTEM, ...FAILOVER, ...SHARED, ...EXCLUSIVE],
+    },
+    'system-shared': {
+      ...clients,
+      include: SHARED,
+      globalSetup: [BUILD, SERVERS, 'test/setup/shared-cluster.ts'],
+    },
+    // Last, because its files are the shortest.
+    'system-unit': { ...sharing, maxWorkers: 3, include: PROGRAMS, exclude: LONG },
   },
-  'system-parallel': {
-    ...clients,
-    include: ['test/e2e/**/*.test.ts'],
-    exclude: [...LONG_SYSTEM, ...FAILOVER, ...SHARED, ...EXCLUSIVE],
-  },
-  'system-shared': {
-    ...clients,
-    include: SHARED,
-    globalSetup: [BUILD, SERVERS, 'test/setup/shared-cluster.ts'],
-  },
-  'long-logic': { ...logic, include: LONG },
-  'long-system': { ...processes, maxWorkers: 1, include: LONG_SYSTEM },
-};
+  { 'long-logic': { ...logic, include: LONG } },
+  { 'long-system': { ...processes, maxWorkers: 1, include: LONG_SYSTEM } },
+];
 
 const config: ViteUserConfig = defineConfig({
   test: {
-    projects: Object.entries(PROJECTS).map(([name, options], groupOrder) => ({
-      test: {
-        name,
-        pool: 'forks',
-        testTimeout: 60_000,
-        hookTimeout: 180_000,
-        expect: { poll: { timeout: 30_000 } },
-        setupFiles: SETUP,
-        sequence: { groupOrder },
-        ...options,
-      },
-    })),
+    projects: GROUPS.flatMap((group, groupOrder) =>
+      Object.entries(group).map(([name, options]) => ({
+        test: {
+          name,
+          pool: 'forks',
+          testTimeout: 60_000,
+          hookTimeout: 180_000,
+          expect: { poll: { timeout: 30_000 } },
+          setupFiles: SETUP,
+          sequence: { groupOrder },
+          ...options,
+        },
+      })),
+    ),
   },
 });
 
