@@ -119,3 +119,17 @@ it('the only replica that returns after the loss of all reports that there is no
     expect(gists).toEqual(['firing leader/']);
   });
 });
+
+it('a brief status with allProblems names a failing function', async () => {
+  const cluster = new CallCluster(6);
+  await cluster.run(async () => {
+    const request = { brief: true, allProblems: true, pageSize: 1 };
+    await cluster.deploy('job', { min: 1 });
+    await cluster.sleep(5_000);
+    expect(await cluster.api('getStatus', request)).toMatchObject({ problems: [], functions: [] });
+    for (const { process } of cluster.world.workers) process?.kill();
+    await cluster.sleep(20_000);
+    const { problems } = await cluster.api('getStatus', request);
+    expect(problems).toContainEqual(expect.objectContaining({ kind: 'function', subject: 'job' }));
+  });
+});
