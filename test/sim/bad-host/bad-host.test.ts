@@ -45,6 +45,9 @@ describe.each(['refused', 'dropped'] as const)('when the connections of one host
 
 it('a long connect timeout fails at most ten requests too', () => assertHostIsLeft(1, 'dropped for 10 s'));
 
+it('a long connect timeout does not get a host blamed for a short outage', () =>
+  assertOutageBlamesNoHost(4, 'dropped for 10 s', 4_000));
+
 it('a working program keeps its only sandbox at its maximum, and with earlier defaults', async () => {
   const site = new Site();
   const functions = { single: { min: 1, max: 1 }, earlier: { min: 1, defaults: '0.6' } };

@@ -84,8 +84,8 @@ class Episode {
   elsewhereSinceMs = 0;
   /** HZ2: the work has not failed on another host since its last failure. */
   isLatest = true;
-  /** HZ6: a sign of an outage. */
-  stallsElsewhere = false;
+  /** HZ6: its first requests may fail long after an outage has ended. */
+  beganWithStalls = false;
   /** Where the work has succeeded. */
   witness: WorkerNode | undefined = undefined;
   pauseMs: number;
@@ -194,7 +194,7 @@ export class HostRecord {
     episode.postpone(nowMs);
     if (episode.verdict === 'open' && this.#keepsFailing(episode, nowMs)) episode.verdict = 'suspect';
     // HZ2: a request may time out after the end of an outage. Waiting for a later one fails more, so it takes a sign of an outage.
-    const mayBeOutage = episode.stallsElsewhere || others.some(({ verdict }) => verdict !== 'avoided');
+    const mayBeOutage = episode.beganWithStalls || others.some(({ verdict }) => verdict !== 'avoided');
     const evidenceMs = mayBeOutage ? (failure.sentMs ?? nowMs) : nowMs;
     if (evidenceMs - episode.elsewhereSinceMs >= REORDER_MS) this.#judge(episode);
   }
@@ -206,13 +206,12 @@ export class HostRecord {
       this.#slowUntilMs = nowMs + SLOW_MS;
       return false;
     }
-    const suspects = this.#episodes.filter((one) => one.work === work && one.verdict === 'suspect');
-    for (const one of suspects) if (one.worker.host !== worker.host) one.stallsElsewhere = true;
-    if (suspects.length > 0 || this.#find(worker, work) !== undefined) return false;
+    if (this.suspectHosts(work) > 0 || this.#find(worker, work) !== undefined) return false;
     if (this.#stalls?.worker !== worker) this.#stalls = { worker, sinceMs: nowMs, count: 0 };
     if (++this.#stalls.count < STREAK.least || nowMs - this.#stalls.sinceMs < LASTING_MS) return false;
     const episode = this.#begin({ reason: '', ...attempt }, nowMs);
     episode.verdict = 'suspect';
+    episode.beganWithStalls = true;
     episode.failedVia.add(via);
     episode.postpone(nowMs);
     return true;
