@@ -208,9 +208,9 @@ export class LeaderViews {
     return avoidedRows(this.#s, name);
   }
 
-  /** For each host that several functions avoid, one row of each function. */
+  /** For each host that several functions avoid, the rows of the first ones. */
   blamedHosts(): AvoidedRow[][] {
-    return [...blamedHosts(this.#s).values()];
+    return blamedHosts(this.#s);
   }
 
   unspread(isShown: (name: FunctionName) => boolean, most: number): UnspreadRow[] {

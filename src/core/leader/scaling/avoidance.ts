@@ -7,7 +7,7 @@ import type { Candidate } from '../../placement/filter.ts';
 import { isDoubted } from '../cluster/suspicions.ts';
 import { isEnding, type Placed, type RevisionNode, type Sandbox, type WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
-import { evidenceOf, placeOf } from '../views/avoided.ts';
+import { blameOf, evidenceOf, isBlamed, placeOf } from '../views/avoided.ts';
 import { edit } from './edit.ts';
 import { HostRecord, type Attempt, type Failure, type Trouble, type Work } from './host-record.ts';
 
@@ -29,6 +29,17 @@ export function hostRecordOf(s: LeaderState, name: FunctionName): HostRecord {
 export function forgetHostRecord(s: LeaderState, name: FunctionName): void {
   edit(s.scaling).hostRecords.delete(name);
   edit(s.scaling).troubled.delete(name);
+  updateBlame(s, name);
+}
+
+export function updateBlame(s: LeaderState, name: FunctionName): void {
+  const { blaming } = edit(s.scaling);
+  const hosts = new Set(blameOf(s, name).map(({ worker }) => worker.host));
+  for (const host of hosts) blaming.set(host, (blaming.get(host) ?? new Set()).add(name));
+  for (const [host, names] of blaming) {
+    if (!hosts.has(host)) names.delete(name);
+    if (names.size === 0) blaming.delete(host);
+  }
 }
 
 /** @param owner the name of the function, and its uid, which is 0 before its first deployment */
@@ -86,7 +97,7 @@ export function noteRequests(
   // A silent worker has its own verdict (cluster/suspicions.ts), and a sandbox that stops breaks its requests.
   const isExcused = isDoubted(s, worker) || placed.state === 'draining' || sentMs < record.recoveredMs;
   const verdict = record.troubleOn(worker, 'requests')?.verdict ?? 'open';
-  const mayLoad = verdict === 'open' && !s.scaling.blamed.has(worker.host);
+  const mayLoad = verdict === 'open' && !isBlamed(s, worker.host);
   for (const result of row.results) {
     if (result === 'succeeded') record.succeeded(attempt, s.nowMs, isServing);
     else if (result === 'stalled') {
@@ -127,12 +138,12 @@ export function doubtsOf(
   troubles: readonly Trouble[],
   proven?: ReadonlySet<string>,
 ): Doubt[] {
-  const { blamed } = s.scaling;
   const doubts: Doubt[] = [];
   const add = (workers: ReadonlySet<Candidate> | ReadonlyMap<Candidate, unknown>): void => {
     if (workers.size > 0) doubts.push((worker) => workers.has(worker));
   };
-  if (blamed.size > 0) doubts.push(({ host = '' }) => blamed.has(host) && proven?.has(host) !== true);
+  if (s.scaling.blaming.size > 0)
+    doubts.push(({ host = '' }) => isBlamed(s, host) && proven?.has(host) !== true);
   add(s.cluster.returned);
   add(s.cluster.impaired);
   if (troubles.length === 0) return doubts;

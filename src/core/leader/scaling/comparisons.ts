@@ -19,7 +19,7 @@ import type { PairedMove } from '../sandboxes/tables.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { noteRunningProcesses } from '../tasks/processes.ts';
-import { blamedHosts, placeOf } from '../views/avoided.ts';
+import { placeOf } from '../views/avoided.ts';
 import { decideNextTick, watchScale } from './agenda.ts';
 import {
   comparesEarly,
@@ -28,6 +28,7 @@ import {
   noteRequests,
   noteRunning,
   troublesFor,
+  updateBlame,
 } from './avoidance.ts';
 import { cancelFailedMoves, isAtMax, movesLeft, whyMoved } from './draining.ts';
 import { edit } from './edit.ts';
@@ -61,9 +62,12 @@ export function onResults(s: LeaderState, via: DataPlaneId, rows: readonly Sandb
 export function reviewHosts(s: LeaderState): void {
   if (!s.closed || s.nowMs < s.scaling.nextReviewMs) return;
   edit(s.scaling).nextReviewMs = s.nowMs + ROUND_MS;
-  for (const [name, uid] of [...s.scaling.troubled].slice(0, FUNCTIONS_PER_ROUND))
+  // A review moves its function to the end.
+  let left = Math.min(FUNCTIONS_PER_ROUND, s.scaling.troubled.size);
+  for (const [name, uid] of s.scaling.troubled) {
+    if (left-- === 0) return;
     reviewFunction(s, name, uid);
-  edit(s.scaling).blamed = new Set(blamedHosts(s).keys());
+  }
 }
 
 function reviewFunction(s: LeaderState, name: FunctionName, uid: FunctionUid): void {
@@ -75,6 +79,7 @@ function reviewFunction(s: LeaderState, name: FunctionName, uid: FunctionUid): v
   for (const { placed, spec } of nodes)
     for (const one of placed) if (!isEnding(one)) noteRunning(s, name, one, { work: 'starts', spec });
   for (const node of nodes) review(s, node);
+  updateBlame(s, name);
   edit(s.scaling).troubled.delete(name);
   if (record.troubles.length > 0) edit(s.scaling).troubled.set(name, uid);
   else if (fn === undefined) forgetHostRecord(s, name);

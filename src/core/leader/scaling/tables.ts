@@ -31,8 +31,8 @@ export class ScalingTables {
   readonly hostRecords: ReadonlyMap<FunctionName, HostRecord> = new Map();
   /** Those that may have a suspect or avoided worker, in the order of their next review. */
   readonly troubled: ReadonlyMap<FunctionName, FunctionUid> = new Map();
-  /** The ids of the hosts that several functions avoid, as of the last review. */
-  readonly blamed: ReadonlySet<string> = new Set();
+  /** By the id of a host: the functions that blamed it at their last review. */
+  readonly blaming: ReadonlyMap<string, Set<FunctionName>> = new Map();
   readonly nextReviewMs: number = 0;
   /** Sandboxes that were started as spares (XS3). */
   readonly spares: ReadonlySet<Placed> = new Set();

@@ -9,6 +9,9 @@ import type { AvoidedRow } from '../types.ts';
 /** Longer than the longest pause between two attempts, so a host stays listed while those fail. */
 const FRESH_MS = 720_000;
 const REASON_CHARACTERS = 120;
+const ROWS_PER_HOST = 256;
+/** One function alone may be at fault itself. */
+const SEVERAL = 2;
 
 const hostNameOf = ({ id, view }: WorkerNode): string => view.info?.condition?.host || id;
 
@@ -51,20 +54,27 @@ function hasFailedLately(s: LeaderState, name: FunctionName, worker: WorkerNode)
   return troubles.some((one) => one.worker === worker && s.nowMs - one.failedMs <= FRESH_MS);
 }
 
-/** By the id of each live host that several functions avoid. */
-export function blamedHosts(s: LeaderState): Map<string, AvoidedRow[]> {
-  const byHost = new Map<string, AvoidedRow[]>();
-  for (const name of s.scaling.troubled.keys())
-    for (const trouble of avoidedOf(s, name)) {
-      // The restart of a database ends many programs once, wherever they run.
-      if (trouble.failures === 1 && trouble.last.isCrash === true) continue;
-      const { host, state } = trouble.worker;
-      const rows = byHost.get(host) ?? [];
-      if (state !== 'alive' || !hasFailedLately(s, name, trouble.worker) || rows.at(-1)?.function === name)
-        continue;
-      rows.push(rowOf(s, name, trouble));
-      byHost.set(host, rows);
+/** The function's troubles that count against a live host. */
+export function blameOf(s: LeaderState, name: FunctionName): Trouble[] {
+  return avoidedOf(s, name).filter(({ failures, last, worker }) => {
+    // The restart of a database ends many programs once, wherever they run.
+    if (failures === 1 && last.isCrash === true) return false;
+    return worker.state === 'alive' && hasFailedLately(s, name, worker);
+  });
+}
+
+export const isBlamed = (s: LeaderState, host: string): boolean =>
+  (s.scaling.blaming.get(host)?.size ?? 0) >= SEVERAL;
+
+/** For each live host that several functions avoid, the rows of the first ones. */
+export function blamedHosts(s: LeaderState): AvoidedRow[][] {
+  return Array.from(s.scaling.blaming, ([host, names]) => {
+    const rows: AvoidedRow[] = [];
+    for (const name of names) {
+      const trouble = blameOf(s, name).find(({ worker }) => worker.host === host);
+      if (trouble !== undefined) rows.push(rowOf(s, name, trouble));
+      if (rows.length === ROWS_PER_HOST) break;
     }
-  for (const [host, rows] of byHost) if (rows.length < 2) byHost.delete(host);
-  return byHost;
+    return rows;
+  }).filter((rows) => rows.length >= SEVERAL);
 }
