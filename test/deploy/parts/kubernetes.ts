@@ -2,6 +2,7 @@
 import { batonImage, engineLayers, natsImage } from '../docker.ts';
 import { describePods } from '../kubernetes/checks.ts';
 import { startCluster } from '../kubernetes/cluster.ts';
+import { hangProcesses } from '../kubernetes/hangs.ts';
 import { install, installOnOneNode, switchToJails, uninstall } from '../kubernetes/installation.ts';
 import { killNode, loseVolumes } from '../kubernetes/losses.ts';
 import { programs } from '../kubernetes/machines.ts';
@@ -39,6 +40,7 @@ try {
   await killNode(cluster, operator, load);
   load.stop();
   await loseVolumes(operator);
+  await hangProcesses(operator);
 } catch (error) {
   process.stderr.write(`\n${await describePods(operator).catch(String)}\n`);
   throw error;
