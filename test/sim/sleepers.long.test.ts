@@ -85,7 +85,8 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
         const { spec } = await cluster.api('getFunction', { name });
         if (spec?.env['VERSION'] !== 'works') await deploy(site, name, 'works');
       }
-      await rest(2 * MINUTE_MS);
+      // An attempt on an avoided host may begin 30 s after the last request, and lasts up to two minutes.
+      await rest(3 * MINUTE_MS);
       const { rows } = await cluster.api('listSandboxes', {});
       const ready = rows.filter(({ state }) => state === 'ready').map((row) => row.function);
       expect(ready.sort()).toEqual(['one', 'two', 'two']);
