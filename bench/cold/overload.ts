@@ -9,6 +9,8 @@ import { highestRate, holds, type NamedRow, type Part } from './result.ts';
 const OVERLOAD = 1.5;
 const CALM = 0.5;
 const STEP = 1.2;
+/** Below this share of the offered rate, the cluster is saturated. A single long pause already costs a step a tenth. */
+const SATURATED = 0.8;
 
 export async function measureOverload(
   setup: Setup,
@@ -19,7 +21,7 @@ export async function measureOverload(
   const cycle = await Cycle.open(setup, 'overload');
   await Cycle.warmUp([cycle], setup);
   const curve = await climb(cycle, setup, rates, seconds);
-  for (let rate = Math.max(...rates); highestRate(curve) >= 0.95 * rate;) {
+  for (let rate = Math.max(...rates); highestRate(curve) >= SATURATED * rate;) {
     rate = Math.ceil(STEP * rate);
     curve.push(...(await climb(cycle, setup, [rate], seconds)));
   }
