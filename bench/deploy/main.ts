@@ -22,6 +22,10 @@ import { panelsOf, rowsOf, tableOf, TASKS, type Samples } from './result.ts';
 import { measureSmall } from './small.ts';
 import { measureStarts } from './starts.ts';
 
+/** Single edits vary by a third, and are quick, so a round has several. */
+const EDITS = 5;
+const STEPS = TASKS.flatMap((task) => Array.from({ length: task === 'one-line' ? EDITS : 1 }, () => task));
+
 function projectName(text: string): ProjectName {
   const name = PROJECT_NAMES.find((one) => one === text);
   if (name !== undefined) return name;
@@ -47,10 +51,13 @@ async function playRound(
   const deployers: Deployer[] = [];
   for (const release of releases) deployers.push(await Deployer.open(bench, release));
   for (const [project, { deployments, starts }] of all) {
-    for (const task of TASKS) {
-      const text = task === 'first' ? 'first' : 'second';
-      if (task !== 'no-change') project.edit(text);
-      for (const deployer of deployers) {
+    let text = '';
+    for (const [step, task] of STEPS.entries()) {
+      if (task !== 'no-change') {
+        text = `edit ${step}`;
+        project.edit(text);
+      }
+      for (const deployer of step % 2 === 0 ? deployers : deployers.toReversed()) {
         const release = deployer.release.name;
         const deployment = await deployer.measure(project, text);
         bench.say(`${project.name}, ${task} (${release}): ${Math.round(deployment.ms)} ms`);

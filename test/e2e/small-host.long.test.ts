@@ -1,6 +1,6 @@
 /**
  * A host with the minimum of docs/operate/hosts.md: 1 GiB of memory and 5 GiB of disk. The commands run on it too.
- * BATON_TEST_DEPLOYMENTS shortens the test, and BATON_TEST_BASE_NODE names a Node 20 for the comparison of idle memory.
+ * BATON_TEST_DEPLOYMENTS shortens the test (11 at least), and BATON_TEST_BASE_NODE names a Node 20 for the comparison of idle memory.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
