@@ -4,10 +4,16 @@ import { runInNewContext } from 'node:vm';
 
 type Collect = (options: { readonly type: 'minor' }) => void;
 
-let collect: Collect | undefined;
+const COLLECT_EVERY_BYTES = 8 * 1_048_576;
 
-/** It does not visit the old generation, so its time does not grow with the process' tables. */
-export function collectYoungGarbage(): void {
+let collect: Collect | undefined;
+let uncollectedBytes = 0;
+
+/** Call it for each buffer of a long stream. It collects only the young generation, so its time does not grow with the process' tables. */
+export function countGarbage(bytes: number): void {
+  uncollectedBytes += bytes;
+  if (uncollectedBytes < COLLECT_EVERY_BYTES) return;
+  uncollectedBytes = 0;
   collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector();
   collect({ type: 'minor' });
 }

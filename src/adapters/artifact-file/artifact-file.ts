@@ -23,6 +23,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { digest as parseDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { diskSpace } from '../../os/disk.ts';
+import { countGarbage } from '../../os/young-garbage.ts';
 import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
 import { nodeFiles } from '../system/node-files.ts';
 
@@ -99,6 +100,7 @@ export class FileArtifactStore implements ArtifactStore {
       hash.update(chunk);
       if (held !== undefined) yield held;
       held = chunk;
+      countGarbage(chunk.length);
     }
     if (hash.digest('hex') !== digest) {
       await rename(path, `${path}.damaged`);

@@ -17,7 +17,7 @@ import type { StoredObject } from '../../core/backups/objects.ts';
 import type { BucketPlace } from '../../core/model/upkeep.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
-import { collectYoungGarbage } from '../../os/young-garbage.ts';
+import { countGarbage } from '../../os/young-garbage.ts';
 import type { Bucket, BucketCredentials, OpenBucket } from '../../ports/bucket.ts';
 import { statusOf, storeError } from './s3-errors.ts';
 
@@ -121,7 +121,6 @@ class S3Bucket implements Bucket {
       const command = new UploadPartCommand({ UploadId, PartNumber, Body, ...object });
       const { ETag } = await this.#request('write to', (options) => client.send(command, options));
       parts.push({ PartNumber, ETag });
-      collectYoungGarbage();
     }
     const complete = new CompleteMultipartUploadCommand({
       UploadId,
@@ -143,12 +142,10 @@ class S3Bucket implements Bucket {
     try {
       for await (const piece of body as AsyncIterable<Buffer>) {
         yield piece;
+        countGarbage(piece.length);
         silence.refresh();
-        bytes += piece.length;
-        if (bytes < PART_BYTES) continue;
-        bytes = 0;
-        trickle.refresh();
-        collectYoungGarbage();
+        if (bytes + piece.length >= PART_BYTES) trickle.refresh();
+        bytes = (bytes + piece.length) % PART_BYTES;
       }
     } catch (error) {
       this.#signal.throwIfAborted();
