@@ -98,19 +98,22 @@ describe('a change of several functions that fails on the way', () => {
     expect([code, err]).toEqual([1, 'baton: no function typo (deleted before the error: a)\n']);
   });
 
-  it('says what was applied, and which document was not', async () => {
+  it.each([
+    [[], 'a'],
+    [['dp2'], 'a except at dp2'],
+  ])('says what was applied, and which document was not, with the laggards %j', async (laggards, applied) => {
     vi.spyOn(ApiClient.prototype, 'putFunction').mockImplementation((document) => {
       const { name } = document as { name: string };
       return name === 'b'
         ? Promise.reject(new BatonError('no-capacity', 'full'))
-        : Promise.resolve({ name } as never);
+        : Promise.resolve({ name, laggards } as never);
     });
     const file = join(folder, 'all.yaml');
     const document = (name: string): string =>
       `name: ${name}\nartifact: ${'a'.repeat(64)}\nentry: index.mjs\n`;
     writeFileSync(file, ['a', 'b', 'c'].map(document).join('---\n'));
     const { err } = await baton('apply', '-f', file, ...SERVER);
-    expect(err).toBe(`baton: ${file}, document 2: full (applied before the error: a)\n`);
+    expect(err).toBe(`baton: ${file}, document 2: full (applied before the error: ${applied})\n`);
   });
 });
 
