@@ -48,7 +48,8 @@ const linksOf = (process: string): readonly string[] =>
 /** @param address of a JavaScript sandbox that runs: it leads through a descriptor of its worker to that worker's folder */
 export function workerOf(address: string): Readonly<Record<'worker' | 'keeper' | 'folder' | 'mark', string>> {
   const [, descriptor = '', worker = ''] = /^unix:((\/proc\/\d+)\/fd\/\d+)\//.exec(address) ?? [];
-  const [mounts, folder = '', mark = ''] = /^(.*\/baton-([^/]+))\/mounts$/.exec(linkOf(descriptor)) ?? [];
+  const [mounts, folder = '', mark = ''] =
+    /^(.*\/baton-([^/@]+)(?:@\w+)?)\/mounts$/.exec(linkOf(descriptor)) ?? [];
   const children = textOf(`${worker}/task/${worker.slice('/proc/'.length)}/children`).split(' ');
   // The keeper holds a lock on that directory.
   const keeper = children.find((pid) => pid !== '' && linkOf(`/proc/${pid}/fd/7`) === mounts);
