@@ -14,7 +14,7 @@ export function countGarbage(bytes: number): void {
   uncollectedBytes += bytes;
   if (uncollectedBytes < COLLECT_EVERY_BYTES) return;
   uncollectedBytes = 0;
-  collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector();
+  collect ??= globalThis.gc ?? exposeCollector();
   collect({ type: 'minor' });
 }
 
