@@ -15,7 +15,7 @@ import type { SyncHostReply, SyncHostRequest } from '../../src/api/client/client
 import { BatonError, explain, isBatonError, isTransient } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { sleep } from '../../src/lib/waiting.ts';
-import { feedSystemdWatchdog } from '../../src/os/systemd-watchdog.ts';
+import { reportHangsToSystemd } from '../../src/os/systemd-watchdog.ts';
 import { certifyHost } from '../../src/tls/host-certificates.ts';
 import { tendLoneServer, type LoneServerOptions } from '../nats/lone-server.ts';
 import { repairStorage } from '../nats/storage-repair.ts';
@@ -153,7 +153,7 @@ export class Agent {
       () => this.#noteHang('agent'),
       () => undefined,
     );
-    feedSystemdWatchdog((error) => logger.warn(fieldsOf(error), 'cannot notify the watchdog of systemd'));
+    reportHangsToSystemd((error) => logger.warn(fieldsOf(error), 'cannot notify the watchdog of systemd'));
     const list = (): Watched[] => {
       const { config } = this.#received;
       return config === undefined ? [] : watchedOnHost(this.#options, config);

@@ -10,7 +10,6 @@ import { BatonError } from '../lib/errors.ts';
 import { loadKoffi } from './koffi.ts';
 
 const AF_UNIX = 1;
-const SOCK_DGRAM = 2;
 const SOCK_SEQPACKET = 5;
 const SOCK_NONBLOCK = 0o4_000;
 const SOCK_CLOEXEC = 0o2_000_000;
@@ -30,7 +29,6 @@ const PROTOTYPES = {
   accept4: 'int accept4(int, void *, void *, int)',
   connect: 'int connect(int, void *, uint32_t)',
   sendmsg: 'long sendmsg(int, void *, int)',
-  sendto: 'long sendto(int, void *, size_t, int, void *, uint32_t)',
   recvmsg: 'long recvmsg(int, void *, int)',
 } as const;
 
@@ -154,16 +152,4 @@ export class DescriptorChannel {
     this.close();
     events.onEnd();
   }
-}
-
-/** Node has no unix datagrams. @param path begins with @ for an abstract socket @throws BatonError */
-export function sendDatagram(path: string, text: string): void {
-  const address = Buffer.from(`\0\0${path.replace(/^@/, '\0')}`);
-  address.writeUInt16LE(AF_UNIX);
-  const message = Buffer.from(text);
-  const fd = call('socket', AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  const result =
-    fd < 0 ? fd : call('sendto', fd, message, message.length, MSG_NOSIGNAL, address, address.length);
-  if (fd >= 0) closeSync(fd);
-  if (result < 0) throw new BatonError('io', `cannot send to ${path}: ${getSystemErrorName(result)}`);
 }

@@ -127,10 +127,14 @@ async function scenario(): Promise<void> {
   for (const unit of ['baton-data-plane', 'baton-host'])
     await step(`${unit} hangs, and is restarted`, async () => {
       const mainPid = `$(systemctl show --value -p MainPID ${unit})`;
-      const hung = (await c.sh(`kill -STOP ${mainPid}; echo ${mainPid}`)).trim();
+      const hung = (await c.sh(`systemctl kill --signal STOP ${unit}; echo ${mainPid}`)).trim();
       await eventually(() => c.sh(`[ ${mainPid} != ${hung} ] && [ ${mainPid} != 0 ]`), 40_000);
       await untilWhole(operator, 4);
     });
+  await step('the hang of the agent is an event, and a freeze has no timer to expire', async () => {
+    await eventually(() => operator('baton events --kind process-hung | grep agent'));
+    await c.sh('[ "$(systemctl show --value -p WatchdogUSec baton-host)" = 0 ]');
+  });
   await step('the removed host boots, and stops its processes', async () => {
     await a.boot();
     await eventually(() => a.sh('[ -z "$(systemctl list-units --no-legend --state=active \'baton-*\')" ]'));

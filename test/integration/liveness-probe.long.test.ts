@@ -1,5 +1,5 @@
-/** The liveness probe for Kubernetes and the notifications for systemd, against real processes in real seconds. */
-import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
+/** The liveness probe for Kubernetes, against real processes in real seconds. */
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,8 +12,8 @@ const blockFor = (ms: number): string =>
 const directory = mkdtempSync(join(tmpdir(), 'baton-watchdogs-'));
 const children: ChildProcessWithoutNullStreams[] = [];
 
-function start(file: string, args: readonly string[], env: object = {}): ChildProcessWithoutNullStreams {
-  const child = spawn(file, args, { env: { ...process.env, ...env } });
+function start(file: string, args: readonly string[]): ChildProcessWithoutNullStreams {
+  const child = spawn(file, args);
   children.push(child);
   return child;
 }
@@ -46,29 +46,6 @@ describe.runIf(process.platform === 'linux').concurrent('outside a supervisor of
         status,
         null,
       ]);
-    },
-  );
-
-  it.runIf(spawnSync('systemd-notify', ['--version']).status === 0)(
-    'a suspended agent is reported to systemd, whose timer stays long',
-    async ({ expect }) => {
-      const socket = join(directory, 'notify');
-      const listen = `import socket\ns = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)\ns.bind('${socket}')\nprint()\nwhile True: print(s.recv(999))`;
-      let received = '';
-      const { stdout } = start('python3', ['-uc', listen]);
-      await once(
-        stdout.on('data', (data) => (received += String(data))),
-        'data',
-      );
-      const source = `import('./dist/src/os/systemd-watchdog.js').then((m) => m.feedSystemdWatchdog(console.error)); setInterval(() => {}, 100)`;
-      const agent = start(process.execPath, ['-e', source], {
-        NOTIFY_SOCKET: socket,
-        WATCHDOG_USEC: '120000000',
-      });
-      await expect.poll(() => received, { timeout: 20_000 }).toContain('WATCHDOG=1');
-      agent.kill('SIGSTOP');
-      await expect.poll(() => received, { timeout: 30_000 }).toContain('WATCHDOG=trigger');
-      expect(received).not.toContain('WATCHDOG_USEC');
     },
   );
 });
