@@ -184,6 +184,15 @@ it('the status does not wait for a silent replica', () =>
     });
   }));
 
+it('the first read of events does not wait for a silent replica', () =>
+  play(async ({ cluster, a, b }) => {
+    b.process?.pause();
+    await cluster.until('its silence', () => a.controlPlane?.raft().reachable.length === 2);
+    const all = { after: 0, afterTerm: 0, kinds: [], function: '' };
+    const page = await Promise.race([a.service?.call('listEvents', all, false), cluster.sleep(100)]);
+    expect(page).toHaveProperty('rows');
+  }));
+
 it('a sound cluster sends nothing between its followers', () =>
   play(async ({ cluster, b, c }) => {
     const subjects = new Set<string>();

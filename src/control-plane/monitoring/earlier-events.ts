@@ -23,7 +23,7 @@ export class EarlierEvents {
     this.#clock = clock;
   }
 
-  /** Asks each replica once in a term. One that has not answered is asked again while it is reachable. */
+  /** Asks each replica once in a term, and waits only for the reachable ones. One that has not responded is asked again while it is reachable. */
   async collect(
     term: number,
     others: readonly MemberView[],
@@ -32,9 +32,11 @@ export class EarlierEvents {
   ): Promise<void> {
     const attempts = others.map((member) => {
       const last = this.#attempts.get(member.id);
-      const isDue =
-        last?.term !== term || (this.#clock.now() >= last.retryMs && reachable.includes(member.id));
-      return isDue ? this.#ask(term, member, read).done : last.done;
+      const isReachable = reachable.includes(member.id);
+      const isDue = last?.term !== term || (this.#clock.now() >= last.retryMs && isReachable);
+      const { done } = isDue ? this.#ask(term, member, read) : last;
+      // The race takes only a result that is there already.
+      return isReachable ? done : Promise.race([done, Promise.resolve()]);
     });
     await Promise.all(attempts);
   }
