@@ -382,8 +382,9 @@ export class ControlPlane implements ControlPlaneBackend {
     content: AsyncIterable<Uint8Array>,
     expected: Digest | undefined,
     relay?: RelayUpload,
+    maxBytes?: number,
   ): Promise<StoredArtifact> {
-    return this.#intake.upload(content, expected, relay);
+    return this.#intake.upload(content, expected, relay, maxBytes);
   }
 
   /** Nobody leads: says which replicas are missing, as far as this one can tell. */

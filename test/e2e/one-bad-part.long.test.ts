@@ -1,8 +1,8 @@
 /** A replica that cannot store artifacts, and a data plane that dies together with the leader. */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { gistOf, Webhook } from '../upkeep/webhook.ts';
 import { TestCluster } from './harness.ts';
@@ -25,6 +25,31 @@ function clientOf(replicas: readonly { readonly grpc: string }[]): ApiClient {
   onTestFinished(() => client.close());
   return client;
 }
+
+async function ageMs(): Promise<number> {
+  const { reconstruction } = await clientOf(cluster.view.replicas).call('getStatus', {});
+  return reconstruction?.ageMs ?? 0;
+}
+
+// Two handovers are at least 2 s apart.
+beforeEach(async () => {
+  await expect.poll(ageMs, WAIT).toBeGreaterThan(2_000);
+});
+
+it.runIf(process.getuid?.() === 0).each(['follower', 'leader'])(
+  'one HTTP request uploads more than its replica, a %s, has room for',
+  async (role) => {
+    const { replicas } = await clientOf(cluster.view.replicas).call('getStatus', {});
+    const only = replicas.find((one) => one.role === role);
+    const [store = ''] = find(`*/${only?.id}/*artifacts`);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'small', store]);
+    onTestFinished(() => void execFileSync('umount', ['--lazy', store]));
+    const body = randomBytes(8_000_000);
+    const headers = { 'content-type': 'application/octet-stream' };
+    const response = await fetch(`${only?.http}/v1/artifacts`, { method: 'POST', headers, body });
+    expect(await response.json()).toMatchObject({ digest: createHash('sha256').update(body).digest('hex') });
+  },
+);
 
 it.each(['follower', 'leader'])(
   'a client uploads through its only replica, a %s that cannot store artifacts',
@@ -52,7 +77,6 @@ it('the next leader reports a data plane that died with the last one, until it i
   await cluster.json('alerts', 'add', 'chat', chat.url, '--after', '1s');
   // The table of processes is written once a second, from the first change of a cluster on.
   const client = clientOf(cluster.view.replicas);
-  const ageMs = async (): Promise<number> => (await client.call('getStatus', {})).reconstruction?.ageMs ?? 0;
   const writtenMs = (await ageMs()) + 3_000;
   await expect.poll(ageMs, WAIT).toBeGreaterThan(writtenMs);
   const { leader } = await client.call('getStatus', {});

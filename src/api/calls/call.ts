@@ -145,13 +145,21 @@ interface Stream<Request, Reply> {
   readonly stream: (request: Request, context: CallContext, signal: AbortSignal) => AsyncIterable<Reply>;
 }
 
+/** How an upload arrives. */
+export interface Transfer {
+  /** Another replica has relayed it. */
+  readonly forwarded?: boolean;
+  /** Its size, or a bound for it. Absent over gRPC, whose clients repeat an upload that a replica cannot store. */
+  readonly maxBytes?: number;
+}
+
 /** Runs on the replica that received the call. The first message has the parameters, and `content` is the `data` of all messages. */
 interface Upload<Request, Reply> {
   readonly upload: (
     first: Request,
     context: CallContext,
     content: AsyncIterable<Uint8Array>,
-    forwarded: boolean,
+    transfer: Transfer,
   ) => Promise<Reply>;
 }
 

@@ -145,10 +145,33 @@ export class GrpcChannel {
     return answer as ReplyOf<M>;
   }
 
-  /** Passes on an upload while it arrives. If `content` fails, the call is cancelled, so that no part counts as the whole. */
-  async relay(
-    content: AsyncIterable<Uint8Array>,
+  /** Passes on an upload while it arrives. */
+  relay(content: AsyncIterable<Uint8Array>, expectedDigest: string, timeoutMs: number): Promise<Artifact> {
+    return this.#upload({ expectedDigest, image: true }, content, timeoutMs);
+  }
+
+  upload(
+    bytes: Uploaded,
     expectedDigest: string,
+    timeoutMs: number,
+    onSent?: (bytes: number) => void,
+  ): Promise<Artifact> {
+    function* pieces(): Generator<Uint8Array> {
+      for (let at = 0; at < bytes.length; at += UPLOAD_PIECE) {
+        const piece = bytes.subarray(at, at + UPLOAD_PIECE);
+        onSent?.(at + piece.length);
+        yield piece;
+      }
+    }
+    // Release 8021aab accepts a larger artifact only with this flag.
+    const image = bytes.length > limits.smallArtifactBytes;
+    return this.#upload({ expectedDigest, image }, pieces(), timeoutMs);
+  }
+
+  /** If `content` fails, the call is cancelled, so that no part counts as the whole. */
+  async #upload(
+    head: { readonly expectedDigest: string; readonly image: boolean },
+    content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
     timeoutMs: number,
   ): Promise<Artifact> {
     const deadline = Date.now() + timeoutMs;
@@ -160,7 +183,7 @@ export class GrpcChannel {
       });
       call.on('error', () => undefined);
       const send = async (): Promise<void> => {
-        call.write({ expectedDigest, data: new Uint8Array(), image: true });
+        call.write({ data: new Uint8Array(), ...head });
         for await (const data of content)
           if (!call.write({ expectedDigest: '', data, image: false })) await once(call, 'drain');
         call.end();
@@ -169,45 +192,6 @@ export class GrpcChannel {
         reject(error);
         call.cancel();
       });
-    });
-  }
-
-  async upload(
-    bytes: Uploaded,
-    expectedDigest: string,
-    timeoutMs: number,
-    onSent?: (bytes: number) => void,
-  ): Promise<Artifact> {
-    const deadline = Date.now() + timeoutMs;
-    await this.#connected(deadline);
-    return new Promise((resolve, reject) => {
-      const call = this.#client.uploadArtifact(this.#metadata, { deadline }, (error, reply) => {
-        if (error === null) resolve(reply);
-        else reject(fromGrpc(error));
-      });
-      call.on('error', () => undefined);
-      let at = 0;
-      const send = (): void => {
-        for (;;) {
-          const data = bytes.subarray(at, at + UPLOAD_PIECE);
-          const first = at === 0;
-          at += data.length;
-          const isLast = at >= bytes.length;
-          // Release 8021aab accepts a larger artifact only with this flag.
-          const image = first && bytes.length > limits.smallArtifactBytes;
-          const more = call.write({ expectedDigest: first ? expectedDigest : '', data, image });
-          onSent?.(at);
-          if (isLast) {
-            call.end();
-            return;
-          }
-          if (!more) {
-            call.once('drain', send);
-            return;
-          }
-        }
-      };
-      send();
     });
   }
 

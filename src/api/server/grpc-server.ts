@@ -207,7 +207,7 @@ export class GrpcServer {
       first.done === true ? emptyRequest(method) : first.value,
       content(),
       secret,
-      call.metadata.get(FORWARDED).length > 0,
+      { forwarded: call.metadata.get(FORWARDED).length > 0 },
     );
   }
 

@@ -218,6 +218,7 @@ export class HttpServer {
           message,
           uploadOf(request, call.deadline),
           secret,
+          { maxBytes: Number(request.headers['content-length'] ?? limits.artifactBytes) },
         )
       : await this.#service.call(route.calls as UnaryMethod, message, false, secret);
     sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));

@@ -9,7 +9,7 @@ import { hasRole, ROOT, type ApiToken } from '../../core/model/token.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
-import type { CallContext, ServiceOptions } from '../calls/call.ts';
+import type { CallContext, ServiceOptions, Transfer } from '../calls/call.ts';
 import { callOf } from '../calls/index.ts';
 import { removedReplica, unauthorized } from '../errors.ts';
 import type { Method, ReplyOf, RequestOf, StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
@@ -120,10 +120,10 @@ export class ApiService {
     first: unknown,
     content: AsyncIterable<Uint8Array>,
     secret: string | undefined,
-    forwarded = false,
+    transfer: Transfer = {},
   ): Promise<unknown> {
     const context = this.#admit(method, await this.#caller(secret), secret);
-    return callOf(method).upload(first, context, content, forwarded);
+    return callOf(method).upload(first, context, content, transfer);
   }
 
   async *stream(

@@ -3,7 +3,7 @@
  *
  *   AI1  a fault of the receiving replica is an `io` error that names it, and the client then tries its next replica;
  *   AI2  a leader hands over if it cannot store an artifact that a follower has stored, or if no follower can fetch one from it;
- *   AI3  a replica whose disk is sick, or has just failed to store an upload, relays uploads to another, so one address is enough.
+ *   AI3  a replica whose disk is sick, lacks room for an upload or has just failed to store one relays it, so one address is enough.
  */
 import type { LeaderView, MemberView, RelayUpload } from '../../api/server/backend.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -43,8 +43,9 @@ export class ArtifactIntake {
     content: AsyncIterable<Uint8Array>,
     expected: Digest | undefined,
     relay?: RelayUpload,
+    maxBytes = 0,
   ): Promise<StoredArtifact> {
-    const substitute = this.#substitute();
+    const substitute = this.#canStore(maxBytes) ? undefined : this.#substitute();
     if (relay === undefined || substitute === undefined) return this.#store(content, expected);
     return relay(substitute, content, expected).catch((error: unknown) => {
       // This disk may be the better one by now.
@@ -54,8 +55,13 @@ export class ArtifactIntake {
   }
 
   /** AI3 */
+  #canStore(bytes: number): boolean {
+    const { clock, artifacts } = this.#ports;
+    if (this.#sickDisk() !== undefined || clock.now() < this.#relaysUntilMs) return false;
+    return bytes === 0 || bytes < (artifacts.space()?.freeBytes ?? Number.POSITIVE_INFINITY);
+  }
+
   #substitute(): MemberView | undefined {
-    if (this.#sickDisk() === undefined && this.#ports.clock.now() >= this.#relaysUntilMs) return undefined;
     const { replica, self } = this.#parts;
     const leader = this.#parts.leader();
     if (leader.kind === 'other') return leader.member;
