@@ -6,6 +6,9 @@ import type { ByteSink } from '../../ports/byte-stream.ts';
 
 /** In January 2004. */
 const LAST_PACKAGED_MS = 2 ** 30 * 1_000;
+const TIME_ZERO = new Date(0).toUTCString();
+/** The time comes first in nginx and Flask, and after the size in Express and Apache. Starlette sends the MD5 of both. */
+const TAG_OF_TIME_ZERO = /^(?:W\/)?"?(?:0(?:\.0)?-|[\da-f]+-0\b|[\da-f]{32}\b)/;
 
 export const DISCARD: ByteSink = { write: () => true, end: () => undefined, fail: () => undefined };
 
@@ -20,4 +23,9 @@ export function misleadingConditions(since: string): readonly string[] {
 export function isSamePackagedTime(since: string, lastModified: string | undefined): boolean {
   const timeMs = Date.parse(since);
   return timeMs > 0 && timeMs < LAST_PACKAGED_MS && timeMs === Date.parse(lastModified ?? '');
+}
+
+/** Whether a response's ETag would stay the same after an edit that keeps the file's size. Callers do not get such a tag. */
+export function isMisleadingTag(etag: string, lastModified: string | undefined): boolean {
+  return lastModified === TIME_ZERO && TAG_OF_TIME_ZERO.test(etag);
 }

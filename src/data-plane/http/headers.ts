@@ -4,7 +4,7 @@
  */
 import { isCallId } from '../../lib/call-id.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
-import { isSamePackagedTime, misleadingConditions } from './file-times.ts';
+import { isMisleadingTag, isSamePackagedTime, misleadingConditions } from './file-times.ts';
 
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'connection',
@@ -151,6 +151,7 @@ export function responseHeaders(headers: HeaderList, callId: string, fromPeer: b
   for (const [name, value] of headers) {
     if (HOP_BY_HOP.has(name) || name === 'x-call-id' || named?.has(name) === true) continue;
     if (name.startsWith(INTERNAL) && !fromPeer) continue;
+    if (name === 'etag' && isMisleadingTag(value, headerOf(headers, 'last-modified'))) continue;
     out.push([name, value]);
   }
   out.push(['x-call-id', callId]);

@@ -1,6 +1,6 @@
 /** Conditional requests for packaged files, whose times have no order. */
 import { expect, it } from 'vitest';
-import { isUnchangedFile, requestHeaders } from '../../../src/data-plane/http/headers.ts';
+import { isUnchangedFile, requestHeaders, responseHeaders } from '../../../src/data-plane/http/headers.ts';
 
 const CALLER = { client: '', host: '', proto: 'http', port: '', prefix: '' } as const;
 const inYear = (year: number): string => new Date(Date.UTC(year, 0)).toUTCString();
@@ -25,4 +25,17 @@ it.each([
   const headers = Object.entries({ 'if-modified-since': inYear(cached), ...more });
   const response = Object.entries({ 'last-modified': inYear(present), 'content-length': '1' });
   expect(isUnchangedFile({ method: 'GET', headers }, 200, response)).toBe(isUnchanged);
+});
+
+it.each([
+  ['Express', 'W/"1a-0"', 1970, false],
+  ['nginx', '"0-1a"', 1970, false],
+  ['Flask', '"0.0-26-1234"', 1970, false],
+  ['Starlette', `"${'5f'.repeat(16)}"`, 1970, false],
+  ['Starlette', `"${'5f'.repeat(16)}"`, 1999, true],
+  ['a record’s version', '"0"', 1970, true],
+  ['a SHA-256', `"${'5f'.repeat(32)}"`, 1970, true],
+])('the ETag of %s, %s, with a time in %i, reaches the caller: %s', (_source, etag, year, isKept) => {
+  const headers = responseHeaders(Object.entries({ etag, 'last-modified': inYear(year) }), '', false);
+  expect(Object.fromEntries(headers)['etag']).toBe(isKept ? etag : undefined);
 });
