@@ -1,15 +1,17 @@
 /**
  * Decides which unchanged files revisions share through hard links. A program sees the number of a file's links, and tools such as gunzip
  * refuse a file with several. So its own files and all compressed files are copied. A mask hides the other links of an artifact
- * (artifacts/masks.ts).
+ * (artifacts/masks.ts), and all links of an image (images/image-mask.ts).
  */
 import { basename, dirname, join } from 'node:path';
 import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../lib/formats.ts';
+import { ROOTFS } from './images/image-files.ts';
 
 const PACKAGE = /(?:^|\/)(?:node_modules|site-packages|dist-packages)\//;
 const COMPRESSED = /\.(?:t?gz|t?bz2?|t?xz|t?zst|lzma|lz[4o]?|br|Z)$/;
-const SYSTEM = /^(?:usr\/(?:local\/)?|opt\/[^/]+\/)?(?:s?bin|lib(?:32|64|exec)?|include|share)\//;
-const DOCUMENTATION = /^usr\/share\/(?:doc|man|info)\//;
+
+/** Beside an image's root. */
+export const IMAGE_MASK = 'mask';
 
 /** Only baton's own code reads the files of an adapter, which include those of a static site. */
 export function isLinkedInArtifact(path: string): boolean {
@@ -28,10 +30,13 @@ export function masksBeside(trees: string): string {
 
 /** It exists only if the tree has a mask. */
 export function maskOf(tree: string): string {
+  if (basename(tree) === ROOTFS) return join(dirname(tree), IMAGE_MASK);
   const [artifact = ''] = basename(tree).split('.');
   return join(masksBeside(dirname(tree)), artifact);
 }
 
-export function isLinkedInImage(path: string): boolean {
-  return DOCUMENTATION.test(path) || ((SYSTEM.test(path) || PACKAGE.test(path)) && !COMPRESSED.test(path));
+/** The error shows that the file system has no trusted attributes, or that the worker is root only in a user namespace. */
+export function lacksMasks(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === 'ENOTSUP' || code === 'EPERM';
 }

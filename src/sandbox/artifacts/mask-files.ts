@@ -32,11 +32,16 @@ export function maskPart(root: string, { files, hardLinks }: Listing, mask: stri
 function writeStub(path: string, { mode, size, uid, gid, mtime }: fs.Stats): void {
   const fd = fs.openSync(path, 'wx', mode);
   try {
-    checked(`set ${METACOPY}`, libc().fsetxattr(fd, METACOPY, '', 0, 0));
-    fs.ftruncateSync(fd, size);
+    markStub(fd, size);
     fs.fchownSync(fd, uid, gid);
     fs.futimesSync(fd, mtime, mtime);
   } finally {
     fs.closeSync(fd);
   }
+}
+
+/** Turns an empty file into a stub. */
+export function markStub(fd: number, size: number): void {
+  checked(`set ${METACOPY}`, libc().fsetxattr(fd, METACOPY, '', 0, 0));
+  fs.ftruncateSync(fd, size);
 }

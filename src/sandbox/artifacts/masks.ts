@@ -12,15 +12,12 @@ import { explain } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { syncPath, syncTree } from '../../os/sync-tree.ts';
 import type { Logger } from '../../ports/system.ts';
-import { isMasked, masksBeside } from '../linked-files.ts';
+import { isMasked, lacksMasks, masksBeside } from '../linked-files.ts';
 import type { AssembledTree } from './assembly.ts';
 import { BLOCK_BYTES } from './extract.ts';
 import type { Listing } from './part-files.ts';
 import { runJob, THREADS } from './part-threads.ts';
 import { removeTree } from './remove-tree.ts';
-
-/** The file system has no trusted attributes, or the worker is root only in a user namespace. */
-const UNSUPPORTED: ReadonlySet<unknown> = new Set(['ENOTSUP', 'EPERM']);
 
 export class Masks {
   readonly #directory: string;
@@ -60,7 +57,7 @@ export class Masks {
     try {
       if (!existsSync(this.#at(name))) await this.#create(name, root, listings);
     } catch (error) {
-      if (!UNSUPPORTED.has((error as NodeJS.ErrnoException).code)) throw error;
+      if (!lacksMasks(error)) throw error;
       this.#logger?.warn({ artifact, error: explain(error) }, 'jails will see the hard links of packages');
       return undefined;
     }

@@ -14,10 +14,10 @@ import type { SharedFiles } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { readImageFile } from './image-files.ts';
-import { ROOTFS } from './image-program.ts';
+import { readImageFile, ROOTFS } from './image-files.ts';
 import { blobPath, storedPaths } from '../../os/layer-pieces.ts';
-import { copyOwnFiles } from './own-copies.ts';
+import { IMAGE_MASK } from '../linked-files.ts';
+import { maskImage } from './image-mask.ts';
 import { PartLayout, TOP_FILES, type PartFiles, type PartSource } from './part-layout.ts';
 import { applyLayers, completeImage, LAYOUT } from './pull.ts';
 import { diskUsage, outputOf, type ToolOptions } from './tools.ts';
@@ -122,8 +122,8 @@ export class ImageBases {
     const { files } = layout;
     this.#records.set(digest, { files, bases: ids.map((id) => ({ id, bytes: 0 })) });
     await this.#makeRoot(layout, image, ids, tool);
-    await copyOwnFiles(tool);
     await completeImage(tool);
+    await maskImage(tool);
     const kept = ids.filter((id) => existsSync(this.#at(id)));
     const sizes = await diskUsage([...kept.map((id) => this.#at(id)), '.'], tool);
     const record: ImageRecord = { files, bases: kept.map((id, at) => ({ id, bytes: sizes[at] ?? 0 })) };
@@ -163,6 +163,11 @@ export class ImageBases {
     await selectLayers(layout.directory, image, applied, layers.length);
     await applyLayers(tool);
   }
+}
+
+/** Whether jails would see the image's hard links. Release 0.6 created no masks. */
+export function showsLinks(directory: string): boolean {
+  return existsSync(join(directory, RECORD)) && !existsSync(join(directory, IMAGE_MASK));
 }
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');

@@ -2,6 +2,8 @@
 import { chmodSync, chownSync, lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
+/** The image's root, in the directory of an unpacked image. */
+export const ROOTFS = 'rootfs';
 const MAX_LINKS = 40;
 const MAX_BYTES = 4_194_304;
 

@@ -7,12 +7,10 @@ import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from './image-name.ts';
 import { JAIL_USERS } from '../jail/jail-users.ts';
 import { tcpPorts } from '../process/port-choice.ts';
-import { makeImageDirectory, readImageFile } from './image-files.ts';
+import { makeImageDirectory, readImageFile, ROOTFS } from './image-files.ts';
 import { imageUser, type ImageUser } from './image-user.ts';
 
-/** The image's root, in the directory of an unpacked image. */
-export const ROOTFS = 'rootfs';
-/** Beside it: what this module writes. */
+/** Beside the image's root. */
 const PROGRAM = 'program.json';
 /** Missing in images that were unpacked before functions had `args`. */
 const ENTRYPOINT = 'entrypoint.json';

@@ -18,7 +18,7 @@ import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { MakeRoom, SandboxEvent, WantedImage } from '../../ports/unpacked-artifacts.ts';
 import { FetchProgress, isPrefetch } from '../artifacts/fetch-progress.ts';
-import { ImageBases, UNFINISHED } from './image-bases.ts';
+import { ImageBases, showsLinks, UNFINISHED } from './image-bases.ts';
 import {
   applyLayers,
   completeImage,
@@ -75,7 +75,7 @@ export class ImageStore {
     mkdirSync(directory, { recursive: true });
     for (const digest of readdirSync(directory).filter(isDigest)) {
       const bytes = sizeOf(join(directory, digest));
-      if (bytes === 0) this.#setAside(digest);
+      if (bytes === 0 || showsLinks(join(directory, digest))) this.#setAside(digest);
       else this.#usage.set(digest, { bytes, usedMs: statSync(join(directory, digest)).mtimeMs });
     }
     this.#bases = new ImageBases(directory, [...this.#usage.keys()]);

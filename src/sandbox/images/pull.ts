@@ -14,7 +14,8 @@ import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from './skopeo.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import { JAIL_USERS } from '../jail/jail-users.ts';
-import { ROOTFS, recordProgram } from './image-program.ts';
+import { ROOTFS } from './image-files.ts';
+import { recordProgram } from './image-program.ts';
 import { runTool, type ToolOptions } from './tools.ts';
 
 /** Relative names: an absolute path may have a colon, which separates the tag. */

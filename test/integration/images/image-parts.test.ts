@@ -1,4 +1,5 @@
 /** Images whose layers come as parts. */
+import { execFileSync, execSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { imageProgram } from '../../../src/sandbox/images/image-program.ts';
 import { ImageStore } from '../../../src/sandbox/images/image-store.ts';
 import { cutRecord, PIECES } from '../../../src/os/layer-pieces.ts';
 import { JAIL_USERS } from '../../../src/sandbox/jail/jail-users.ts';
+import { maskOf } from '../../../src/sandbox/linked-files.ts';
 import { Folder } from '../../unit/cli/folder.ts';
 import { digestOf, Replicas, tarOf, type Entry } from '../../unit/sandbox/archives.ts';
 import { quiet } from '../../unit/system/quiet-logger.ts';
@@ -21,7 +23,9 @@ const SYSTEM = tarOf([
   { path: 'lib/large', content: randomBytes(2_000_000) },
   { path: 'lib/version', content: 'system' },
   { path: 'lib/old' },
-  { path: 'lib/table.gz' },
+  { path: 'lib/latest', type: 'SymbolicLink', linkpath: '/lib/version' },
+  { path: 'bin/su', content: 'program', mode: 0o4755 },
+  { path: 'bin/sudo', type: 'Link', linkpath: 'bin/su', mode: 0o4755 },
   { path: 'home/data', content: 'own', mode: 0o640, uid: 7, mtime: new Date(5_000) },
 ]);
 
@@ -94,17 +98,30 @@ describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`,
     expect(Math.round(store.cached().reduce((sum, { bytes }) => sum + bytes, 0) / 1e6)).toBe(2);
   });
 
-  it('shows its program no links on its own files, or on compressed ones', async () => {
-    for (const image of [first, await unpack(system, two)]) {
-      expect(statSync(join(image, 'rootfs/lib/table.gz')).nlink).toBe(1);
-      expect(statSync(join(image, 'rootfs/home/data'))).toMatchObject({
-        nlink: 1,
-        size: 3,
-        mode: 0o100640,
-        uid: JAIL_USERS.first + 7,
-        mtimeMs: 5_000,
-      });
-    }
+  /** Runs a command in the overlay that a jail gets. */
+  function inOverlay(image: string, command: string): string {
+    const root = join(image, 'rootfs');
+    const layers = `metacopy=on,lowerdir=${maskOf(root)}:${root},upperdir=upper,workdir=work`;
+    const script = `mount -t tmpfs jail /mnt; cd /mnt; mkdir upper work files; mount -t overlay -o ${layers} jail files; cd files`;
+    return execFileSync('unshare', ['--mount', 'sh', '-ec', `${script}; ${command}`], { encoding: 'utf8' });
+  }
+
+  it('shows its program the files of its layers, which the next image does not change', async () => {
+    const list = "find . -mindepth 1 -printf '%p %y %m %U %G %T@ %l\\n' -type f -exec cksum {} + | sort";
+    expect(inOverlay(first, list)).toBe(execSync(list, { cwd: join(first, 'rootfs'), encoding: 'utf8' }));
+    const status = "find . -type f -printf '%p %n %C@\\n'";
+    const before = inOverlay(first, status);
+    const second = await unpack(system, two);
+    expect(inOverlay(first, status)).toBe(before);
+    expect(inOverlay(second, 'find . -type f -links +1 | sort')).toBe('./bin/su\n./bin/sudo\n');
+    expect(inOverlay(second, 'gzip home/data; zcat home/data.gz')).toBe('own');
+  });
+
+  it('is unpacked again if it was stored without a mask', async () => {
+    await expect.poll(() => statSync(join(first, 'bytes')).size, PATIENCE).toBeGreaterThan(0);
+    rmSync(maskOf(join(first, 'rootfs')), { recursive: true });
+    store = open();
+    expect(inOverlay(await unpack(system, one), 'stat -c %h lib/large')).toBe('1\n');
   });
 
   it.each([true, false])('has its layers after a restart only if it was synced: %s', async (isSynced) => {

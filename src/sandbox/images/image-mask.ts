@@ -1,0 +1,30 @@
+/**
+ * Hides an image's hard links to its bases from jails. Its mask is a copy of its root without the files' data, and lies above the root in
+ * the jail's overlay (../artifacts/mask-files.ts).
+ */
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { startThread } from '../../os/thread.ts';
+import { IMAGE_MASK, lacksMasks } from '../linked-files.ts';
+import { ROOTFS } from './image-files.ts';
+import { outputOf, type ToolOptions } from './tools.ts';
+
+/** @param tool its directory has the image's complete root */
+export async function maskImage(tool: ToolOptions): Promise<void> {
+  // Where stubs are not supported, the mask is a full copy.
+  const data = (await writeStubs(tool.cwd)) ? '--attributes-only' : '--reflink=auto';
+  // cp adds owners, modes, times, the image's own links, and extended attributes such as a program's capabilities.
+  await outputOf('cp', ['--archive', data, '--no-target-directory', ROOTFS, IMAGE_MASK], tool);
+}
+
+/** @returns false: the worker cannot create stubs in this directory */
+async function writeStubs(directory: string): Promise<boolean> {
+  const paths = { root: join(directory, ROOTFS), mask: join(directory, IMAGE_MASK) };
+  try {
+    await once(startThread(new URL('./stub-thread', import.meta.url), paths), 'exit');
+    return true;
+  } catch (error) {
+    if (lacksMasks(error)) return false;
+    throw error;
+  }
+}
