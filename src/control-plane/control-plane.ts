@@ -382,9 +382,9 @@ export class ControlPlane implements ControlPlaneBackend {
     content: AsyncIterable<Uint8Array>,
     expected: Digest | undefined,
     relay?: RelayUpload,
-    maxBytes?: number,
+    expectedBytes?: number,
   ): Promise<StoredArtifact> {
-    return this.#intake.upload(content, expected, relay, maxBytes);
+    return this.#intake.upload(content, expected, relay, expectedBytes);
   }
 
   /** Nobody leads: says which replicas are missing, as far as this one can tell. */

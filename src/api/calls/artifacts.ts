@@ -25,11 +25,11 @@ export const uploadArtifact: Call<'uploadArtifact'> = {
       },
     },
   ],
-  async upload({ expectedDigest }, context, content, { forwarded = false, maxBytes }) {
+  async upload({ expectedDigest }, context, content, { forwarded = false, expectedBytes }) {
     const { backend, by, options, untilRevoked } = context;
     const expected = expectedDigest === '' ? undefined : digest(expectedDigest, 'expectedDigest');
     const relay = forwarded ? undefined : options.relayUpload;
-    const stored = await backend.uploadArtifact(untilRevoked(content), expected, relay, maxBytes);
+    const stored = await backend.uploadArtifact(untilRevoked(content), expected, relay, expectedBytes);
     if (by.prefix !== '') await reportUpload(context, stored.digest);
     return { digest: stored.digest, bytes: stored.bytes };
   },

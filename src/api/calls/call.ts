@@ -149,8 +149,8 @@ interface Stream<Request, Reply> {
 export interface Transfer {
   /** Another replica has relayed it. */
   readonly forwarded?: boolean;
-  /** Its size, or a bound for it. Absent over gRPC, whose clients repeat an upload that a replica cannot store. */
-  readonly maxBytes?: number;
+  /** Its size, or an estimate. Absent over gRPC, whose clients repeat an upload that a replica cannot store. */
+  readonly expectedBytes?: number;
 }
 
 /** Runs on the replica that received the call. The first message has the parameters, and `content` is the `data` of all messages. */

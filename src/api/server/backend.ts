@@ -391,7 +391,7 @@ export interface ControlPlaneBackend {
     content: AsyncIterable<Uint8Array>,
     expected: Digest | undefined,
     relay?: RelayUpload,
-    maxBytes?: number,
+    expectedBytes?: number,
   ): Promise<StoredArtifact>;
   /** Internal: stores the artifact here, pulling it from `sourceHttp` if it is missing. */
   holdArtifact(digest: Digest, sourceHttp: string): Promise<void>;

@@ -218,7 +218,7 @@ export class HttpServer {
           message,
           uploadOf(request, call.deadline),
           secret,
-          { maxBytes: Number(request.headers['content-length'] ?? limits.artifactBytes) },
+          { expectedBytes: Number(request.headers['content-length'] ?? limits.smallArtifactBytes) },
         )
       : await this.#service.call(route.calls as UnaryMethod, message, false, secret);
     sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));

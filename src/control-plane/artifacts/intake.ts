@@ -43,9 +43,9 @@ export class ArtifactIntake {
     content: AsyncIterable<Uint8Array>,
     expected: Digest | undefined,
     relay?: RelayUpload,
-    maxBytes = 0,
+    expectedBytes = 0,
   ): Promise<StoredArtifact> {
-    const substitute = this.#canStore(maxBytes) ? undefined : this.#substitute();
+    const substitute = this.#canStore(expectedBytes) ? undefined : this.#substitute();
     if (relay === undefined || substitute === undefined) return this.#store(content, expected);
     return relay(substitute, content, expected).catch((error: unknown) => {
       // This disk may be the better one by now.
