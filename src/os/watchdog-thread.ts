@@ -8,12 +8,15 @@ const { socket } = workerData as { readonly socket: string };
 const judge = new HangJudge();
 const activity = watchActivity(process.pid, 'serving');
 
-function notify(message: string): void {
-  spawnSync('systemd-notify', [message], { env: { ...process.env, NOTIFY_SOCKET: socket } });
+/** @returns whether it was sent */
+function notify(message: string): boolean {
+  const env = { ...process.env, NOTIFY_SOCKET: socket };
+  return spawnSync('systemd-notify', [message], { env }).status === 0;
 }
 
-// This stops systemd's timer. A trigger works without it.
-notify('WATCHDOG_USEC=0');
+let isTimerStopped = false;
 setInterval(() => {
+  // A trigger works without systemd's timer.
+  isTimerStopped ||= notify('WATCHDOG_USEC=0');
   if (judge.observe(activity())) notify('WATCHDOG=trigger');
 }, OBSERVE_EVERY_MS);

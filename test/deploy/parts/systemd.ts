@@ -133,7 +133,8 @@ async function scenario(): Promise<void> {
     });
   await step('the hang of the agent is an event, and a freeze has no timer to expire', async () => {
     await eventually(() => operator('baton events --kind process-hung | grep agent'));
-    await c.sh('[ "$(systemctl show --value -p WatchdogUSec baton-host)" = 0 ]');
+    await c.sh('systemctl daemon-reload');
+    await eventually(() => c.sh('systemctl show -p WatchdogUSec baton-host | grep -x WatchdogUSec=0'));
   });
   await step('the removed host boots, and stops its processes', async () => {
     await a.boot();
