@@ -4,7 +4,12 @@
  */
 import { isCallId } from '../../lib/call-id.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
-import { isMisleadingTag, isSamePackagedTime, misleadingConditions } from './file-times.ts';
+import {
+  isMisleadingTag,
+  isSamePackagedTime,
+  misleadingConditions,
+  namesMisleadingTag,
+} from './file-times.ts';
 
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'connection',
@@ -82,9 +87,10 @@ export function requestHeaders(headers: HeaderList, caller: Caller, callId: stri
   const since = headerOf(headers, 'if-modified-since');
   const withheld = since === undefined ? undefined : misleadingConditions(since);
   const out: [string, string][] = [['host', caller.host]];
-  for (const [name, value] of headers)
-    if (!isOurs(name, value, caller) && named?.has(name) !== true && withheld?.includes(name) !== true)
-      out.push([name, value]);
+  for (const [name, value] of headers) {
+    if (withheld?.includes(name) === true || namesMisleadingTag(name, value)) continue;
+    if (!isOurs(name, value, caller) && named?.has(name) !== true) out.push([name, value]);
+  }
   out.push(
     ['x-forwarded-for', caller.client],
     ['x-forwarded-host', caller.host],

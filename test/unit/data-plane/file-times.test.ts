@@ -39,3 +39,21 @@ it.each([
   const headers = responseHeaders(Object.entries({ etag, 'last-modified': inYear(year) }), '', false);
   expect(Object.fromEntries(headers)['etag']).toBe(isKept ? etag : undefined);
 });
+
+it.each([
+  ['W/"1a-0"', false],
+  ['"a", "0.0-26-1234"', false],
+  ['W/"1a-0f"', true],
+  [`"${'5f'.repeat(16)}"`, true],
+])('an If-None-Match of %s alone reaches the sandbox: %s', (tag, isKept) => {
+  const headers = requestHeaders([['if-none-match', tag]], CALLER, '');
+  expect(Object.fromEntries(headers)['if-none-match']).toBe(isKept ? tag : undefined);
+});
+
+it('gives no 304 for the one time of all files of a reproducible image', () => {
+  const time = 'Tue, 01 Jan 1980 00:00:01 GMT';
+  const response = Object.entries({ 'last-modified': time, 'content-length': '1' });
+  expect(isUnchangedFile({ method: 'GET', headers: [['if-modified-since', time]] }, 200, response)).toBe(
+    false,
+  );
+});
