@@ -19,6 +19,7 @@ import type { Logger } from '../../ports/system.ts';
 import type { MakeRoom, SandboxEvent, WantedImage } from '../../ports/unpacked-artifacts.ts';
 import { FetchProgress, isPrefetch } from '../artifacts/fetch-progress.ts';
 import { ImageBases, showsLinks, UNFINISHED } from './image-bases.ts';
+import { maskStoredImage } from './image-mask.ts';
 import {
   applyLayers,
   completeImage,
@@ -57,7 +58,7 @@ export class ImageStore {
   readonly #options: ImageStoreOptions;
   readonly #bases: ImageBases;
   readonly #pulls = new Map<Digest, Pull>();
-  readonly #repairs = new Map<string, Promise<void>>();
+  readonly #repairs = new Map<Digest, Promise<void>>();
   /** In memory, because heartbeats must not wait for a hung disk. */
   readonly #usage = new Map<Digest, { readonly bytes: number; usedMs: number }>();
   /** IM3: the images that have no size file yet. */
@@ -75,7 +76,7 @@ export class ImageStore {
     mkdirSync(directory, { recursive: true });
     for (const digest of readdirSync(directory).filter(isDigest)) {
       const bytes = sizeOf(join(directory, digest));
-      if (bytes === 0 || showsLinks(join(directory, digest))) this.#setAside(digest);
+      if (bytes === 0) this.#setAside(digest);
       else this.#usage.set(digest, { bytes, usedMs: statSync(join(directory, digest)).mtimeMs });
     }
     this.#bases = new ImageBases(directory, [...this.#usage.keys()]);
@@ -114,7 +115,7 @@ export class ImageStore {
       if (!this.#has(digest)) await this.#pull(digest, sources, image);
       if (image.name !== undefined && existsSync(join(directory, UPLOADED)))
         throw new BatonError('not-found', `${image.name}: the digest is not that of an image in a registry`);
-      if (!ownsImpliedDirectories(directory)) await this.#repair(directory);
+      if (!ownsImpliedDirectories(directory) || showsLinks(directory)) await this.#repairOnce(digest);
       const now = new Date();
       const usage = this.#usage.get(digest);
       if (usage !== undefined) usage.usedMs = now.getTime();
@@ -191,12 +192,21 @@ export class ImageStore {
     return done;
   }
 
-  #repair(cwd: string): Promise<void> {
+  #repairOnce(digest: Digest): Promise<void> {
     const done =
-      this.#repairs.get(cwd) ??
-      ownImpliedDirectories({ cwd, signal: this.#closing.signal }).finally(() => this.#repairs.delete(cwd));
-    this.#repairs.set(cwd, done);
+      this.#repairs.get(digest) ?? this.#repair(digest).finally(() => this.#repairs.delete(digest));
+    this.#repairs.set(digest, done);
     return done;
+  }
+
+  /** Completes an image that an earlier release has unpacked. */
+  async #repair(digest: Digest): Promise<void> {
+    const tool = { cwd: join(this.#options.directory, digest), signal: this.#closing.signal };
+    if (!ownsImpliedDirectories(tool.cwd)) await ownImpliedDirectories(tool);
+    if (!showsLinks(tool.cwd)) return;
+    const bytes = sizeOf(tool.cwd) + (await maskStoredImage(tool));
+    this.#usage.set(digest, { bytes, usedMs: Date.now() });
+    await writeFile(join(tool.cwd, SIZE), String(bytes), { flush: true });
   }
 
   async #inTurn<T>(work: () => Promise<T>): Promise<T> {

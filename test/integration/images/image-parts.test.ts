@@ -117,11 +117,12 @@ describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`,
     expect(inOverlay(second, 'gzip home/data; zcat home/data.gz')).toBe('own');
   });
 
-  it('is unpacked again if it was stored without a mask', async () => {
+  it('gets a mask without a download if it was stored without one', async () => {
     await expect.poll(() => statSync(join(first, 'bytes')).size, PATIENCE).toBeGreaterThan(0);
     rmSync(maskOf(join(first, 'rootfs')), { recursive: true });
     store = open();
     expect(inOverlay(await unpack(system, one), 'stat -c %h lib/large')).toBe('1\n');
+    expect(replicas.fetched).toEqual([]);
   });
 
   it.each([true, false])('has its layers after a restart only if it was synced: %s', async (isSynced) => {
