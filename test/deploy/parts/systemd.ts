@@ -113,7 +113,8 @@ async function scenario(): Promise<void> {
   load.stop();
   // A submit may be refused while the queue elects its leader.
   const failedRequests = report.failures.filter(({ kind }) => kind === 'request');
-  assert.deepEqual([failedRequests, report.lost], [[], []]);
+  // The diff of thousands of failures can exhaust the machine's memory.
+  assert.deepEqual([failedRequests.slice(0, 10), report.lost.slice(0, 10)], [[], []]);
   assert.ok(report.requests > 1_000 && report.submits - report.failures.length > 100 && deployed.length > 10);
   await step('every acknowledged deployment serves', async () => {
     for (const name of deployed) assert.match(await operator(`baton invoke ${name}`), /hello/);
