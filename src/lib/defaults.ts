@@ -13,7 +13,7 @@ export const LATEST_DEFAULTS: string = RELEASES.at(-1) ?? '';
 export const DEFAULTS = {
   plainTrialRequest: {
     release: '0.5',
-    text: 'a program that the check of readiness ends must respond to GET / in its trial',
+    text: 'if the readiness check OPTIONS * makes a program exit, its trial sends GET / instead',
   },
   procfileCommands: { release: '0.5', text: 'the release command and the processes of a Procfile run' },
   projectInterpreter: { release: '0.5', text: 'the Node or Python that a project asks for is downloaded' },
@@ -37,7 +37,7 @@ export const DEFAULTS = {
   },
   declaredServers: {
     release: '0.6',
-    text: 'any declared server outranks a framework, and a script gets its packages',
+    text: 'the server of a Procfile or start script outranks a framework; packages that a shell script uses are installed',
   },
   loadTimeout: {
     release: '0.6',
@@ -54,7 +54,7 @@ export const DEFAULTS = {
   },
   contentTimes: {
     release: '0.7',
-    text: 'data files and the web files of packages get a time that follows their content',
+    text: 'data files and the web files of packages get a modification time derived from their content',
   },
   socketServers: {
     release: '0.7',
@@ -66,7 +66,7 @@ export const DEFAULTS = {
   },
   buildNetwork: {
     release: '0.7',
-    text: 'a build does not get the function’s proxies and authorities, even if the shell sets none',
+    text: 'a build does not get the function’s proxies and certificate authorities, even if the shell sets none',
   },
   earlyComparison: {
     release: '0.7',
