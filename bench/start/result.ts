@@ -5,10 +5,10 @@ import { table } from '../lib/table.ts';
 import type { Sample } from './starts.ts';
 
 const LABELS = {
-  node: 'node, by hand',
-  javascript: 'JavaScript in a jail, pool filled',
-  'javascript-no-pool': 'JavaScript in a jail, without the pool',
-  program: 'static server, by hand',
+  node: 'Node, without baton',
+  javascript: 'JavaScript in a jail, with a stem cell',
+  'javascript-no-pool': 'JavaScript in a jail, no stem cell',
+  program: 'static server, without baton',
   image: 'its image in a jail',
 } as const;
 
@@ -69,7 +69,7 @@ export function startTable({ rows, ratioToNode, imageOverProgramMs }: StartResul
   return [
     stageTable(rows, ({ target }) => LABELS[target]),
     table([
-      ['compared with a start by hand', 'p50'],
+      ['compared with a start without baton', 'p50'],
       ['JavaScript, ratio', `${ratioToNode}`],
       ['image, ms more', `${imageOverProgramMs}`],
     ]),

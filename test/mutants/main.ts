@@ -1,5 +1,5 @@
 /**
- * `npm run sim:mutants -- [--json FILE] [--group raft|recovery|placement|autoscaler|calls] [--only ID] [--check NAME] [--jobs N] [--list]`:
+ * `npm run sim:mutants -- [--json FILE] [--group NAME] [--only ID] [--check NAME] [--jobs N] [--list]`:
  * plants each known bug in a copy of the tree and names the check that catches it; `--check golden|sim|membership|tasks|tests` asks that one alone. Exit 1
  * when one survives, 2 when the hunt cannot begin.
  */
