@@ -1,5 +1,5 @@
 /** Popular id libraries in clones. Each gives 200 clones no equal id, or the deployment names it as the reason for a boot. They come from npm and PyPI. */
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
 import { project } from '../unit/packaging/served.ts';
 import { http, TestCluster, until } from './harness.ts';
@@ -109,6 +109,8 @@ app = FastAPI()
 app.get("/")(lambda: "hello")`,
   },
 };
+
+vi.stubEnv('BATON_TEST_REGISTRIES', '1');
 
 const { canIsolate } = await examineHost({ runtime: 'crun' });
 const cluster = new TestCluster();
