@@ -111,6 +111,28 @@ describe('a function that uses all its CPU', () => {
     });
   });
 
+  it('recovers without a limit although one request of each data plane makes a check late', async () => {
+    const shop = new Shop();
+    const caller = { work: { cpuMs: 800 }, tries: 3, ...IMPATIENT };
+    await shop.play({ concurrency: 0 }, async () => {
+      await shop.offer(3, 90, caller);
+      await shop.offer(0.5, 30, caller);
+      expect(await served(await shop.offer(0.5, 40, caller))).toBe(20);
+    });
+  });
+
+  it('gives a further sandbox no backlog, without a limit', async () => {
+    const shop = new Shop(2);
+    await shop.play({ concurrency: 0, max: 2, target: 10 }, async () => {
+      const idle = shop.world.workers.find(({ id }) => !shop.running.join().includes(`:${id}:`))?.id ?? '';
+      await shop.api('setCordon', { worker: idle, on: true });
+      await shop.offer(25, 35, IMPATIENT);
+      await shop.api('setCordon', { worker: idle, on: false });
+      await shop.offer(25, 3, IMPATIENT);
+      expect(await served(await shop.offer(25, 8, IMPATIENT))).toBeGreaterThan(140);
+    });
+  });
+
   it('has one held start, also under a new leader, and is described as limited by CPU', async () => {
     const shop = new Shop();
     await shop.play({}, async () => {

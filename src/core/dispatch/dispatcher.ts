@@ -23,6 +23,7 @@ import { RetryBudgets } from './retry-budgets.ts';
 import type { RevisionDispatch } from './revision-dispatch.ts';
 import { Revisions } from './revisions.ts';
 import { BACKGROUND, Ticket } from './ticket.ts';
+import { firstThrottle } from './throttle.ts';
 import { WithdrawnEndpoints } from './withdrawn.ts';
 
 export class Dispatcher<T> {
@@ -98,6 +99,7 @@ export class Dispatcher<T> {
     const state = this.#revisions.obtain(endpoint.revision, nowMs);
     if (known === undefined) {
       known = new EndpointState(endpoint, nowMs, times);
+      known.throttle = firstThrottle(state.endpoints);
       this.#sandboxes.set(endpoint.sandbox, known);
       this.#byWorker.set(endpoint.worker, (this.#byWorker.get(endpoint.worker) ?? new Set()).add(known));
       state.endpoints.add(known);

@@ -26,13 +26,13 @@ interface Watch {
 export class AbandonedRequests {
   readonly #clock: Clock;
   readonly #checks: Pick<SandboxChecks, 'inactive'>;
-  readonly #backlogs: Backlogs;
+  readonly backlogs: Backlogs;
   readonly #watches = new Map<EndpointState, Watch>();
 
   constructor(clock: Clock, checks: Pick<SandboxChecks, 'inactive' | 'backlog'>) {
     this.#clock = clock;
     this.#checks = checks;
-    this.#backlogs = new Backlogs(clock, checks);
+    this.backlogs = new Backlogs(clock, checks);
   }
 
   add(sent: SentRequest, exchange: Exchange, timeoutMs: number): void {
@@ -47,7 +47,7 @@ export class AbandonedRequests {
     if (exchange.abandon === undefined) exchange.cancel();
     else exchange.abandon();
     if (watch.requests.size >= BACKLOG_REQUESTS && endpoint.activeMs > sent.sentMs)
-      this.#backlogs.suspect(endpoint);
+      this.backlogs.suspect(endpoint);
   }
 
   /** @param finished false: no reaction can be seen, as after an incomplete upload or a gRPC call. One such request is kept for AB1 */
@@ -59,7 +59,7 @@ export class AbandonedRequests {
   }
 
   stop(): void {
-    this.#backlogs.stop();
+    this.backlogs.stop();
     for (const watch of this.#watches.values()) this.#remove(watch);
   }
 

@@ -21,7 +21,7 @@ export class Backlogs {
     this.#checks = checks;
   }
 
-  /** The sandbox is active, but has not reacted to several abandoned requests. */
+  /** The sandbox is active, but has not reacted to several abandoned requests, or it began with a throttle. */
   suspect(endpoint: EndpointState): void {
     if (!this.#watched.has(endpoint) && showsBacklogs(endpoint)) this.#check(endpoint);
   }

@@ -32,7 +32,7 @@ export class SandboxAttempt extends Attempt implements SentRequest {
   constructor(id: number, ticket: Ticket<OpenRequest>) {
     const { endpoint, payload } = ticket;
     const { request, revision, observed, viaPeer } = payload.options;
-    const { clock, dispatcher, forwardedCalls } = payload.context;
+    const { clock, dispatcher, forwardedCalls, abandoned } = payload.context;
     assert(endpoint !== undefined, 'DI2: a dispatched ticket has an endpoint');
     const nowMs = clock.now();
     super(id, ticket, observed.sent(nowMs, endpoint.endpoint.sandbox, noteWait(ticket, endpoint, nowMs)));
@@ -51,6 +51,7 @@ export class SandboxAttempt extends Attempt implements SentRequest {
       hidesLeaving: this.#isLimited && revision.isProgram,
       avoidsIdle: this.#isRepeatableWrite && revision.repeatsWrites !== true,
     });
+    if (endpoint.throttle !== undefined && endpoint.phase === 'serving') abandoned.backlogs.suspect(endpoint);
   }
 
   override requeue(): void {

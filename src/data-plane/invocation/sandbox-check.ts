@@ -7,6 +7,7 @@
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { CheckResult, Health } from '../../core/dispatch/health.ts';
 import type { Outcome } from '../../core/dispatch/outliers.ts';
+import { checkTimeoutMs } from '../../core/dispatch/throttle.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
 import { isGrpcFault } from '../../core/requests/ended-request.ts';
@@ -32,8 +33,6 @@ const CHECK = {
 
 /** The sandbox gets no requests meanwhile. Those that wait for it should see its replacement within the default `queueTimeoutMs`. */
 const MAX_CHECK_MS = 20_000;
-/** A sandbox that needs longer for a check has a backlog. */
-const BACKLOG_MS = 1_000;
 const STOP_POLL_MS = 500;
 /** For the leader to withdraw a sandbox, possibly after a failover. */
 const WITHDRAWAL_MS = 10_000;
@@ -109,13 +108,15 @@ export class SandboxChecks {
   backlog(endpoint: EndpointState, onEnd: () => void): void {
     const { health, clock, run } = this.#options;
     const ahead = endpoint.inFlight - endpoint.streams;
+    const sentMs = clock.now();
     const end = (failure?: UpstreamFailure): void => {
-      health.throttle(endpoint, { isLate: failure === 'timeout', ahead }, clock.now());
+      const tookMs = failure === 'timeout' ? undefined : clock.now() - sentMs;
+      health.throttle(endpoint, { tookMs, ahead }, clock.now());
       run();
       onEnd();
     };
     if (endpoint.phase === 'withdrawing') end();
-    else this.#send(endpoint.endpoint.address, BACKLOG_MS, end, true);
+    else this.#send(endpoint.endpoint.address, checkTimeoutMs(endpoint), end, true);
   }
 
   /** Waits for the end of a quarantined sandbox. The leader stops it after its other requests, which take up to `timeoutMs`. */

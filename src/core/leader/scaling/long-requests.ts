@@ -23,11 +23,17 @@ export function reviewLongRequests(s: LeaderState, node: RevisionNode, limit: Cp
   const wantedMs = node.spec.routing.queueTimeoutMs / REVIEW.perQueueTimeout;
   if (s.nowMs - before.atMs < Math.min(REVIEW.mostMs, Math.max(REVIEW.leastMs, wantedMs))) return;
   edit(limit).reviewed = progressOf(s, node, before);
+  if (hasBacklog(node, before, limit.reviewed)) return;
   const cores = [...limit.workers.values()].reduce((sum, one) => sum + one.cores, 0);
   if (!isStalled(before, limit.reviewed, cores) && !isLateBatch(node, before, limit.reviewed, cores)) return;
   // They only double, because requests that share a core all finish later.
   const hasTimeToDouble = wantedMs >= REVIEW.leastMs;
   edit(limit).floor = hasTimeToDouble ? Math.min(node.load, 2 * Math.max(ready, limit.floor)) : node.load;
+}
+
+/** Without a limit, requests queue only for sandboxes that work off abandoned ones (core/dispatch/throttle.ts). These are not stalled. */
+function hasBacklog({ spec, queuedSinceMs }: RevisionNode, before: Progress, now: Progress): boolean {
+  return spec.routing.concurrency === 0 && queuedSinceMs !== undefined && now.abandoned > before.abandoned;
 }
 
 function isStalled(before: Progress, now: Progress, cores: number): boolean {
