@@ -52,7 +52,7 @@ export type UpstreamFailure =
 
 /**
  * The error of `lost` if a sound server may have caused it: before the first byte of the response, it closed a reused connection, or reset
- * a new one. Its kernel does that for a connection that is closed with the request unread.
+ * a new one that follows reused ones. Its kernel does that for a connection that is closed with the request unread.
  */
 export class ClosedByServer extends Error {
   readonly wasReused: boolean;

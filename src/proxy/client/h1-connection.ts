@@ -83,6 +83,8 @@ export class H1Connection implements Exchange {
   idleMs = 0;
   /** By the last answer, the sandbox keeps it open. */
   saysItStays = false;
+  /** The sandbox has had requests on reused connections, so only chance gave this one's first request a new connection. */
+  followsReuse = false;
   /** The sandbox closed it without having been asked to: in the middle of an exchange, or while it was idle. */
   closedWhile: 'busy' | 'idle' | undefined = undefined;
 
@@ -410,7 +412,9 @@ export class H1Connection implements Exchange {
     if (phase === 'connecting') this.#silence()?.onFailure(connectFailure(error), error);
     else if (phase === 'head') {
       const unsent = this.#writer?.nothingWritten(error) === true;
-      const isByServer = isReset(error) || (this.#wasReused && this.#socket.readableEnded);
+      const isByServer = this.#wasReused
+        ? isReset(error) || this.#socket.readableEnded
+        : isReset(error) && this.followsReuse;
       const cause =
         isByServer && !this.#hasResponseBegun ? new ClosedByServer(error, this.#wasReused) : error;
       this.#silence()?.onFailure(unsent ? 'unsent' : 'lost', cause);

@@ -58,6 +58,7 @@ interface Pool {
    * lost. So the first idle connection is watched for a moment, and requests wait for that.
    */
   keepsOpen: boolean;
+  hasReused: boolean;
   /** Half the shortest time after which it has closed an idle connection. Older ones are not used. */
   provenIdleMs: number;
   /** No request will come: connections close as they become idle. */
@@ -138,6 +139,7 @@ export class SocketUpstream implements Upstream {
         all: new Set(),
         waiting: [],
         keepsOpen: false,
+        hasReused: false,
         provenIdleMs: Number.POSITIVE_INFINITY,
         forgotten: false,
       };
@@ -162,7 +164,10 @@ export class SocketUpstream implements Upstream {
     if (idle !== undefined) {
       const isAvoided =
         waiting.request.avoidsIdle === true && performance.now() - idle.idleSinceMs > JUST_USED_MS;
-      if (!isAvoided) return this.#begin(waiting, idle);
+      if (!isAvoided) {
+        pool.hasReused = true;
+        return this.#begin(waiting, idle);
+      }
       idle.destroy();
     }
     const isWatched = idle === undefined && pool.idle.length > pool.waiting.length;
@@ -174,6 +179,7 @@ export class SocketUpstream implements Upstream {
       onIdle: (idle) => this.#onIdle(pool, idle),
       onClosed: (closed) => this.#onClosed(pool, closed),
     });
+    connection.followsReuse = pool.hasReused;
     pool.all.add(connection);
     this.#begin(waiting, connection);
   }

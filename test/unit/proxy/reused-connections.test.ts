@@ -16,8 +16,9 @@ const LOST = /^502 .*the connection to the sandbox was lost/;
 it.each([
   ['DELETE', '0.6', 'closes', 'reused', 2, /^200/],
   ['PUT', '0.6', 'resets', 'reused', 2, /^200/],
-  ['DELETE', '0.6', 'resets', 'new', 2, /^200/],
-  ['DELETE', '0.7', 'resets', 'new', 1, LOST],
+  ['DELETE', '0.6', 'resets', 'replacement', 2, /^200/],
+  ['DELETE', '0.7', 'resets', 'replacement', 1, LOST],
+  ['DELETE', '0.6', 'resets', 'new', 1, LOST],
   ['POST', '0.6', 'closes', 'reused', 1, CLOSED],
   ['DELETE', '0.7', 'closes', 'reused', 1, /^502/],
   ['DELETE', '0.6', 'closes', 'new', 1, LOST],
@@ -31,6 +32,7 @@ it.each([
       socket.on('error', () => undefined);
       socket.on('data', (bytes) => {
         if (bytes.includes(method) && ++received === 1) REACTIONS[reaction](socket);
+        else if (bytes.includes('/last')) socket.end('HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n');
         else
           socket.write(
             'HTTP/1.1 200 OK\r\nconnection: keep-alive\r\nkeep-alive: timeout=60\r\ncontent-length: 0\r\n\r\n',
@@ -46,7 +48,8 @@ it.each([
       server.close();
     });
     const url = `http://127.0.0.1:${plane.callerPort}/function/ant`;
-    if (connection === 'reused') await (await fetch(url)).text();
+    if (connection !== 'new') await (await fetch(url)).text();
+    if (connection === 'replacement') await fetch(`${url}/last`);
     const response = await fetch(url, { method });
     expect(`${response.status} ${await response.text()}`).toMatch(expected);
     expect(received).toBe(sends);
