@@ -1,4 +1,5 @@
 /** Asks or warns before a build replaces the output of the user's own build, which may have had other variables. */
+import { invalidPath } from '../files/source.ts';
 import { planWithInterpreters, type Planned } from '../interpreters/choice.ts';
 import type { Project } from '../kinds/project.ts';
 import { hasOutput, staleOutput } from './stale-output.ts';
@@ -22,13 +23,14 @@ export async function planWithOwnBuild(project: Project, confirm?: ConfirmBuild)
       `your build is deployed as it is, but may be stale, because ${reason}; --build builds it again`,
     );
   // With --no-build, the sources of a site would be published.
-  if (doubts.length === 0 && (planned.plan.kind ?? 'site') === 'site')
-    return warn(
-      `a new build replaces yours, because ${reason}; to keep yours, deploy its output directory with --no-build`,
-    );
+  const isSite = doubts.length === 0 && (planned.plan.kind ?? 'site') === 'site';
+  const hint = isSite
+    ? 'to keep yours, deploy its output directory with --no-build'
+    : '--no-build deploys the directory as it is';
   if (confirm === undefined || !project.hasDefault('settingsRebuild'))
-    return warn(`a new build replaces yours, because ${reason}; --no-build deploys the directory as it is`);
+    return warn(`a new build replaces yours, because ${reason}; ${hint}`);
   if (await confirm(reason)) return planned;
+  if (isSite) throw invalidPath('the project of a static site is deployed only with a new build', hint);
   // Unlike --no-build, this keeps the project's interpreter.
   const kept = await planWithInterpreters(project.with({ keepsOutput: true }));
   return hasSteps(kept.plan.steps) ? planWithInterpreters(project.with({ build: false })) : kept;

@@ -88,7 +88,11 @@ it('neither asks nor warns if the build is up to date, or if there is none', asy
   expect(await outcome({ files: SOURCES, variables: { VITE_API: '1' } }, '0.8', false)).toBe('built');
 });
 
-it('always builds a site’s project, and warns if it has a finished build', async () => {
+it('builds a site’s project, or stops if the user wants to keep its finished build', async () => {
   const site = { ...SOURCES, 'package.json': VITE, 'dist/index.html': '' };
-  expect(await outcome({ files: site }, '0.8', false)).toMatch(/^built, warning: .*its output directory/);
+  expect(await outcome({ files: site }, '0.8', true)).toBe('built');
+  await expect(outcome({ files: site }, '0.8', false)).rejects.toMatchObject({
+    hint: expect.stringContaining('its output directory'),
+  });
+  expect(await outcome({ files: site }, '0.8')).toMatch(/^built, warning: .*its output directory/);
 });
