@@ -42,6 +42,7 @@ try {
   });
   await step('an image runs', () => deployImage(guest.sh));
   await step('the kernel kills a function at its memory limit', outOfMemory);
+  await step('three busy sandboxes of a function get the CPU of one', weights);
   await step('an idle function is frozen, and resumes with its memory', pause);
   await step('a clone has a cgroup of its own, and its template outlives it', clones);
   await step('it reboots, and both kinds of function serve again', async () => {
@@ -69,6 +70,10 @@ async function count(name: string): Promise<Reply> {
 async function sandboxesOf(name: string): Promise<Sandbox[]> {
   const rows = JSON.parse(await guest.sh('baton get sandboxes --json')) as Sandbox[];
   return rows.filter((row) => row.function === name);
+}
+
+async function cgroupOf(pid: number): Promise<string> {
+  return `/sys/fs/cgroup${await guest.sh(`cut -d: -f3 /proc/${pid}/cgroup`)}`;
 }
 
 async function init(): Promise<void> {
@@ -102,6 +107,36 @@ async function outOfMemory(): Promise<void> {
   assert.equal(await guest.sh(workerPid), before);
 }
 
+async function weights(): Promise<void> {
+  const [many, one] = [await cgroupsOfNew('many', 3), await cgroupsOfNew('one', 1)];
+  const sum = async (cgroups: readonly string[], file: string): Promise<number> =>
+    Number(
+      await guest.sh(
+        `awk 'FNR == 1 { sum += $NF } END { print sum }' ${cgroups.map((path) => `${path}/${file}`).join(' ')}`,
+      ),
+    );
+  const loops = await guest.sh(`for path in ${[...many, ...one].join(' ')}; do
+    sh -c 'while :; do :; done' </dev/null >/dev/null 2>&1 &
+    echo $! >$path/cgroup.procs; printf '%s ' $!
+  done`);
+  await patiently(async () => assert.equal(await sum(many, 'cpu.weight'), await sum(one, 'cpu.weight')));
+  const [manyBefore, oneBefore] = [await sum(many, 'cpu.stat'), await sum(one, 'cpu.stat')];
+  await patiently(async () => assert.ok((await sum(one, 'cpu.stat')) - oneBefore > 5_000_000));
+  const ratio = ((await sum(many, 'cpu.stat')) - manyBefore) / ((await sum(one, 'cpu.stat')) - oneBefore);
+  assert.ok(ratio > 0.7 && ratio < 1.4, `three sandboxes got ${ratio} times the CPU of one`);
+  await guest.sh(`kill ${loops}; baton delete many; baton delete one`);
+}
+
+/** @returns the cgroups of the function's sandboxes */
+async function cgroupsOfNew(name: string, scale: number): Promise<string[]> {
+  await guest.sh(`baton deploy test/deploy/inside/memory.mjs --name ${name} --min ${scale} --max ${scale}`);
+  return patiently(async () => {
+    const ready = (await sandboxesOf(name)).filter(({ state }) => state === 'ready');
+    assert.equal(ready.length, scale);
+    return Promise.all(ready.map(({ pid }) => cgroupOf(pid)));
+  });
+}
+
 async function pause(): Promise<void> {
   const keys = ['keepPaused=1h', 'stableWindow=1s', 'scaleToZeroGrace=0s'].map((key) => `--set ${key}`);
   await guest.sh(`baton deploy test/deploy/inside/memory.mjs --name idle --max 1 ${keys.join(' ')}`);
@@ -126,8 +161,6 @@ async function clones(): Promise<void> {
       assert.ok(found !== undefined, `no sandbox is ${state}`);
       return found.pid;
     });
-  const cgroupOf = async (pid: number): Promise<string> =>
-    `/sys/fs/cgroup${await guest.sh(`cut -d: -f3 /proc/${pid}/cgroup`)}`;
   const first = await patiently(() => count('cloned'));
   const [template, clone] = [await pidOf('template'), await pidOf('ready')];
   const cgroup = await cgroupOf(clone);
