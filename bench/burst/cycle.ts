@@ -55,7 +55,13 @@ export class Cycle {
     await concurrently(new Set(code), CALLERS, (packaged) => cluster.upload(packaged));
     await addIdleSandboxes(bench, cluster, idle);
     await cluster.register(
-      code.map(({ keys }, i) => ({ ...keys, ...SHORT_LIVED, name: `cycle-${i}`, resources: RESOURCES })),
+      code.map(({ keys }, i) => ({
+        ...keys,
+        ...SHORT_LIVED,
+        name: `cycle-${i}`,
+        resources: RESOURCES,
+        defaults: 'latest',
+      })),
     );
     const cycle = new Cycle(cluster, code.length);
     await concurrently(code, CALLERS, () => cycle.#callNext());

@@ -82,6 +82,10 @@ export const DEFAULTS = {
   },
   timesFrom1980: { release: '0.8', text: 'no packaged file has a modification time before 1980' },
   sourceMapFile: { release: '0.8', text: 'the source map of a bundle is a file beside it, .index.mjs.map' },
+  sharedSysfs: {
+    release: '0.8',
+    text: 'jails stop faster, and their counters of traffic are only in /proc/net/dev, not in /sys/class/net',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

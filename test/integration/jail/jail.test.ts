@@ -291,17 +291,25 @@ describe.runIf(canIsolate)('a jail', () => {
   test('shares one sysfs between jails, in which each finds the address of its own interface', async () => {
     const look = `const read = (name) => fs.readFileSync('/sys/class/net/eth0/' + name, 'utf8');
       const [{ mac }] = process.getBuiltinModule('os').networkInterfaces().eth0;
-      return [fs.statSync('/sys').dev, mac, read('address'), read('operstate')]`;
-    const own = await bench.start(MODULE);
+      return [fs.statSync('/sys/class/net/eth0').dev, mac, read('address'), read('operstate')]`;
+    const own = await bench.start(MODULE, { defaults: '0.8' });
     const [device, mac, ...files] = (await attempt(own, look)).split(',');
-    const [otherDevice, otherMac, ...otherFiles] = (await attempt(await bench.start(MODULE), look)).split(
-      ',',
-    );
+    const [otherDevice, otherMac, ...otherFiles] = (
+      await attempt(await bench.start(MODULE, { defaults: '0.8' }), look)
+    ).split(',');
     expect(files).toEqual([`${mac}\n`, 'up\n']);
     expect(otherFiles).toEqual([`${otherMac}\n`, 'up\n']);
     expect(otherMac).not.toBe(mac);
     expect(otherDevice).toBe(device);
     expect(await attempt(own, `fs.chmodSync('/sys/class/net/eth0/address', 0o666)`)).toBe('EROFS');
+  });
+
+  test('shows its own counters in /sys with the defaults of 0.7, read-only', async () => {
+    const own = await bench.start(MODULE, { defaults: '0.7' });
+    const look = `await fetch('http://127.0.0.1:2').catch(() => {});
+      return fs.readFileSync('/sys/class/net/lo/statistics/tx_bytes', 'utf8')`;
+    expect(Number(await attempt(own, look))).toBeGreaterThan(0);
+    expect(await attempt(own, `fs.chmodSync('/sys/class/net/lo/mtu', 0o666)`)).toBe('EROFS');
   });
 
   test('allows the personalities that Docker allows, and no NUMA policy', async () => {

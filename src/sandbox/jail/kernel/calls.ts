@@ -1,6 +1,6 @@
 /** The work that the keeper's thread does. Arguments and results are copied between threads; descriptors are valid in all of them. */
 import { mountCloneRoot, mountCloneRoots } from './clone-mounts.ts';
-import { makeMounts, mountFiles } from './mounts.ts';
+import { makeMounts, mountFiles, mountOwnInterfaces } from './mounts.ts';
 import { forgetHome, settleWith } from './namespaces.ts';
 import {
   makeModelNetwork,
@@ -17,6 +17,7 @@ export interface Calls {
   readonly settleWith: typeof settleWith;
   readonly forgetHome: typeof forgetHome;
   readonly makeMounts: typeof makeMounts;
+  readonly mountOwnInterfaces: typeof mountOwnInterfaces;
   readonly mountFiles: typeof mountFiles;
   readonly mountCloneRoots: typeof mountCloneRoots;
   readonly mountCloneRoot: typeof mountCloneRoot;
@@ -46,6 +47,7 @@ export const CALLS: Calls = {
   settleWith,
   forgetHome,
   makeMounts,
+  mountOwnInterfaces,
   mountFiles,
   mountCloneRoots,
   mountCloneRoot,

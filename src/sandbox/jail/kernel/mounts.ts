@@ -30,6 +30,9 @@ export const FILES = 'app/files';
 /** For secret files and sockets, and for the compile cache while a function loads. */
 const RUN_BYTES = 1_048_576 + limits.compileCacheBytes;
 
+const SYSFS_FLAGS = MS.RDONLY | MS.NOSUID | MS.NODEV | MS.NOEXEC;
+const INTERFACES = 'devices/virtual/net';
+
 const DIRECTORIES = [
   { name: 'tmp', mode: 0o1777, owner: JAIL_USERS.first },
   { name: 'shm', mode: 0o1777, owner: JAIL_USERS.first },
@@ -91,9 +94,19 @@ export function makeMounts(folder: string, sysfs: SysfsPlan | undefined): JailMo
  * jails show the same network. Generators of ids read the interface's address, so the runtime covers it with the file `mac`.
  */
 function mountSysfs(folder: string, { network, mac }: SysfsPlan): void {
-  const flags = MS.RDONLY | MS.NOSUID | MS.NODEV | MS.NOEXEC;
-  inside('net', network, () => mount('sysfs', join(folder, 'sys'), flags, null));
+  inside('net', network, () => mount('sysfs', join(folder, 'sys'), SYSFS_FLAGS, null));
   if (mac !== undefined) writeFileSync(join(folder, 'mac'), `${mac}\n`, { mode: 0o444 });
+}
+
+/** Covers the interfaces of the shared sysfs with the jail's own, which have its counters. The mount also reaches a running stem cell. */
+export function mountOwnInterfaces(namespace: number, folder: string, network: number): void {
+  inside('mnt', namespace, () => {
+    const own = join(folder, 'own-sys');
+    const target = join(folder, 'sys', INTERFACES);
+    mkdirSync(own);
+    inside('net', network, () => mount('sysfs', own, SYSFS_FLAGS, null));
+    checked(`bind ${target}`, libc().mount(join(own, INTERFACES), target, null, MS.BIND, null));
+  });
 }
 
 /**
