@@ -127,6 +127,7 @@ export function withImplied(
     complete['env'] = withLambdaLimits(document);
   }
   if (implied?.hasSessions === true && !isGiven('max') && !wantsSeveral(document)) complete['max'] ||= 1;
+  if (String(document['stopFirst']) === 'true') complete['max'] ||= 1;
   const before = document['triggers'] ?? [];
   // Any other form of `triggers` is left to the parser.
   const isList = Array.isArray(before) && before.every(isMap);

@@ -104,8 +104,10 @@ function hintsOf({ reply, document, path, packaged, hints }: Advised): Hints {
     ...hints,
     concurrency: concurrencyHint(document, path),
     resolver: packaged?.kind === 'site' ? undefined : resolverHint(reply),
-    pausing: pausingHint(reply, document, packaged?.imageCommand),
-    clones: clonesHint(reply),
+    ...(String(document['stopFirst']) !== 'true' && {
+      pausing: pausingHint(reply, document, packaged?.imageCommand),
+      clones: clonesHint(reply),
+    }),
   };
 }
 

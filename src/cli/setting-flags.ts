@@ -7,6 +7,7 @@ export interface SettingFlags {
   readonly target?: number;
   readonly min?: number;
   readonly max?: number;
+  readonly stopFirst?: boolean;
   readonly timeout?: number;
   readonly startTimeout?: number;
   readonly scratch?: string;
@@ -72,6 +73,10 @@ export function addSettingOptions<Own extends Command>(command: Own): Own {
     )
     .option('--min <n>', 'minimum number of sandboxes (default: 0)', wholeNumber('--min'))
     .option('--max <n>', 'maximum number of sandboxes, 0 for no limit (default: 0)', wholeNumber('--max'))
+    .option(
+      '--stop-first',
+      'run one sandbox at most, and stop it before the next one starts; --set stopFirst- undoes it',
+    )
     .optionsGroup('Processes:')
     .option('--release <command>', 'run this command before each new revision, such as a migration')
     .option('--no-release', 'remove the release command')

@@ -58,6 +58,7 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
     target: flags.target,
     min: flags.min,
     max: flags.max,
+    stopFirst: flags.stopFirst,
     timeoutMs: flags.timeout,
     startTimeoutMs: flags.startTimeout,
     args: flags.arg,

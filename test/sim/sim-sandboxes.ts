@@ -37,6 +37,8 @@ export class SimSandboxes {
   readonly answers: { leastMs: number; spreadMs: number } = { leastMs: 1, spreadMs: 4 };
   /** Of each worker that starts from now on. Undefined: starts and requests need no CPU. */
   cores: number | undefined = undefined;
+  /** From SIGTERM to the exit, in workers that start from now on. */
+  drainMs = 3;
   /** How many requests a sandbox of a version takes at once; 0: there is no limit. */
   limitOf: (version: string) => number = () => 0;
   /** Sees each request to a sandbox of the named function, and may change the response. */
@@ -68,7 +70,7 @@ export class SimSandboxes {
     const cpu = this.cores === undefined ? undefined : new SimCpu(process.clock, this.cores);
     const options: SimulatedOptions = {
       startMs,
-      drainMs: 3,
+      drainMs: this.drainMs,
       clock: process.clock,
       random: random.fork('runtime'),
       commandOf: (sandbox, task) => this.commandOf(sandbox, task, process),

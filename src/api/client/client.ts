@@ -215,7 +215,9 @@ export class ApiClient {
         ? this.#timeoutOf('putFunction')
         : this.#timeoutMs + 2 * (startMs + fetchMs);
     const releaseMs = message.release === undefined ? 0 : (message.releaseTimeoutMs ?? limits.releaseMs);
-    return this.mutate('putFunction', { ...options, function: message }, ownMs + releaseMs);
+    // The trial waits for its code, and for the last requests of the old sandbox.
+    const stopMs = message.stopFirst === true ? 2 * this.#timeoutMs + (message.timeoutMs ?? 0) : 0;
+    return this.mutate('putFunction', { ...options, function: message }, ownMs + releaseMs + stopMs);
   }
 
   /** Optional, before {@link putFunction} with the same `releaseId`. @throws as that does */

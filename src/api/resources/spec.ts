@@ -71,6 +71,7 @@ const routing = {
     )
     .optional(),
   web: z.boolean().optional(),
+  stopFirst: z.boolean().optional(),
 } satisfies Schemas<FunctionSpec['routing']>;
 
 const uploaded = z
@@ -229,11 +230,13 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
   const { args, secrets = [] } = result.data;
   const parsed = {
     ...result.data,
+    max: result.data.max || (result.data.stopFirst === true ? 1 : 0),
     args: args?.length === 0 ? undefined : args,
     processes: Object.keys(result.data.processes ?? {}).length === 0 ? undefined : result.data.processes,
     secrets: secrets.length === 0 ? undefined : [...new Set(secrets)].sort(),
   };
   const problem =
+    stopFirstProblemOf(parsed) ??
     problemOf(parsed) ??
     partsProblemOf(parsed) ??
     startProblemOf(parsed) ??
@@ -329,6 +332,38 @@ function problemOf(parsed: Parsed): Problem | undefined {
     return ['command', `more than ${limits.commandLineBytes} bytes`, 'put it into a file of the artifact'];
   return selector.length > limits.labels
     ? ['selector', `more than ${limits.labels} labels`, 'use fewer labels']
+    : undefined;
+}
+
+function stopFirstProblemOf({
+  stopFirst,
+  min,
+  max,
+  keepPausedMs = 0,
+  clone,
+  web,
+}: Parsed): Problem | undefined {
+  if (stopFirst !== true) return undefined;
+  if (web === false)
+    return [
+      'stopFirst',
+      'applies to requests, and web is false',
+      'omit it; a process always stops before its replacement starts',
+    ];
+  if (min > 1 || max > 1)
+    return [min > 1 ? 'min' : 'max', 'stopFirst allows only one sandbox', 'set it to 1, or omit stopFirst'];
+  if (keepPausedMs > 0)
+    return [
+      'keepPausedMs',
+      'cannot be combined with stopFirst: a paused sandbox keeps its locks',
+      'remove one of the two',
+    ];
+  return clone === true
+    ? [
+        'clone',
+        'cannot be combined with stopFirst: the template is a second instance',
+        'remove one of the two',
+      ]
     : undefined;
 }
 

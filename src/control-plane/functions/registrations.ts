@@ -53,6 +53,7 @@ import {
   demandUnambiguous,
 } from './setting-checks.ts';
 import { RouteSettler } from './settler.ts';
+import { demandWholeTraffic, splitRefusalOf } from './stop-first-check.ts';
 
 /** Of deployments that never take over. */
 const MOST_KEPT = 100;
@@ -189,6 +190,7 @@ export class Registrations {
     const taken = tagRefusalOf(this.#replica.driver().state, name, [request.tag]);
     if (taken !== undefined) throw taken;
     demandWithinQuotas(this.#replica.driver().state, request);
+    demandWholeTraffic(this.#replica.driver().state.get(name), request);
     demandStagedTakeOver(this.#replica.driver().state, request);
     this.#replica.leading();
     if (spec.sandbox.secrets !== undefined) {
@@ -267,7 +269,10 @@ export class Registrations {
     const command = { kind: 'route-function', ...asked } as const;
     const { state } = this.#replica.driver();
     const tags = asked.tags.filter(({ number }) => number !== 0).map(({ name }) => name);
-    const refused = secretsRefusalOf(state, command) ?? tagRefusalOf(state, request.name, tags);
+    const refused =
+      secretsRefusalOf(state, command) ??
+      tagRefusalOf(state, request.name, tags) ??
+      splitRefusalOf(state.get(request.name), command);
     if (refused !== undefined && (await this.spend(request, by))) throw refused;
     const outcome = await (isRollback
       ? this.#replica.commit(command, by)

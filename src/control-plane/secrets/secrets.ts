@@ -5,7 +5,7 @@
 import type { KeyCheck, SecretsBackend, SecretsRequest, SecretsResult } from '../../api/server/backend.ts';
 import { canonical } from '../../core/metadata/canonical.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
-import { isInUse } from '../../core/model/function.ts';
+import { isInUse, mainRevision } from '../../core/model/function.ts';
 import type { MetadataOutcome, PutSecrets, RestoreSecrets } from '../../core/model/metadata.ts';
 import {
   edited,
@@ -152,9 +152,14 @@ export class Secrets implements SecretsBackend {
     const leadership = this.#replica.leading();
     // A new leader knows no worker at first, and would skip the trial.
     await this.#replica.until(limits.secretsStallMs, () => this.#replica.leading().leader.isReconciled);
+    const main = mainRevision(record);
+    const runnable = record.revisions.filter(
+      (one) =>
+        one === main || (isInUse(record, one) && !one.spec.routing.stopFirst && !main.spec.routing.stopFirst),
+    );
     let skipped = '';
     await leadership.service(SecretDelivery).whileTried(next.live, async () => {
-      for (const { number, generation, spec } of record.revisions.filter((one) => isInUse(record, one))) {
+      for (const { number, generation, spec } of runnable) {
         // After a restore without secrets they are set one by one, and only the last one lets the function start.
         const unset = unsetKeys(spec, next.live);
         if (unset.length > 0) {

@@ -7,7 +7,7 @@ import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { ConnectionCheck } from '../model/condition.ts';
 import type { RevisionLoad } from '../model/data-plane-report.ts';
-import type { RoutingSpec } from '../model/function.ts';
+import { stopGraceMs, type RoutingSpec } from '../model/function.ts';
 import type { Ending, Endpoint, RevisionOwner } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
 import { Deadlines } from './deadlines.ts';
@@ -51,7 +51,10 @@ export class Dispatcher<T> {
     this.distances = new Distances(options.hostId);
     this.#revisions = new Revisions(options.random, this.distances);
     this.#deadlines = new Deadlines(options.bucketMs);
-    this.#withdrawn = new WithdrawnEndpoints(options.streamGraceMs);
+    this.#withdrawn = new WithdrawnEndpoints((endpoint) => {
+      const { routing } = this.#stateOf(endpoint);
+      return routing?.stopFirst === true ? stopGraceMs(routing) : options.streamGraceMs;
+    });
     this.#ejected = new EjectedEndpoints(options.refusedRetryMs, options.refusedRetryMaxMs);
     this.health = new Health(this.#ejected, {
       endpointsBeside: (endpoint) => this.#stateOf(endpoint).endpoints,
@@ -83,11 +86,12 @@ export class Dispatcher<T> {
     this.#revisions.tidy(state, nowMs);
   }
 
-  /** The revision has no traffic any more: its queued requests are routed again. Requests from peers stay queued: the peer routes them. */
-  reroute(id: RevisionId, nowMs: number): void {
+  /** The revision has no traffic any more: its queued requests are routed again. Requests from peers stay queued, unless it cannot run any more. */
+  reroute(id: RevisionId, nowMs: number, cannotRun = false): void {
     const state = this.#revisions.get(id);
     if (state === undefined) return;
     this.#rejectQueued(state, { viaPeer: false }, 'rerouted');
+    if (cannotRun) this.#rejectQueued(state, { viaPeer: true }, 'rerouted');
     this.#revisions.tidy(state, nowMs);
   }
 

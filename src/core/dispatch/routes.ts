@@ -24,6 +24,7 @@ import {
   isSettled,
   keepsCallers,
   percentOf,
+  runsAlone,
   type Route,
   type RoutedFunction,
   type RoutedRevision,
@@ -206,7 +207,8 @@ export class Routes {
     const next = this.#mayFollow(rollout, nowMs) ? rollout.newest : rollout.followed;
     if (next === rollout.newest) this.#follow(rollout);
     for (const { revision } of followed.routes)
-      if (percentOf(next, revision) === 0) this.#options.dispatcher.reroute(revision, nowMs);
+      if (percentOf(next, revision) === 0)
+        this.#options.dispatcher.reroute(revision, nowMs, runsAlone(rollout.newest, revision));
     return next !== followed;
   }
 

@@ -7,9 +7,9 @@ import type { EndpointState } from './endpoint.ts';
 
 export class WithdrawnEndpoints {
   readonly #states = new Set<EndpointState>();
-  readonly #streamGraceMs: number;
+  readonly #streamGraceMs: (state: EndpointState) => number;
 
-  constructor(streamGraceMs: number) {
+  constructor(streamGraceMs: (state: EndpointState) => number) {
     this.#streamGraceMs = streamGraceMs;
   }
 
@@ -26,9 +26,10 @@ export class WithdrawnEndpoints {
 
   inUse(nowMs: number): { readonly sandbox: SandboxId; readonly inFlight: number }[] {
     const inUse: { readonly sandbox: SandboxId; readonly inFlight: number }[] = [];
-    for (const { endpoint, inFlight, streams, graceFromMs } of this.#states) {
+    for (const state of this.#states) {
+      const { endpoint, inFlight, streams, graceFromMs } = state;
       const hasOnlyStreams = inFlight === streams;
-      if (hasOnlyStreams && nowMs >= graceFromMs + this.#streamGraceMs) continue;
+      if (hasOnlyStreams && nowMs >= graceFromMs + this.#streamGraceMs(state)) continue;
       inUse.push({ sandbox: endpoint.sandbox, inFlight });
     }
     return inUse;

@@ -31,7 +31,14 @@ import type { TrialPlan } from './nodes.ts';
 import { close, mayClose, noteOldLeases } from './reconstruction.ts';
 import { judgeCanaries, noteCanary, resumeCanary } from './rollouts/canaries.ts';
 import { deleteFunction, putFunction, settleRoutes } from './rollouts/rollout.ts';
-import { dropTrial, expireTrials, fitsNoWorker, repeatTrials, startTrial } from './rollouts/trials.ts';
+import {
+  advanceSoleTrials,
+  dropTrial,
+  expireTrials,
+  fitsNoWorker,
+  repeatTrials,
+  requestTrial,
+} from './rollouts/trials.ts';
 import { waitForRoutes } from './rollouts/waits.ts';
 import { restart, secretsChanged } from './sandboxes/outdated.ts';
 import { evictUnused, recheckPaused } from './sandboxes/pausing.ts';
@@ -122,6 +129,7 @@ export class Leader extends LeaderViews {
     const hasJoined = onWorkerReport(s, from, report);
     // First: the replacement of a process needs the room that its predecessor has left.
     superviseTasks(s);
+    advanceSoleTrials(s);
     decideOnReport(s, hasJoined);
   }
 
@@ -201,13 +209,14 @@ export class Leader extends LeaderViews {
     }
     renewStarts(s);
     superviseTasks(s);
+    advanceSoleTrials(s);
     decideOnTick(s);
     reviewHosts(s);
     rebalance(s);
   }
 
   startTrial(trial: number, plan: TrialPlan, nowMs: number): void {
-    startTrial(this.#at(nowMs), trial, plan);
+    requestTrial(this.#at(nowMs), trial, plan);
   }
 
   fitsNoWorker(revision: Pick<TrialPlan, 'spec'>, nowMs: number): boolean {

@@ -255,6 +255,8 @@ export class RevisionNode {
   readonly rollout: Rollout = STEADY;
   /** The sandboxes and templates that `baton restart` replaces (outdated.ts). */
   readonly restarted: ReadonlySet<SandboxId> | undefined = undefined;
+  /** When a paused sandbox or a template was last evicted. Workers report that before its exit. */
+  readonly evictedMs: number = Number.NEGATIVE_INFINITY;
   readonly desired: number = 0;
   /** Since when requests have been queued for it; undefined: none are. */
   readonly queuedSinceMs: number | undefined = undefined;
@@ -399,6 +401,8 @@ export type Obstacle =
   | { readonly kind: 'backoff' | 'pace' | 'counting' | 'reconciling' | 'followers' | 'workers' | 'owner' }
   /** FB2. */
   | { readonly kind: 'successor' }
+  /** SF1. */
+  | { readonly kind: 'stop-first' }
   | (Lack & { readonly kind: 'room'; readonly missing: number })
   /** It has enough sandboxes, but some are on drained workers. */
   | (Lack & { readonly kind: 'move'; readonly missing: number });
@@ -419,8 +423,8 @@ export interface Trial {
   readonly plan: TrialPlan;
   readonly deadlineMs: number;
   readonly placed: Placed;
-  /** The first trial failed on another worker, or was lost with it. */
-  readonly isSecond: boolean;
+  /** It is not repeated if it fails. */
+  readonly isLast: boolean;
   /** The worker's last status of it after it failed; undefined: there is none, or it has not ended. */
   readonly failure: SandboxStatus | undefined;
   /** The workers on which it has failed. */

@@ -55,6 +55,18 @@ export interface RoutingSpec {
   readonly affinityHeader?: string | undefined;
   /** False: it has only processes, and requests are refused. */
   readonly web?: boolean | undefined;
+  /** Its only sandbox never runs beside another one of its function. */
+  readonly stopFirst?: boolean | undefined;
+}
+
+/** With `stopFirst`: the time for open streams, and then for the exit. Queued requests must outlast both, and the next start. */
+export const stopGraceMs = ({ queueTimeoutMs }: RoutingSpec): number => Math.ceil(queueTimeoutMs / 4);
+
+/** Whether `stopFirst` keeps this revision from running beside the one with the traffic. */
+export function runsAlone({ routes, revisions }: RoutedFunction, revision: RevisionId): boolean {
+  return revisions.some(
+    ({ id, routing }) => routing.stopFirst === true && (id === revision || id === routes[0]?.revision),
+  );
 }
 
 /** Whether callers stay with their sandbox, by a cookie or by a header. */

@@ -85,6 +85,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     bufferBodyMiB: { since: 'bufferedBodies', short: 'bufferBody' },
     affinityHeader: { since: 'headerAffinity' },
     web: { since: 'tasks' },
+    stopFirst: { since: 'stopFirst' },
   },
   scaling: {
     target: ORIGINAL,

@@ -28,6 +28,8 @@ export interface InvocationOptions {
   /** How long its caller waits; infinite unless it said so. */
   readonly deadlineMs: number;
   readonly viaPeer: boolean;
+  /** The peer chose another revision, so the request may be forwarded once more. */
+  readonly isRerouted?: boolean;
   /** Undefined: anonymous, or already in the headers from a peer. */
   readonly caller?: CallerIdentity | undefined;
   readonly affinity: Affinity | undefined;

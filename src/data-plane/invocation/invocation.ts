@@ -135,7 +135,7 @@ export class Invocation implements OpenRequest {
     const options = {
       deadlineMs: Math.min(nowMs + queueMs, deadlineMs),
       callerDeadlineMs: deadlineMs,
-      viaPeer,
+      viaPeer: viaPeer && this.options.isRerouted !== true,
       peerIsAhead,
       affinity: affinity?.token,
       isBackground: this.isBackground,

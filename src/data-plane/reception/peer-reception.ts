@@ -1,4 +1,5 @@
 /** Serves the peer listener: requests that another data plane has admitted and forwarded, and the view of the tables. */
+import { runsAlone } from '../../core/model/function.ts';
 import { UPTIME_HEADER, writeUptime } from '../../lib/uptime.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import { PROBE_PATH } from '../../ports/upstream.ts';
@@ -38,7 +39,7 @@ export class PeerReception {
     request.respond(204, [[UPTIME_HEADER, writeUptime(wallMs, this.#options.clock.now() - atMs)]], undefined);
   }
 
-  #onHop(request: ObservedRequest, callId: string, hop: Hop): void {
+  #onHop(request: ObservedRequest, callId: string, hop: Hop, hasWaited = false): void {
     const { clock, context, isReady, metrics, tables } = this.#options;
     const { specs } = tables;
     const reject = (): void => refuse(metrics, request, callId, 'not-owner');
@@ -47,25 +48,40 @@ export class PeerReception {
       const isToCome = hop.revision > specs.lastRevision;
       if (!isToCome || hop.queueMs <= 0 || !isReady()) return reject();
       // The sender received the revision first. It cannot send a request with a body again.
-      const queueMs = hop.queueMs - HOP_RETRY_MS;
-      const retry = clock.after(HOP_RETRY_MS, () => this.#onHop(request, callId, { ...hop, queueMs }));
-      return request.onGone((how) => {
-        if (how === 'left') retry.cancel();
-      });
+      return this.#retry(request, callId, hop);
     }
-    if (!senderKnows(request.headers, specs.find(called.name)?.settings)) return reject();
+    const fn = specs.find(called.name);
+    if (!senderKnows(request.headers, fn?.settings)) return reject();
+    // With `stopFirst`, a revision that has lost its traffic never serves again, and the sender no longer has the body.
+    const isSole = fn !== undefined && runsAlone(fn, hop.revision);
+    const revision = isSole ? tables.routes.choose(fn, called.revision.number) : called.revision;
+    const isRerouted = revision.id !== hop.revision;
+    if (isRerouted && hop.queueMs <= 0) return refuse(metrics, request, callId, 'no-capacity');
+    // The pause keeps two data planes with different routes from passing it back and forth in a tight loop.
+    if (isRerouted && !hasWaited) return this.#retry(request, callId, hop);
+    const untilMs = clock.now() + hop.queueMs;
     const options = {
       request,
       observed: request,
       callId,
       target: request.target,
-      ...called,
+      name: called.name,
+      revision,
+      isRerouted,
       deadlineMs: deadlineOfRequest(request, clock),
       viaPeer: true,
       affinity: affinityOfHop(request.headers),
-      onRerouted: reject,
+      onRerouted: () => this.#onHop(request, callId, { ...hop, queueMs: untilMs - clock.now() }),
     };
     beginInvocation(context, options, hop.queueMs, isAhead(hop.position, context.position()));
+  }
+
+  #retry(request: ObservedRequest, callId: string, hop: Hop): void {
+    const later = { ...hop, queueMs: hop.queueMs - HOP_RETRY_MS };
+    const retry = this.#options.clock.after(HOP_RETRY_MS, () => this.#onHop(request, callId, later, true));
+    request.onGone((how) => {
+      if (how === 'left') retry.cancel();
+    });
   }
 
   #showTables(request: InboundRequest, callId: string): void {

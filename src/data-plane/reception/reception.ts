@@ -6,7 +6,7 @@ import { unreachable } from '../../lib/assert.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { functionOf, type CallerIdentity } from '../../core/model/access.ts';
 import { splitAddress } from '../../core/model/address.ts';
-import type { RoutedFunction, RoutedRevision } from '../../core/model/function.ts';
+import { percentOf, runsAlone, type RoutedFunction, type RoutedRevision } from '../../core/model/function.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import type { Clock, Logger, Random } from '../../ports/system.ts';
@@ -46,6 +46,7 @@ const HIDING_MS = 1_000;
 const MIB = 1_048_576;
 const NO_ROOM = 'no memory is free to buffer the request body; retry, or send a Content-Length';
 const TOO_LARGE = 'a request body exceeds bufferBodyMiB and is passed on without a Content-Length';
+const RUNS_ALONE = 'this revision has no traffic, and stopFirst allows no second sandbox';
 const AMBIGUOUS_PATH =
   'servers read this path in different ways; remove encoded or doubled slashes and incomplete escapes';
 
@@ -138,6 +139,8 @@ export class Reception {
     const revision = this.#chooseRevision(call, fn);
     if (revision.routing.web === false)
       return this.#refuse(call.request, call.callId, 'no-route', `${fn.name} has only background processes`);
+    if (call.address !== fn.name && percentOf(fn, revision.id) === 0 && runsAlone(fn, revision.id))
+      return this.#refuse(call.request, call.callId, 'no-route', RUNS_ALONE);
     if (call.asyncBy !== undefined) return this.#submit(call, fn);
     if ((revision.routing.bufferBodyMiB ?? 0) > 0 && lacksLength(call.request))
       return this.#buffer(call, call.request.body, fn.name, revision);

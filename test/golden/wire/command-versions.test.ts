@@ -57,7 +57,7 @@ it('each word of a command has its version', () => {
   const known = new Map(lines.map((line) => [line.slice(line.indexOf(' ') + 1), Number(line.split(' ')[0])]));
   expect([...known.keys()].toSorted()).toEqual(vocabulary('MetadataCommand').toSorted());
   // The latest capability that has added a word.
-  expect(Math.max(...known.values())).toBe(CAPABILITIES.expectedDataPlanes.replica);
+  expect(Math.max(...known.values())).toBe(CAPABILITIES.stopFirst.replica);
 });
 
 it.each([
@@ -77,6 +77,7 @@ it.each([
   [5, { runtime: 'image', user: 'www-data' }],
   [5, { bufferBodyMiB: 1 }],
   [8, { affinityHeader: 'mcp-session-id' }],
+  [12, { stopFirst: true }],
   [5, { keepPausedMs: 60_000 }],
   [5, { keepPausedMs: 0 }],
   [8, { clone: true }],

@@ -59,6 +59,7 @@ const everything: FunctionDocument = {
   bufferBodyMiB: 2,
   affinityHeader: 'mcp-session-id',
   keepPausedMs: 3_600_000,
+  stopFirst: false,
   clone: true,
   allowSharedRandomness: true,
   signalChildren: true,

@@ -2,13 +2,14 @@
 import type { Editable } from '../editing.ts';
 import type { CanaryWatch, RevisionNode, Trial } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
-import type { RolloutTables } from './tables.ts';
+import type { RolloutTables, SoleTrial } from './tables.ts';
 
 export function edit(owned: RolloutTables): Editable<RolloutTables>;
 export function edit(owned: LeaderState): Editable<LeaderState, 'revisions'>;
 export function edit(owned: RevisionNode): Editable<RevisionNode, 'record' | 'rollout'>;
 export function edit(owned: Trial): Editable<Trial, 'deadlineMs' | 'failure' | 'failedOn' | 'done'>;
 export function edit(owned: CanaryWatch): Editable<CanaryWatch, 'nextMs'>;
+export function edit(owned: SoleTrial): Editable<SoleTrial, 'prefetchedMs' | 'isStopping' | 'placed'>;
 export function edit(owned: object): unknown {
   return owned;
 }

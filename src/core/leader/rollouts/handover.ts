@@ -95,7 +95,11 @@ export function isRoomToCome(s: LeaderState, { record }: RevisionNode): boolean 
 }
 
 /** Whether the revision would fit on this worker without these sandboxes. */
-export function wouldFit({ spec }: RevisionNode, worker: WorkerNode, without: readonly Placed[]): boolean {
+export function wouldFit(
+  { spec }: Pick<RevisionNode, 'spec'>,
+  worker: WorkerNode,
+  without: readonly Placed[],
+): boolean {
   const allocated = { ...worker.allocated };
   for (const placed of without) if (placed.worker === worker) take(allocated, placed.resources, -1);
   return worker.wouldFit(fitRequestOf(spec), allocated);

@@ -1,6 +1,6 @@
 /** The changes of routes, trials and canaries that are in progress. */
 import type { FunctionUid, SandboxId } from '../../../lib/ids.ts';
-import type { CanaryWatch, Trial } from '../nodes.ts';
+import type { CanaryWatch, Placed, Trial, TrialPlan } from '../nodes.ts';
 
 /** A wait until every live data plane follows the routes of `uid` as of `specIndex`. */
 interface RoutesWait {
@@ -10,6 +10,16 @@ interface RoutesWait {
   readonly deadlineMs: number;
 }
 
+/** A trial that cannot run beside its function's sandboxes (stop-first.ts), until it is adopted or has exited. */
+export interface SoleTrial {
+  readonly plan: TrialPlan;
+  /** When a worker was asked to fetch its code. */
+  readonly prefetchedMs?: number;
+  /** It has begun to stop the function's sandboxes, and no other may start. */
+  readonly isStopping?: true;
+  readonly placed?: Placed;
+}
+
 export class RolloutTables {
   /** Functions with new routes, for as long as a data plane may use the previous ones, and since when. */
   readonly open: ReadonlyMap<FunctionUid, number> = new Map();
@@ -17,6 +27,7 @@ export class RolloutTables {
   /** Functions with a running canary. */
   readonly canaries: ReadonlyMap<FunctionUid, CanaryWatch> = new Map();
   readonly trials: ReadonlyMap<SandboxId, Trial> = new Map();
+  readonly soleTrials: ReadonlyMap<number, SoleTrial> = new Map();
   /** Trials that failed or were lost with their workers, to be repeated once: the fault may be the worker's. */
   readonly failedTrials: readonly Trial[] = [];
 }

@@ -4,6 +4,7 @@
  */
 import type { SandboxId } from '../../../lib/ids.ts';
 import { canonicalSpec } from '../../metadata/canonical.ts';
+import { stopGraceMs } from '../../model/function.ts';
 import { bootMsOf, QUEUED, type SandboxStatus } from '../../model/sandbox.ts';
 import { couldFit, fits } from '../../placement/filter.ts';
 import { quotaLack } from '../capacity/quotas.ts';
@@ -19,9 +20,32 @@ import type { LeaderState } from '../state.ts';
 import { placeOf } from '../views/avoided.ts';
 import { lackText } from '../views/reason.ts';
 import { edit } from './edit.ts';
+import { clearForTrial, isSoleTrial } from './stop-first.ts';
+
+export function requestTrial(s: LeaderState, trial: number, plan: TrialPlan): void {
+  // A trial that its quota refuses must stop nothing.
+  const lack = quotaLack(s, s.quotasOf(plan.name), plan.spec.sandbox.resources, true);
+  if (lack !== undefined || !isSoleTrial(s, plan)) return startTrial(s, trial, plan);
+  edit(s.rollouts).soleTrials.set(trial, { plan });
+  advanceSoleTrials(s);
+}
+
+/** SF2. */
+export function advanceSoleTrials(s: LeaderState): void {
+  for (const [trial, sole] of s.rollouts.soleTrials) {
+    if (sole.placed === undefined) {
+      if (clearForTrial(s, sole) === 'wait') continue;
+      // Without room it fails at once.
+      startTrial(s, trial, sole.plan);
+    }
+    const { placed } = sole;
+    if (placed === undefined || !s.sandboxes.placed.has(placed.id) || s.revisions.has(placed.revision))
+      edit(s.rollouts).soleTrials.delete(trial);
+  }
+}
 
 /** @param first the failed trial that this one repeats */
-export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Trial): void {
+function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Trial): void {
   const fail = (message: string, isPermanent = false): void =>
     s.effect({
       kind: 'trial',
@@ -57,7 +81,10 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
   if (placed === undefined) return fail('the worker has too many pending commands');
   const sandbox = placed.id;
   const deadlineMs = s.nowMs + timeoutOf(s, plan);
-  const isSecond = first !== undefined;
+  const sole = s.rollouts.soleTrials.get(trial);
+  if (sole !== undefined) edit(sole).placed = placed;
+  // Requests wait for a sole trial, so it is not repeated.
+  const isLast = first !== undefined || sole !== undefined;
   const failure = first?.failure;
   edit(s.rollouts).trials.set(sandbox, {
     trial,
@@ -65,7 +92,7 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
     plan,
     deadlineMs,
     placed,
-    isSecond,
+    isLast,
     failure,
     failedOn: first?.failedOn ?? [],
     done: false,
@@ -124,7 +151,7 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
   edit(trial).failure = status ?? trial.failure;
   noteTrialFailure(s, trial, status === undefined ? 'contact' : 'starts', status?.reason ?? '');
   const wasQuick = s.nowMs < trial.deadlineMs - timeoutOf(s, trial.plan) + s.options.trialTimeoutMs / 2;
-  if (!trial.isSecond && (status === undefined || wasQuick || hasOtherHost(s, trial)))
+  if (!trial.isLast && (status === undefined || wasQuick || hasOtherHost(s, trial)))
     edit(s.rollouts).failedTrials = [...s.rollouts.failedTrials, trial];
   else tellFailure(s, trial);
 }
@@ -187,7 +214,11 @@ export function dropTrial(s: LeaderState, sandbox: SandboxId): void {
   const trial = s.rollouts.trials.get(sandbox);
   if (trial === undefined) return;
   edit(s.rollouts).trials.delete(sandbox);
-  s.command(trial.placed.worker, { kind: 'kill', sandbox });
+  const { routing } = trial.plan.spec;
+  // A killed program may leave its lock behind.
+  if (routing.stopFirst === true && trial.placed.state === 'ready')
+    s.command(trial.placed.worker, { kind: 'drain', sandbox, graceMs: stopGraceMs(routing) });
+  else s.command(trial.placed.worker, { kind: 'kill', sandbox });
   if (trial.placed.state !== 'draining') transition(s, trial.placed, 'draining');
 }
 
@@ -212,7 +243,7 @@ export function expireTrials(s: LeaderState): void {
     edit(trial).done = true;
     noteTrialFailure(s, trial, 'starts', 'it did not become ready');
     const hasRoom = quotaLack(s, s.quotasOf(trial.plan.name), trial.placed.resources, true) === undefined;
-    if (!trial.isSecond && hasRoom && hasOtherHost(s, trial)) startTrial(s, trial.trial, trial.plan, trial);
+    if (!trial.isLast && hasRoom && hasOtherHost(s, trial)) startTrial(s, trial.trial, trial.plan, trial);
     else if (trial.failure === undefined) tellTimeout(s, trial);
     else tellFailure(s, trial);
     dropTrial(s, trial.sandbox);

@@ -74,10 +74,17 @@ function nextSandboxId(s: LeaderState, name: string, task: string | undefined): 
   const own = task === undefined ? '' : `-${task.toLowerCase().replaceAll('_', '-')}`;
   edit(s.sandboxes).created++;
   const suffix = `${own}-${fence.epoch}-${fence.term}-${sandboxOffset + s.sandboxes.created}`;
-  const id = (name.slice(0, 63 - suffix.length).replace(/-+$/, '') + suffix) as SandboxId;
+  const id = idOf(name, suffix);
   // A report has named it before its creation.
   return s.sandboxes.placed.has(id) ? nextSandboxId(s, name, task) : id;
 }
+
+const idOf = (name: string, suffix: string): SandboxId =>
+  (name.slice(0, 63 - suffix.length).replace(/-+$/, '') + suffix) as SandboxId;
+
+/** For a sandbox without a revision. Long names with the same beginning match too. */
+export const isNamedAfter = (id: SandboxId, name: string): boolean =>
+  id === idOf(name, /(?:-\d+){3}$/.exec(id)?.[0] ?? '');
 
 /** The worker has applied the commands up to `seq`, and was then at this version. */
 export function acknowledgeCreates(worker: WorkerNode, seq: number, version: number): void {

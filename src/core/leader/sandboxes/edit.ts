@@ -17,7 +17,10 @@ export function edit(owned: PausedSandbox): Editable<PausedSandbox, 'isEnding'>;
 export function edit(owned: WorkerNode): Editable<WorkerNode, 'placed' | 'starting' | 'unseen'>;
 export function edit(
   owned: RevisionNode,
-): Editable<RevisionNode, 'placed' | 'notCloned' | 'refusedMs' | 'refusalPauseMs' | 'restarted'>;
+): Editable<
+  RevisionNode,
+  'placed' | 'notCloned' | 'refusedMs' | 'refusalPauseMs' | 'restarted' | 'evictedMs'
+>;
 export function edit(owned: TaskNode): Editable<TaskNode, 'placed'>;
 export function edit(owned: object): unknown {
   return owned;

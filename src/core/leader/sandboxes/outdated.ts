@@ -128,11 +128,17 @@ export function withdrawOutdated(s: LeaderState, node: RevisionNode, leaving: re
 export function countOutdated(s: LeaderState, uid: FunctionUid): number | undefined {
   if (!s.closed || !s.oldLeasesOver) return undefined;
   const record = s.revisions.function(uid);
-  const placed =
-    record === undefined ? [] : s.revisions.touchedOf(record).flatMap((node) => [...node.placed]);
+  const nodes = record === undefined ? [] : s.revisions.touchedOf(record);
+  const placed = nodes.flatMap((node) => [...node.placed]);
+  // With `stopFirst`, the withdrawal precedes the replacement.
+  const awaitsReplacement =
+    nodes.some(
+      ({ spec, percent, desired }) => spec.routing.stopFirst === true && percent > 0 && desired > 0,
+    ) && !placed.some(({ state }) => state === 'ready');
   const instances = record === undefined ? 0 : countOutdatedInstances(s, s.tasks.byFunction.get(record.name));
   return (
     instances +
+    Number(awaitsReplacement) +
     placed.filter(
       (one) =>
         one.state === 'unconfirmed' ||

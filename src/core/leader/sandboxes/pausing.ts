@@ -50,7 +50,10 @@ export function notePaused(s: LeaderState, worker: WorkerNode, status: SandboxSt
 /** @param reason empty: it was resumed, or the report was lost */
 export function notePauseEnded(s: LeaderState, paused: SandboxStatus, reason: string): void {
   indexOf(s, paused).delete(paused);
-  if (reason !== '' && !paused.trial) s.sandboxEvent('evicted', paused, reason);
+  if (reason === '' || paused.trial) return;
+  s.sandboxEvent('evicted', paused, reason);
+  const node = s.revisions.peek(paused.revision);
+  if (node !== undefined) edit(node).evictedMs = s.nowMs;
 }
 
 export function noteResumed(s: LeaderState, { id, revision, resumes, startStages }: SandboxStatus): void {
@@ -112,10 +115,18 @@ function evictUnusedOf(s: LeaderState, index: PausedIndex): void {
       node.restarted?.has(id) !== true &&
       worker.view.sandboxes.get(id)?.secretsStamp === node.spec.sandbox.secretsStamp;
     const unused = [...index.of(revision).values()].filter((paused) => !isUseful(paused));
-    for (const paused of unused) {
-      const command = { kind: 'drain', sandbox: paused.id, graceMs: limits.evictionGraceMs } as const;
-      edit(paused).isEnding ||= s.command(paused.worker, command) > 0;
-    }
+    for (const paused of unused) evict(s, paused);
     if (unused.every(({ isEnding }) => isEnding)) index.unchecked.delete(revision);
   }
+}
+
+/** Evicts the revision's paused sandboxes and templates. */
+export function evictAll(s: LeaderState, { id }: RevisionNode): void {
+  for (const index of [s.sandboxes.paused, s.sandboxes.templates])
+    for (const paused of index.of(id).values()) evict(s, paused);
+}
+
+function evict(s: LeaderState, paused: PausedSandbox): void {
+  const command = { kind: 'drain', sandbox: paused.id, graceMs: limits.evictionGraceMs } as const;
+  edit(paused).isEnding ||= s.command(paused.worker, command) > 0;
 }

@@ -3,6 +3,7 @@
  * there but streams whose grace is over (dispatch/withdrawn.ts), or its lease lapsed; send the drain command.
  */
 import { limits } from '../../../lib/limits.ts';
+import { stopGraceMs } from '../../model/function.ts';
 import type { Placed } from '../nodes.ts';
 import { wake } from '../scaling/agenda.ts';
 import type { LeaderState } from '../state.ts';
@@ -25,7 +26,8 @@ export function withdraw(
 ): void {
   if (end === 'stop') edit(placed).mayPause = false;
   if (placed.state === 'withdrawing' || placed.state === 'draining') return;
-  edit(placed).graceMs = Math.max(MIN_GRACE_MS, graceMs);
+  const routing = s.revisions.peek(placed.revision)?.spec.routing;
+  edit(placed).graceMs = Math.max(MIN_GRACE_MS, routing?.stopFirst === true ? stopGraceMs(routing) : graceMs);
   s.sandboxEvent('withdrawn', placed, why);
   wake(s, placed.revision);
   if (placed.state === 'pending' || placed.state === 'starting') {

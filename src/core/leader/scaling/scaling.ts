@@ -35,6 +35,7 @@ import {
   publishReady,
   reduceSurplus,
 } from '../rollouts/handover.ts';
+import { clearForStart } from '../rollouts/stop-first.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { withdrawOutdated } from '../sandboxes/outdated.ts';
 import { ensureOwner, foreign, isForeign, isOrphaned, ownerOfNew } from '../sandboxes/ownership.ts';
@@ -260,6 +261,15 @@ export function start(
   if (lack !== undefined) {
     edit(s.scaling).unschedulable.add(node.id);
     return lack;
+  }
+  const clearance = clearForStart(s, node);
+  if (clearance === 'wait') {
+    edit(node).obstacle = { kind: 'stop-first' };
+    return undefined;
+  }
+  if (clearance !== 'clear') {
+    edit(s.scaling).unschedulable.add(node.id);
+    return clearance;
   }
   if (awaitsHolder(s, node) || !takeStart(s)) {
     edit(s.scaling).postponed.add(node.id);

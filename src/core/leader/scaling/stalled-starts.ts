@@ -33,7 +33,7 @@ function moveStart(s: LeaderState, placed: Sandbox): void {
   const why = `the disk of ${placed.worker.id} is slow or hangs`;
   const trial = s.rollouts.trials.get(placed.id);
   if (trial !== undefined) {
-    if (!trial.isSecond && hasSoundWorker(s, trial.plan.spec)) moveTrial(s, trial, why);
+    if (!trial.isLast && hasSoundWorker(s, trial.plan.spec)) moveTrial(s, trial, why);
     return;
   }
   const isYoung = s.nowMs - (s.starts.commandedMs(placed.id) ?? s.startedMs) < YOUNG_MS;

@@ -136,6 +136,10 @@ export function obstacleOf(s: LeaderState, node: RevisionNode): string | undefin
       return 'waiting for a data plane to take ownership';
     case 'successor':
       return 'waiting for the first start of the revision that replaces it';
+    case 'stop-first':
+      return node.startFailures > 0
+        ? describeFailures(node)
+        : 'waiting until no other sandbox of the function runs (stopFirst)';
     case 'room':
       return lackText(obstacle, `${obstacle.missing} more`);
     case 'move':

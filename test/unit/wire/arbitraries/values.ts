@@ -87,6 +87,7 @@ export const routingSpec: Arbitrary<RoutingSpec> = fc.record(
     loadBalancing,
     bufferBodyMiB: uint32,
     affinityHeader: fc.string(),
+    stopFirst: fc.boolean(),
   },
   { requiredKeys: ['timeoutMs', 'queueTimeoutMs', 'concurrency', 'loadBalancing'] },
 );

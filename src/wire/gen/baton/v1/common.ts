@@ -148,6 +148,7 @@ export interface RoutingSpec {
   readonly bufferBodyMib?: number | undefined;
   readonly affinityHeader?: string | undefined;
   readonly web?: boolean | undefined;
+  readonly stopFirst?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1144,6 +1145,7 @@ function createBaseRoutingSpec(): RoutingSpec {
     bufferBodyMib: undefined,
     affinityHeader: undefined,
     web: undefined,
+    stopFirst: undefined,
     _unknownFields: {},
   };
 }
@@ -1170,6 +1172,9 @@ export const RoutingSpec: MessageFns<RoutingSpec> = {
     }
     if (message.web !== undefined) {
       writer.uint32(6240).bool(message.web);
+    }
+    if (message.stopFirst !== undefined) {
+      writer.uint32(9280).bool(message.stopFirst);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1249,6 +1254,14 @@ export const RoutingSpec: MessageFns<RoutingSpec> = {
             }
 
             message.web = reader.bool();
+            continue;
+          }
+          case 1160: {
+            if (tag !== 9280) {
+              break;
+            }
+
+            message.stopFirst = reader.bool();
             continue;
           }
         }

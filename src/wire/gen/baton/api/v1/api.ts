@@ -397,6 +397,10 @@ export interface FunctionDocument {
   readonly web?:
     | boolean
     | undefined;
+  /** The function has one sandbox at most, which exits before the next one starts. */
+  readonly stopFirst?:
+    | boolean
+    | undefined;
   /**
    * The keys that belong to the function and not to a revision, such as `routes`, with their values as in JSON. In JSON and YAML they are
    * keys of the document itself. Absent in a deployment: all stay as they are.
@@ -5292,6 +5296,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     releaseTimeoutMs: undefined,
     processes: {},
     web: undefined,
+    stopFirst: undefined,
     settings: undefined,
     secrets: [],
     _unknownFields: {},
@@ -5468,6 +5473,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     });
     if (message.web !== undefined) {
       writer.uint32(6264).bool(message.web);
+    }
+    if (message.stopFirst !== undefined) {
+      writer.uint32(9280).bool(message.stopFirst);
     }
     if (message.settings !== undefined) {
       Struct.encode(Struct.wrap(message.settings), writer.uint32(802).fork()).join();
@@ -5956,6 +5964,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.web = reader.bool();
+            continue;
+          }
+          case 1160: {
+            if (tag !== 9280) {
+              break;
+            }
+
+            message.stopFirst = reader.bool();
             continue;
           }
           case 100: {

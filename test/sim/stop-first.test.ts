@@ -1,0 +1,190 @@
+/** With `stopFirst`, a function never has two instances, and requests wait for the next one. */
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { writtenToWire } from '../../src/api/resources/document.ts';
+import type { WrittenDocument } from '../../src/api/resources/spec.ts';
+import { sandboxId } from '../../src/lib/ids.ts';
+import { SimulatedDriver } from '../../src/sandbox/simulated/simulated.ts';
+import { CallCluster } from './calls/cluster.ts';
+import { ARTIFACT } from './clients.ts';
+import type { SimReply } from './sim-sandboxes.ts';
+
+type Keys = Partial<WrittenDocument>;
+
+const SEED = Number(process.env['SEED'] ?? 1);
+const name = 'app';
+
+let cluster: CallCluster;
+let common: Keys;
+let mutations = 0;
+
+const mutation = () => ({ name, requestId: `0-change${++mutations}`, ifGeneration: undefined });
+
+function put(VERSION: string, keys: Keys = {}) {
+  const document = { name, artifact: ARTIFACT, entry: 'index.mjs', stopFirst: true, env: { VERSION } };
+  return { function: writtenToWire({ ...document, ...common, ...keys }), trial: true, ...mutation() };
+}
+
+const deploy = (version: string, keys: Keys = {}, trial = true) =>
+  cluster.api('putFunction', { ...put(version, keys), trial });
+
+const running = (): SimReply[] =>
+  Array.from(cluster.world.sandboxes.served.values(), ({ body }) => JSON.parse(body) as SimReply);
+
+/** The version that responds. */
+async function served(): Promise<string> {
+  const { status } = await cluster.send('/function/app');
+  return status === 200
+    ? running()
+        .map(({ version }) => version)
+        .join()
+    : `status ${status}`;
+}
+
+/** An instance exists from the call that starts it until its exit. */
+function mostInstances(): () => number {
+  const starts = vi.spyOn(SimulatedDriver.prototype, 'start').mock;
+  const exits = vi.spyOn(SimulatedDriver.prototype, 'crash').mock;
+  return () => {
+    const spans = starts.calls.map(([{ sandbox }], i) => ({
+      from: starts.invocationCallOrder[i] ?? 0,
+      to: exits.invocationCallOrder[exits.calls.findIndex(([id]) => id === sandbox)] ?? Infinity,
+    }));
+    return Math.max(
+      ...spans.map((one) => spans.filter(({ from, to }) => from <= one.from && one.from < to).length),
+    );
+  };
+}
+
+/** @returns the most instances at one time */
+async function play(keys: Keys, script: () => Promise<void>): Promise<number> {
+  const most = mostInstances();
+  common = keys;
+  cluster = new CallCluster(SEED, { startMs: 300 });
+  cluster.world.sandboxes.drainMs = 600;
+  await cluster.run(async () => {
+    await cluster.sleep(4_000);
+    await script();
+  });
+  expect(cluster.world.violations).toEqual([]);
+  return most();
+}
+
+/** Deploys version `a`, and sends writes that no data plane can repeat while the script runs. */
+function underLoad(keys: Keys, script: () => Promise<void>): Promise<number> {
+  return play(keys, async () => {
+    await deploy('a');
+    const sent = { method: 'POST', body: new Uint8Array(70_000), patienceMs: 40_000 };
+    const responses: ReturnType<CallCluster['send']>[] = [];
+    const played = script().then(() => true);
+    do responses.push(cluster.send('/function/app', sent));
+    while (!(await Promise.race([played, cluster.sleep(150)])));
+    expect(
+      (await Promise.all(responses)).filter(({ status }) => status !== 200).map(({ text }) => text),
+    ).toEqual([]);
+  });
+}
+
+afterEach(() => void vi.restoreAllMocks());
+
+it('without the key, two instances overlap in spite of max 1', async () => {
+  expect(await underLoad({ stopFirst: false, max: 1 }, async () => void (await deploy('b')))).toBe(2);
+});
+
+describe.each<Keys>([{ min: 1 }, { concurrency: 1 }])('with %j, one instance serves all requests', (keys) => {
+  it('through deployments and rollbacks', async () => {
+    const most = await underLoad(keys, async () => {
+      expect((await deploy('b')).laggards).toEqual([]);
+      expect(await served()).toBe('b');
+      expect((await deploy('c', {}, false)).laggards).toEqual([]);
+      expect(await served()).toBe('c');
+      expect((await cluster.api('rollbackFunction', mutation())).laggards).toEqual([]);
+      expect(await served()).toBe('b');
+      await Promise.all([deploy('d'), deploy('e')]);
+      await deploy('without', { stopFirst: false, max: 1 });
+      await deploy('with');
+      expect(await served()).toBe('with');
+    });
+    expect(most).toBe(1);
+  });
+
+  it('through a restart, a changed secret and a drain', async () => {
+    const most = await underLoad(keys, async () => {
+      const [first] = running();
+      await cluster.api('restartFunction', { name });
+      expect(running().map(({ sandbox }) => sandbox === first?.sandbox)).toEqual([false]);
+      const secrets = [{ key: 'A', asFile: false, value: Buffer.from('new') }];
+      await cluster.api('setSecrets', { secrets, stage: false, trial: true, ...mutation() });
+      expect(running()).toMatchObject([{ secrets: { A: 'new' } }]);
+      const workerInUse = () => [...cluster.world.sandboxes.served.values()][0]?.process.id;
+      const worker = workerInUse() ?? '';
+      await cluster.api('drainWorker', { worker });
+      await cluster.until('the move', () => (workerInUse() ?? worker) !== worker);
+    });
+    expect(most).toBe(1);
+  });
+
+  it('if the new revision fails, and the old one is not stopped for it again', async () => {
+    const most = await underLoad(keys, async () => {
+      await expect(cluster.world.leader()?.service?.call('putFunction', put('exits'), false)).rejects.toThrow(
+        'failed to start',
+      );
+      expect(await served()).toBe('a');
+      await deploy('exits', {}, false);
+      expect(await served()).toBe('a');
+      const before = running();
+      await cluster.sleep(5_000);
+      await deploy('nowhere', { selector: { rack: 'none' } }, false);
+      expect(running()).toEqual(before);
+      await deploy('b');
+      expect(await served()).toBe('b');
+    });
+    expect(most).toBe(1);
+  });
+
+  it('if the leader is killed at any point of a deployment', async () => {
+    const most = await underLoad(keys, async () => {
+      for (const afterMs of [100, 500, 800, 1_100]) {
+        const deployed = deploy(`after ${afterMs}`);
+        await cluster.sleep(afterMs);
+        cluster.world.leader()?.process?.kill();
+        cluster.startAll();
+        await deployed;
+        await cluster.until('the new version', async () => (await served()) === `after ${afterMs}`);
+      }
+    });
+    expect(most).toBe(1);
+  });
+});
+
+it('waits for a sandbox that was paused, scaled to zero or deleted, and replaces one that crashed', async () => {
+  const most = await play({ stableWindowMs: 1_000, scaleToZeroGraceMs: 0 }, async () => {
+    await deploy('paused', { stopFirst: false, keepPausedMs: 600_000 });
+    await cluster.until('the pause', () => cluster.world.sandboxes.paused.size > 0);
+    await deploy('a');
+    const drains = vi.spyOn(SimulatedDriver.prototype, 'drain').mock;
+    await cluster.until('the scale-down', () => drains.calls.length > 0);
+    expect(await served()).toBe('a');
+    await cluster.delete(name);
+    await deploy('b');
+    for (const { sandbox } of running())
+      for (const { driver } of cluster.world.workers) driver?.crash(sandboxId(sandbox), 'exit 1');
+    expect(await served()).toBe('b');
+  });
+  expect(most).toBe(1);
+});
+
+it('refuses by name whatever needs a second instance', async () => {
+  await play({}, async () => {
+    await deploy('a');
+    await deploy('b');
+    for (const keys of [{ max: 2 }, { min: 2 }, { keepPausedMs: 1 }, { clone: true }, { traffic: 10 }])
+      await expect(async () => deploy('c', keys)).rejects.toThrow(
+        new RegExp(`${Object.keys(keys).join()}.*stopFirst`),
+      );
+    await expect(
+      cluster.api('routeFunction', { traffic: { 1: 50, 2: 50 }, tags: {}, ...mutation() }),
+    ).rejects.toThrow(/split.*stopFirst/);
+    expect((await cluster.send('/function/app--1')).text).toContain('stopFirst');
+    expect((await cluster.send('/function/app--2')).status).toBe(200);
+  });
+});
