@@ -51,8 +51,8 @@ export type UpstreamFailure =
   'refused' | 'unsent' | 'lost' | 'timeout' | 'protocol' | 'unsupported' | 'unreachable' | 'recalled';
 
 /**
- * The error of `lost` if a sound server may have caused it: before the first byte of the response, it closed a reused connection, or reset
- * a new one that follows reused ones. Its kernel does that for a connection that is closed with the request unread.
+ * The error of `lost` if a sound server may have caused it: before the first byte of the response, it closed a reused connection, or a
+ * new one that follows reused ones. A worker process that exits closes both kinds.
  */
 export class ClosedByServer extends Error {
   readonly wasReused: boolean;

@@ -412,9 +412,8 @@ export class H1Connection implements Exchange {
     if (phase === 'connecting') this.#silence()?.onFailure(connectFailure(error), error);
     else if (phase === 'head') {
       const unsent = this.#writer?.nothingWritten(error) === true;
-      const isByServer = this.#wasReused
-        ? isReset(error) || this.#socket.readableEnded
-        : isReset(error) && this.followsReuse;
+      const isByServer =
+        (this.#wasReused || this.followsReuse) && (isReset(error) || this.#socket.readableEnded);
       const cause =
         isByServer && !this.#hasResponseBegun ? new ClosedByServer(error, this.#wasReused) : error;
       this.#silence()?.onFailure(unsent ? 'unsent' : 'lost', cause);

@@ -17,6 +17,7 @@ it.each([
   ['DELETE', '0.6', 'closes', 'reused', 2, /^200/],
   ['PUT', '0.6', 'resets', 'reused', 2, /^200/],
   ['DELETE', '0.6', 'resets', 'replacement', 2, /^200/],
+  ['PUT', '0.6', 'closes', 'replacement', 2, /^200/],
   ['DELETE', '0.7', 'resets', 'replacement', 1, LOST],
   ['DELETE', '0.6', 'resets', 'new', 1, LOST],
   ['POST', '0.6', 'closes', 'reused', 1, CLOSED],
