@@ -42,6 +42,7 @@ const SHARED = e2e(
   'routes',
   'runs',
   'shop',
+  'volumes',
 );
 /** These count on a stable leader under load, or inspect the whole host. */
 const EXCLUSIVE = [

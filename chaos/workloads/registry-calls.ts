@@ -45,6 +45,7 @@ async function send(client: ApiClient, call: RegistryCall, timeoutMs: number): P
         secrets: [],
         hostPorts: [],
         parts: [],
+        volumes: [],
         resources: undefined,
         selector: {},
         processes: {},

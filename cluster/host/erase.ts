@@ -17,6 +17,7 @@ import { recordFile, updateRecord } from './record.ts';
 import { uninstall } from './release.ts';
 import { SETTINGS_TEMPLATE } from './settings.ts';
 import { removeAccount } from './system-packages.ts';
+import { hostSite } from '../volumes.ts';
 
 /** The caller has the host's lock. @returns the operator's own files, which stay */
 export async function erase(interruptible: Surroundings): Promise<string[]> {
@@ -36,7 +37,9 @@ export async function erase(interruptible: Surroundings): Promise<string[]> {
   for (const name of namesIn(paths.agent)) if (name !== 'host.json') remove(join(paths.agent, name));
   recordFile.remove(paths);
   removeEmptyDirectories(paths);
-  return namesIn(paths.config).map((name) => join(paths.config, name));
+  return [paths.config, hostSite(paths).home].flatMap((directory) =>
+    namesIn(directory).map((name) => join(directory, name)),
+  );
 }
 
 export function removeEmptyDirectories(paths: HostPaths): void {

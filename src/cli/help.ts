@@ -21,7 +21,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
   ],
   'Run:': ['run', 'runs', 'restart'],
   'Queued calls:': ['calls', 'trigger'],
-  'Configure:': ['secret', 'key', 'https', 'cert', 'token', 'quota'],
+  'Configure:': ['secret', 'volume', 'key', 'https', 'cert', 'token', 'quota'],
   'Local cluster:': ['up', 'down', 'start', 'stop'],
   'Log in:': ['login', 'logout', 'context'],
   'Operate:': [

@@ -137,7 +137,8 @@ function pausingHint(
   document: Document,
   ofImage: readonly string[] = [],
 ): string | undefined {
-  if (trialStartMs <= SLOW_START_MS || document['keepPausedMs'] !== undefined) return undefined;
+  if (trialStartMs <= SLOW_START_MS || (document['keepPausedMs'] ?? document['volumes']) !== undefined)
+    return undefined;
   // The trial has waited for its template, and later starts do not.
   if (String(document['clone']) === 'true' && notCloned === undefined) return undefined;
   // gunicorn takes a pause for a hung worker, and kills it.

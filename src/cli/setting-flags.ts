@@ -11,6 +11,7 @@ export interface SettingFlags {
   readonly timeout?: number;
   readonly startTimeout?: number;
   readonly scratch?: string;
+  readonly volume?: readonly string[];
   readonly access?: string;
   readonly defaults?: string;
   readonly arg?: readonly string[];
@@ -48,6 +49,11 @@ export function addSettingOptions<Own extends Command>(command: Own): Own {
     .option(
       '--scratch <size>',
       'space for the files that a jail writes, such as 2Gi (default: half the memory limit, at least 512Mi)',
+    )
+    .option(
+      '--volume <name:path>',
+      'keep this path in a volume; append :file for one file, :ro for read-only; NAME- unmounts it; repeatable',
+      collect,
     )
     .option('--access <mode>', 'who may call: public, internal, key or jwt (default: public)')
     .option(

@@ -33,6 +33,7 @@ const DERIVED: Readonly<Record<string, string>> = {
   name: 'use --name',
   traffic: 'use --traffic',
   tag: 'use --tag',
+  volumes: 'use --volume NAME:PATH, or --volume NAME- to unmount one',
   preview: 'use --preview',
   command: 'write it after "--": baton deploy DIR -- ./serve --fast',
   path: 'pass it as the argument',
@@ -75,6 +76,7 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
       ? []
       : [{ key: 'defaults', inner: undefined, value: flags.defaults, isShared: true } as const]),
     ...processFlagChanges(flags),
+    ...volumeChanges(flags.volume ?? []),
     ...files.flatMap(variableChanges),
     ...(flags.env ?? []).map((text): Change => {
       const [inner, value] = pairOf('--env', text);
@@ -104,6 +106,16 @@ function processFlagChanges({ release, process = [], scale = [], web }: SettingF
     ...scale.map(ofProcess('--scale', '.count')),
     ...(web === false ? settingOf('web=false') : []),
   ];
+}
+
+/** Each one changes the mount of one volume, so that a further volume does not unmount the others. */
+function volumeChanges(texts: readonly string[]): readonly Change[] {
+  const nameOf = (text: string): string => text.replace(/:.*|-$/s, '');
+  return texts.map(nameOf).map((inner) => ({
+    key: 'volumes',
+    inner,
+    value: texts.filter((text) => nameOf(text) === inner && text !== `${inner}-`),
+  }));
 }
 
 function readVariables(file: string): Readonly<Record<string, string>> {
@@ -189,6 +201,11 @@ export function changedSettings(
   for (const { key, inner, value } of changes) {
     if (inner === undefined) {
       settings[key] = value;
+      continue;
+    }
+    if (key === 'volumes') {
+      const others = [settings[key] ?? []].flat().filter((one) => !String(one).startsWith(`${inner}:`));
+      settings[key] = [...others, value ?? []].flat();
       continue;
     }
     const isNested = key === 'jwt' ? inner.startsWith('claims.') : key === 'processes' && inner.includes('.');

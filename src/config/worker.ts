@@ -33,6 +33,7 @@ import {
 import { hostNetworksField, hostPortsField, sandboxNetworkField, withoutOwnPorts } from './jail-network.ts';
 import { logsField, type LogsKey } from './logs.ts';
 import { check, load, type ParseContext } from './parse.ts';
+import { volumesField, type VolumeSettings } from './volumes.ts';
 
 export interface WorkerFile {
   readonly cluster: ClusterId;
@@ -84,6 +85,8 @@ export interface WorkerFile {
   readonly admin: Listen | undefined;
   /** Labels that functions can select this worker by: `{ disk: ssd }`; sorted by name. */
   readonly labels: readonly LabelSetting[];
+  /** Directories that functions may mount, by name. */
+  readonly volumes: VolumeSettings;
   readonly heartbeatMs: number;
   /** The output of functions. */
   readonly logs: LogsKey;
@@ -150,6 +153,7 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
       callerUrl: orUndefined(z.url({ protocol: /^(https?|tls)$/ })),
       admin: orUndefined(listenField),
       labels: labelsField.prefault({}),
+      volumes: volumesField(context).prefault({}),
       heartbeatMs: milliseconds(1_000, 50, 60_000),
       logs: logsField,
       tokens: z.strictObject({ worker: secretField }),

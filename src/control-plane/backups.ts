@@ -101,7 +101,13 @@ export class Backups implements BackupBackend {
     const { name, revision, completes } = entry;
     const term = this.#replica.leading();
     const warnings = await restoreWarnings(term, name, completes.settings);
-    if (term.leader.fitsNoWorker(revision, term.ports.clock.now()))
+    const named = { name, spec: revision.spec };
+    const lack = term.leader.volumeLack(named);
+    if (lack !== undefined)
+      warnings.push(
+        `${name}: ${lack.message}; a backup has no volumes, so restore its directory, and run baton volume add ${lack.volume} DIR --for ${name}`,
+      );
+    else if (term.leader.fitsNoWorker(named, term.ports.clock.now()))
       warnings.push(
         `${name}: no worker can run revision ${revision.number}; add one with the labels, size and isolation that it needs`,
       );

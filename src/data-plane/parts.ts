@@ -247,7 +247,12 @@ export class Parts {
       onColdStart: (revision, nowMs) => countColdStart(this.#counters, revision, nowMs),
       startDelays: this.#startDelays,
       isCutOff: () => this.link.isLeaseOver,
-      reachedQuota: (name, arrivedMs) => this.tables.quotas.explain(name, arrivedMs),
+      causeOfWait: (name, arrivedMs) => {
+        const missing = this.tables.missingVolumes?.find((row) => row.function === name);
+        return missing
+          ? `volume ${missing.volume} is unavailable`
+          : this.tables.quotas.explain(name, arrivedMs);
+      },
       forwardedCalls: this.#forwardedCalls,
       peerToken: this.#config.peerToken,
       peerScheme: this.#config.peerScheme,

@@ -2,6 +2,7 @@
 import type { ApiClient } from '../api/client/client.ts';
 import type { Sources } from '../config/sources.ts';
 import type { Logger } from '../ports/system.ts';
+import type { GrantedVolume } from '../ports/sandbox-driver.ts';
 
 export interface DevCluster {
   readonly client: ApiClient;
@@ -9,6 +10,8 @@ export interface DevCluster {
   readonly dashboardUrl: string;
   /** By digest: the directories of programs that run in place. */
   readonly inPlace: Map<string, string>;
+  /** By function: the volumes of code that runs from a copy. */
+  readonly volumes: Map<string, readonly GrantedVolume[]>;
   stop(): Promise<void>;
 }
 

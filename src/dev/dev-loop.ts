@@ -20,6 +20,7 @@ import { devTasks } from './dev-tasks.ts';
 import { ErrorNews } from './error-news.ts';
 import { ProgramFiles } from './in-place.ts';
 import { SourceWatch } from './source-watch.ts';
+import { projectVolumes } from './dev-volumes.ts';
 
 /** The output of a start that failed because the previous process holds a lock or a port. */
 const IS_HELD = /(?:\b|_)[ef]?lock(?:ed|f|file)?\b|BlockingIOError|EADDRINUSE|already (?:in use|running)/i;
@@ -126,6 +127,14 @@ export class DevLoop {
           );
           this.#tell(notes);
         }
+        const volumes = projectVolumes(document, described.path);
+        this.#cluster.volumes.set(name, packaged?.directory === undefined ? volumes : []);
+        notes.push(
+          ...volumes.map(
+            (one) =>
+              `${name}: volume ${one.name} is the project’s own ${one.path}${one.isReadOnly ? ', and is writable' : ''}`,
+          ),
+        );
         await stageSecrets(this.#cluster.client, described);
         const secrets = JSON.stringify(described.secrets);
         const generation = await (packaged?.directory === undefined
@@ -151,7 +160,7 @@ export class DevLoop {
     const { client } = this.#cluster;
     if (content !== undefined) await client.upload(content, String(document['artifact']));
     // Unlike in a cluster, removing `access` from the file opens the function.
-    const complete = { access: 'public', ...document };
+    const complete = { access: 'public', ...document, volumes: undefined };
     const watched = this.#watchedOf(String(document.name));
     const isFirstRelease = document['release'] !== undefined && watched.generation === 0;
     const releaseId = isFirstRelease ? await client.newRequestId() : undefined;

@@ -192,6 +192,8 @@ export const limits = {
   pathChars: 512,
   /** Labels of a worker, and of a function's selector. */
   labels: 32,
+  /** Volumes of a worker or a function, and the names that one volume is for. */
+  volumes: 64,
   sandboxesPerWorker: 4_096,
   /** Above a quota, or above a worker's capacity, for functions that others wait for. */
   chainSandboxes: 16,

@@ -7,6 +7,12 @@ import type { CreateSandbox, SandboxIdentity } from '../core/model/command.ts';
 import type { SecretValue } from '../core/model/secret.ts';
 import type { TerminalSize } from '../core/model/task.ts';
 import type { HostMemory, SandboxStarted } from '../core/worker/types.ts';
+import type { VolumeMount } from '../core/model/volume.ts';
+
+export interface GrantedVolume extends VolumeMount {
+  /** Its directory on the host, and the id of its marker, which only `baton dev` omits. Undefined: it is temporary. */
+  readonly source: { readonly path: string; readonly id?: string } | undefined;
+}
 
 export interface StartRequest
   extends
@@ -18,6 +24,8 @@ export interface StartRequest
   readonly callerUrl?: string | undefined;
   /** The driver writes them to no disk and no command line, and masks them in the output. Undefined: there are none. */
   readonly secrets?: readonly SecretValue[] | undefined;
+  /** Those of `spec.volumes`. */
+  readonly volumes?: readonly GrantedVolume[] | undefined;
   /** Called when the driver queues the start behind others, every few seconds while it waits, and when it begins. Also while a program that listens is still loading. */
   readonly onQueued?: (() => void) | undefined;
   /** Called when the start lacks CPU, with the number of the worker's cores, and with undefined when that ends. */

@@ -44,6 +44,7 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       ...(beacon.suspicionMs !== undefined && { suspicionMs: beacon.suspicionMs }),
       ...(Number.isFinite(beacon.wallMs) && { wallMs: beacon.wallMs }),
       ...(beacon.quotas && { quotas: { rows: reachedFrom(beacon.quotas) } }),
+      ...(beacon.missingVolumes && { missingVolumes: beacon.missingVolumes }),
       complete: beacon.complete,
       http: beacon.http,
       grpc: beacon.grpc,

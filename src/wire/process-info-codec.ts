@@ -4,6 +4,7 @@ import { CERTIFICATE_KINDS, type ProcessInfo } from '../core/model/process-info.
 import { limits } from '../lib/limits.ts';
 import { REPORTED_LIBRARIES, type Libraries, type Machine } from '../lib/machine.ts';
 import type * as wire from './gen/baton/v1/bus.ts';
+import type { VolumeOffer } from '../core/model/volume.ts';
 
 /** The latest time that a `Date` can hold. */
 const MAX_DATE_MS = 8.64e15;
@@ -15,6 +16,7 @@ export function infoFrom(info: wire.ProcessInfo): ProcessInfo {
   const known = {
     ...(machine && { machine: machineFrom(machine) }),
     ...(ports && { publicPorts: { https: ports.https, http: ports.http } }),
+    ...(info.volumes && { volumes: { rows: info.volumes.rows.slice(0, limits.volumes).map(offerFrom) } }),
     ...(info.leaving === true && { leaving: true }),
     ...identityFrom(info),
   };
@@ -39,6 +41,18 @@ function librariesFrom({ libc, missing }: wire.ReportedLibraries): Libraries | u
 }
 
 const cutFault = (text: string): string => text.slice(0, limits.faultChars);
+
+function offerFrom({ name, path, allowed, id, fault, freeBytes, totalBytes }: wire.VolumeOffer): VolumeOffer {
+  return {
+    name: cutFault(name),
+    path: path.slice(0, limits.pathChars),
+    allowed: allowed.slice(0, limits.volumes).map(cutFault),
+    id: cutFault(id),
+    fault: cutFault(fault),
+    freeBytes,
+    totalBytes,
+  };
+}
 
 function conditionFrom({ host, wallMs, listener, faults, disk }: wire.ReportedCondition): Condition {
   return {

@@ -6,7 +6,7 @@ import type { WorkerCapacity } from '../core/model/worker-report.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { LogExporter } from '../ports/log-exporter.ts';
 import type { OutputFile } from '../ports/output-file.ts';
-import type { SandboxDriver } from '../ports/sandbox-driver.ts';
+import type { GrantedVolume, SandboxDriver } from '../ports/sandbox-driver.ts';
 import type { SecretOpener } from '../ports/secret-crypto.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
@@ -54,6 +54,8 @@ export interface WorkerPorts {
   readonly opener?: SecretOpener;
   /** Undefined: no version and no certificate is reported. */
   readonly facts?: ProcessFacts;
+  /** By function. `baton dev` has these instead of offers. */
+  readonly projectVolumes?: ReadonlyMap<string, readonly GrantedVolume[]>;
   readonly logger: Logger;
   /** Distinguishes two processes that claim the same incarnation. */
   readonly nonce: number;

@@ -16,6 +16,8 @@ import type { WorkerPorts } from './config.ts';
 import type { StartCounts } from './metrics.ts';
 import { wantedOf } from './prefetcher.ts';
 import { RunSessions } from './run-sessions.ts';
+import { mountOf, usableOffer } from '../core/model/volume.ts';
+import type { GrantedVolume } from '../ports/sandbox-driver.ts';
 
 const LOG_TAIL_CHARACTERS = 8_000;
 /** The driver's reasons, in the words for a task. */
@@ -66,8 +68,9 @@ export class SandboxRunner {
       if (needsIsolation(spec) && !driver.isolates)
         throw new BatonError('unsupported', `this worker does not isolate functions: ${driver.isolation}`);
       if (driver.needsArtifacts) {
-        const inherits = !hasDefault(spec.defaults, 'ownDirectory');
-        const revision = inherits ? name : `${name} ${number}`;
+        // Without jails, a tree has links to its volumes.
+        const inherits = spec.volumes === undefined && !hasDefault(spec.defaults, 'ownDirectory');
+        const revision = inherits ? name : [name, number, ...(spec.volumes ?? [])].join(' ');
         const wanted = wantedOf(codeOf(spec), (text) => this.#progress(sandbox, text));
         artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, {
           revision,
@@ -94,6 +97,7 @@ export class SandboxRunner {
         onQueued,
         onBusyCores: (cores) => this.#onBusyCores(sandbox, cores),
         secrets: this.#secretsOf(create),
+        volumes: this.#ports.projectVolumes?.get(name) ?? this.#volumesOf(create),
         ...create,
       });
       artifacts.onSandbox(artifactDir, 'started');
@@ -147,6 +151,18 @@ export class SandboxRunner {
       core.onResumeFailed(create);
     }
     this.#host.onChanged();
+  }
+
+  /** The worker checks VO1 itself: the leader may not know yet that an offer has ended. */
+  #volumesOf({ name, spec }: CreateSandbox): readonly GrantedVolume[] | undefined {
+    return spec.volumes?.map(mountOf).map((mount) => {
+      if (mount.isTemporary) return { source: undefined, ...mount };
+      const offers = this.#ports.facts?.volumes?.();
+      const source = usableOffer(offers, mount.name, name);
+      if (source !== undefined) return { source, ...mount };
+      const why = offers?.find((offer) => offer.name === mount.name)?.fault || `it is not offered to ${name}`;
+      throw new BatonError('unavailable', `volume ${mount.name} is unavailable: ${why}`);
+    });
   }
 
   #secretsOf({

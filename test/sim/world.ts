@@ -41,8 +41,10 @@ import { factsOf, hostOf, listenerOf } from './sim-facts.ts';
 import { SimFront, SimUpstream, type SimTarget } from './sim-http.ts';
 import { SimSandboxes } from './sim-sandboxes.ts';
 import { Trace } from './trace.ts';
+import type { VolumeOffer } from '../../src/core/model/volume.ts';
 
 export const VOUCHERS: VoucherSigner = new VoucherSigner('sim', 'worker-token-of-the-simulator');
+const NO_VOLUMES: readonly VolumeOffer[] = [];
 export const PEER_TOKEN = 'peer-token-of-the-simulator';
 const ids = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
@@ -80,6 +82,8 @@ export class World {
   bootstrapIfNew = false;
   /** Of workers and data planes. */
   areEphemeral = false;
+  /** The offers of each worker. */
+  readonly volumes: Map<string, readonly VolumeOffer[]> = new Map();
   readonly violations: string[] = [];
   /** The key file of all replicas, newest key first. */
   readonly keys: { id: string; bytes: Uint8Array }[] = [{ id: 'first', bytes: new Uint8Array(32) }];
@@ -428,7 +432,10 @@ export class World {
               });
             }),
         },
-        facts: factsOf(process, listenerOf(entry.id)),
+        facts: {
+          volumes: () => this.volumes.get(entry.id) ?? NO_VOLUMES,
+          ...factsOf(process, listenerOf(entry.id)),
+        },
         opener: secretOpener(bytesFor(this.options.seed, nonce)),
         logger: this.#logger(entry.id),
         nonce,

@@ -21,6 +21,7 @@ import { processProblem, withoutLogs } from '../resources/runs.ts';
 import type { MemberView } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody } from './http-input.ts';
+import { volumeStatus } from '../resources/volumes.ts';
 
 const SILENT_REPLICA_MS = 100;
 const MAX_FAILURES = 200;
@@ -63,7 +64,9 @@ export const getStatus: Call<'getStatus'> = {
       : undefined;
     const failingTriggers = leads ? backend.triggers().failing((name) => reaches(context.by, name)) : [];
     const mayShow = (name: string): boolean => reaches(context.by, name);
+    const ofVolumes = leads ? volumeStatus(backend.leading().volumes(), mayShow) : undefined;
     const problems = findProblems({
+      ofVolumes: ofVolumes?.problems ?? [],
       replicas,
       others,
       badlyLinked: raft.sickness === 'links' ? raft.id : undefined,
@@ -103,6 +106,7 @@ export const getStatus: Call<'getStatus'> = {
       earliestCertificate: earliestInCluster(replicas, others),
       ...problems,
       ...upkeep,
+      volumes: ofVolumes?.volumes ?? [],
       disks: disksOf(replicas, others),
       storedVersion: leads ? releaseOfVersion(backend.clusterVersion()) : undefined,
       reconstruction: term && reconstructionOf(term),

@@ -46,6 +46,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('rateLimit: 100/s', 'throttle', 'rate', 'rps'),
   ...named('maxBody: 1Mi', 'maxbodysize', 'bodylimit', 'clientmaxbodysize', 'maxrequestsize'),
   ...named('clone: true', 'clones', 'cloning', 'snapstart', 'snapshot', 'fork', 'preload', 'zygote'),
+  ...named('volumes', 'mounts', 'volumemounts', 'storage', 'persist'),
   ...named('args', 'arguments'),
   ...named('release', 'releasecommand', 'predeploy', 'predeploycommand', 'migrate', 'migrations'),
   ...named('processes', 'process', 'worker', 'workers', 'jobs', 'background'),

@@ -27,6 +27,7 @@ export interface ProblemFacts {
   /** The leader, if its links are much worse than a follower's. */
   readonly badlyLinked?: string | undefined;
   readonly ofHosts: readonly api.Problem[];
+  readonly ofVolumes?: readonly api.Problem[];
   readonly ofAvoided?: readonly api.Problem[];
   readonly ofUpkeep?: readonly api.Problem[];
   readonly ofSpread?: readonly api.Problem[];
@@ -47,6 +48,7 @@ export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'prob
     ...all.filter(({ id }) => id === facts.badlyLinked).map(linksProblem),
     ...faultProblems(all, facts),
     ...facts.ofHosts,
+    ...(facts.ofVolumes ?? []),
     ...(facts.ofAvoided ?? []),
     ...(facts.ofUpkeep ?? []),
     ...(facts.ofHttps ?? []),

@@ -26,6 +26,7 @@ import { digestOfParts } from './parts.ts';
 import { commandLine, processes, processProblemOf } from './process-keys.ts';
 import { settingSchemas, settingsIn } from './settings.ts';
 import { demandTag } from './tags.ts';
+import { volumesProblemOf } from './volumes.ts';
 
 /** Keys of planned features. They get an error that names the feature. */
 const LATER: Readonly<Record<string, string>> = {
@@ -114,6 +115,7 @@ const sandbox = {
   clone: z.boolean().optional(),
   allowSharedRandomness: z.boolean().optional(),
   signalChildren: z.boolean().optional(),
+  volumes: z.array(z.string().max(limits.pathChars)).max(limits.volumes).optional(),
   defaults: z
     .string()
     .regex(/^(?:latest|\d{1,3}\.\d{1,3})$/, 'neither latest nor a release such as 0.6')
@@ -227,11 +229,12 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
   // The wire does not distinguish an empty list from none.
-  const { args, secrets = [] } = result.data;
+  const { args, volumes, secrets = [] } = result.data;
   const parsed = {
     ...result.data,
     max: result.data.max || (result.data.stopFirst === true ? 1 : 0),
     args: args?.length === 0 ? undefined : args,
+    volumes: volumes?.toSorted(),
     processes: Object.keys(result.data.processes ?? {}).length === 0 ? undefined : result.data.processes,
     secrets: secrets.length === 0 ? undefined : [...new Set(secrets)].sort(),
   };
@@ -241,6 +244,7 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
     partsProblemOf(parsed) ??
     startProblemOf(parsed) ??
     secretsProblemOf(parsed) ??
+    volumesProblemOf(parsed) ??
     processProblemOf(parsed);
   if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
   const { tag, traffic } = parsed;

@@ -19,6 +19,7 @@ const KINDS = [
   'certificate',
   'process',
   'spread',
+  'volume',
   'unreported',
   'avoided',
   'receiver',

@@ -53,7 +53,8 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   const callStore = new MemoryCallStore(systemClock, randomBytes(16).toString('hex'), CALL_STORE_BYTES);
   const { replica, grpc, http } = await startReplica(options, broker, peers, callStore);
   const inPlace = new Map<string, string>();
-  const worker = devWorker(options, broker, peers, inPlace);
+  const volumes: DevCluster['volumes'] = new Map();
+  const worker = devWorker(options, broker, peers, { inPlace, volumes });
   await worker.start();
   const dataPlane = await devDataPlane(options, broker, callStore);
   await dataPlane.start();
@@ -64,6 +65,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   return {
     client,
     inPlace,
+    volumes,
     dashboardUrl: `${http}${DASHBOARD_PATH}`,
     url: `http://${HOST}:${dataPlane.callerPort}`,
     async stop() {
@@ -129,7 +131,7 @@ function devWorker(
   { directory, port, logger, onFatal }: DevClusterOptions,
   broker: MemoryBroker,
   peers: Peers,
-  inPlace: ReadonlyMap<string, string>,
+  { inPlace, volumes }: Pick<DevCluster, 'inPlace' | 'volumes'>,
 ): Worker {
   const own = join(directory, 'w1');
   const home = join(directory, 'home');
@@ -165,6 +167,7 @@ function devWorker(
         inPlace,
       ),
       state: workerStateFile(join(own, 'worker.state')),
+      projectVolumes: volumes,
       opener: secretOpener(),
       facts: processFacts(),
       logger,

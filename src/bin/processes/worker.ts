@@ -54,6 +54,7 @@ import { followServers } from './nats-servers.ts';
 import { identityOf } from './tls.ts';
 import { listenAdmin } from './worker-admin.ts';
 import { WorkerReload } from './worker-reload.ts';
+import { followVolumes } from './worker-volumes.ts';
 
 /** To one replica. An artifact in parts takes up to five, and other starts must not wait for them. */
 const REPLICA_CONNECTIONS = 40;
@@ -69,7 +70,11 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
   const identity = identityOf(file, { sandboxes: file.host && (file.listenHost ?? '0.0.0.0') }, logger);
   const artifacts = artifactHttp(file.tokens.worker, identity, REPLICA_CONNECTIONS);
   const reload = new WorkerReload(file, logger);
-  const lists = followServers(path, file, loadWorkerFile, logger, (next) => reload.onFile(next));
+  const volumes = await followVolumes(path, file.volumes, logger);
+  const lists = followServers(path, file, loadWorkerFile, logger, (next) => {
+    reload.onFile(next);
+    volumes.onKey(next.volumes);
+  });
   const bus = natsBus(
     {
       ...file.nats,
@@ -114,6 +119,7 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
       }),
     }),
     machine: () => machine,
+    volumes: () => volumes.watch.offers,
     isDiskSlow: () => disk.isSlow,
   };
   const logExporter = await startLogExport(logExportOf(file.logs.export, process.env), file.worker, logger);

@@ -18,6 +18,7 @@ import { usage } from '../flags.ts';
 import { nowAndThen } from '../progress.ts';
 import type { UserCommand } from '../user-command.ts';
 import { warnOfCutOff } from './answers.ts';
+import { tellOmittedVolumes } from '../volumes.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -73,6 +74,7 @@ async function backup(context: Context, path: string, request: BackupRequest): P
     await folder.sync().finally(() => folder.close());
     report(context, path, contents, 'written to');
     nameKeys(context, contents);
+    await tellOmittedVolumes(context);
   } catch (cause) {
     throw isBatonError(cause) ? cause : new BatonError('io', `cannot write ${path}`, { cause });
   } finally {

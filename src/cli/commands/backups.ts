@@ -21,6 +21,7 @@ import { onInterrupt } from '../interrupt.ts';
 import { ageText, type Column } from '../output.ts';
 import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
+import { tellOmittedVolumes } from '../volumes.ts';
 
 const HELP = `
 The key for the bucket comes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The cluster stores it encrypted.
@@ -119,6 +120,7 @@ async function backUp(
     () => `${made} written and verified\n${retention}last backup: ${backupText(state, Date.now())}\n`,
   );
   for (const warning of warnings) context.progress(printable(`warning: ${warning}`));
+  await tellOmittedVolumes(context);
   context.progress(
     `the key for secrets (${secretsKeys.join(', ')}) is in no backup, and a restore needs it: keep a copy of secrets.key elsewhere, outside the cluster and the bucket (docs/operate/secrets-key.md)`,
   );

@@ -7,6 +7,7 @@ import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Context } from '../context.ts';
 import { duration } from '../flags.ts';
 import type { UserCommand } from '../user-command.ts';
+import { warnOfStranded } from '../volumes.ts';
 
 const POLL_MS = 250;
 const DEFAULT_TIMEOUT_MS = 60_000;
@@ -32,6 +33,7 @@ export function addDrainCommand(program: UserCommand): void {
     .runs(async (context, worker: string, { timeout, wait }: DrainFlags) => {
       const drain = await context.withClient(async (client) => {
         const begun = await client.call('drainWorker', { worker });
+        await warnOfStranded(context, client, [worker]);
         return wait ? watch(context, client, begun, timeout) : begun;
       });
       context.value(

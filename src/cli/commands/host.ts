@@ -14,6 +14,7 @@ import { ageText, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
 import type { UserCommand } from '../user-command.ts';
 import { addLocalHostCommands } from './host-local.ts';
+import { warnOfStranded } from '../volumes.ts';
 
 const POLL_MS = 250;
 const CALL_TIMEOUT_MS = 5_000;
@@ -161,6 +162,8 @@ function follow<State extends object>(
 
 async function remove(context: Context, address: string, force: boolean): Promise<void> {
   const { replica } = await context.withClient(async (client) => {
+    const host = (await client.call('listHosts', {})).rows.find((row) => row.address === address);
+    await warnOfStranded(context, client, host?.processes ?? []);
     const begun = await client.call('removeHost', { address, force });
     const others = clientOfOthers(context, begun);
     const ask = (at: ApiClient): Promise<HostProgress> =>

@@ -19,6 +19,7 @@ import { addOtherWords } from './other-words.ts';
 import { addQuotaCommands } from './quota.ts';
 import { addSecretCommands } from './secret.ts';
 import { addTokenCommands } from './token.ts';
+import { addVolumeCommands } from './volume.ts';
 
 /** @param self argv that runs this program again */
 export function addPeoplesCommands(program: UserCommand, self: readonly string[]): void {
@@ -34,6 +35,7 @@ export function addPeoplesCommands(program: UserCommand, self: readonly string[]
   addHostCommands(program);
   addTokenCommands(program);
   addQuotaCommands(program);
+  addVolumeCommands(program);
   addKeyCommands(program);
   addAlertCommands(program);
   addBackupCommands(program);

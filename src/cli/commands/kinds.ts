@@ -39,6 +39,7 @@ const LISTED_ELSEWHERE: ReadonlyMap<string, string> = new Map([
   ['token', 'token list'],
   ['key', 'key list NAME'],
   ['quota', 'quota list'],
+  ['volume', 'volume list'],
   ['cert', 'cert list'],
   ['host', 'host list'],
   ['context', 'context list'],

@@ -31,6 +31,7 @@ import { currentFunction, demandRevisions } from './current.ts';
 import { removalNotices, withUsableDefaults } from './default-keys.ts';
 import { isRouted, type PutFlags } from './put-functions.ts';
 import { putDocument, type Deployment } from './release.ts';
+import { volumeNotices } from '../volumes.ts';
 
 /** Attempts if other clients change the function at the same time. */
 const MAX_ATTEMPTS = 5;
@@ -85,6 +86,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
         ...notices,
         ...removalNotices(current, document),
         ...(await localPortWarnings(client, document)),
+        ...(await volumeNotices(client, document)),
         ...(await replacedValueWarnings(client, document)),
         ...(await missingTargetWarnings(client, document)),
         ...(await regionWarnings(client, document, packaged.implied)),

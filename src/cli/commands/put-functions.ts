@@ -26,6 +26,7 @@ import type { CanaryFlags } from './canary.ts';
 import { currentFunction, demandRevisions } from './current.ts';
 import { withUsableDefaults } from './default-keys.ts';
 import { putDocument } from './release.ts';
+import { volumeNotices } from '../volumes.ts';
 
 export interface PutFlags extends CanaryFlags {
   readonly trial: boolean;
@@ -88,6 +89,7 @@ export async function putFunctions(
   for (const { document, packaged } of prepared)
     tellNotices(context, String(document.name), [
       ...(await localPortWarnings(client, document)),
+      ...(await volumeNotices(client, document)),
       ...(await replacedValueWarnings(client, document)),
       ...(await missingTargetWarnings(client, document, names)),
       ...(await regionWarnings(client, document, packaged?.implied)),

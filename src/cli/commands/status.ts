@@ -34,6 +34,7 @@ import {
 import { statusSummary } from '../summary/status.ts';
 import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
+import { VOLUME_COLUMNS } from '../volumes.ts';
 
 export function addStatusCommand(program: UserCommand): void {
   program
@@ -111,6 +112,8 @@ export interface StatusView {
   readonly backups: ClusterStatus['backups'];
   readonly pausedReceivers: ClusterStatus['pausedReceivers'];
   readonly disks: ClusterStatus['disks'];
+  /** Absent if there are none. */
+  readonly volumes?: ClusterStatus['volumes'];
   /** The store of asynchronous calls. Undefined without a leader. */
   readonly queue: ClusterStatus['queue'];
   /** Undefined without a leader. Times count from the start of the term. */
@@ -160,6 +163,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
     backups: status.backups,
     pausedReceivers: status.pausedReceivers,
     disks: status.disks,
+    ...(status.volumes.length > 0 && { volumes: status.volumes }),
     queue: status.queue,
     reconstruction: status.reconstruction && pick(status.reconstruction, RECONSTRUCTION_KEYS),
     storedVersion: status.storedVersion,
@@ -304,6 +308,7 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
       ['VERSION', versionOf],
     ]),
     view.disks.length === 0 ? '' : `\nDISKS\n${renderTable(view.disks, DISK_COLUMNS, false)}`,
+    view.volumes === undefined ? '' : `\nVOLUMES\n${renderTable(view.volumes, VOLUME_COLUMNS, false)}`,
     table('FUNCTIONS', view.functions, [
       ['NAME', ({ name }) => name],
       ['GENERATION', ({ generation }) => generation],

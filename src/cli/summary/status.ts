@@ -19,6 +19,7 @@ import {
 } from '../../api/client/health.ts';
 import { blocks, type Layout } from './layout.ts';
 import { processColumns, worstProcess } from './processes.ts';
+import { VOLUME_COLUMNS } from '../volumes.ts';
 
 const CAUSES: Readonly<Record<string, string>> = {
   advisory: 'elected after the previous leader disconnected',
@@ -84,6 +85,7 @@ export function statusSummary(
       ],
     ),
     layout.table(status.disks, DISK_COLUMNS),
+    layout.table(status.volumes, VOLUME_COLUMNS),
     layout.table(
       sorted(
         status.functions.map((fn) => ({ ...fn, id: fn.name })),

@@ -54,6 +54,7 @@ import {
 } from './setting-checks.ts';
 import { RouteSettler } from './settler.ts';
 import { demandWholeTraffic, splitRefusalOf } from './stop-first-check.ts';
+import { demandVolumes, withVolumes } from './volumes.ts';
 
 /** Of deployments that never take over. */
 const MOST_KEPT = 100;
@@ -178,7 +179,7 @@ export class Registrations {
 
   #completed(request: PutRequest): PutRequest {
     const current = this.#replica.driver().state.get(request.name);
-    return { ...request, spec: withKeptDefaults(request.spec, current) };
+    return { ...request, spec: withKeptDefaults(withVolumes(request, current), current) };
   }
 
   /** Refuses what can be refused before anything runs, and secures the artifact on a majority. */
@@ -192,7 +193,7 @@ export class Registrations {
     demandWithinQuotas(this.#replica.driver().state, request);
     demandWholeTraffic(this.#replica.driver().state.get(name), request);
     demandStagedTakeOver(this.#replica.driver().state, request);
-    this.#replica.leading();
+    demandVolumes(this.#replica.leading(), request);
     if (spec.sandbox.secrets !== undefined) {
       await this.#replica.driver().readIndex();
       demandListedSecrets(this.#replica.driver().state, name, spec);

@@ -188,6 +188,7 @@ export class Publisher implements LeaderService {
     const checks = leader.takeChecks(ports.clock.now());
     const silent = leader.silentPeers();
     const quotas = leader.reachedQuotas();
+    const missing = leader.missingVolumes();
     const beacon = encodeBeacon({
       fence,
       endpointSeq: leader.endpointSeq,
@@ -204,6 +205,7 @@ export class Publisher implements LeaderService {
       checks: checks.length === 0 ? undefined : { rows: checks },
       silent: silent.length === 0 ? undefined : { rows: silent },
       quotas: quotas.length === 0 ? undefined : { rows: quotas },
+      missingVolumes: missing.length === 0 ? undefined : { rows: missing },
       complete: leader.isReconciled,
       http: self.http,
       grpc: self.grpc,

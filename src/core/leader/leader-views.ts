@@ -14,7 +14,7 @@ import type { FunctionRecord } from '../model/function.ts';
 import type { ReachedQuota } from '../model/quota.ts';
 import { quotaRow, reachedQuotas } from './capacity/quotas.ts';
 import { silentDataPlanes } from './cluster/data-planes.ts';
-import { drainOf } from './cluster/drains.ts';
+import { drainOf, hasOnlyPinned } from './cluster/drains.ts';
 import { heardProcesses, type HeardProcess } from './cluster/known-processes.ts';
 import { isDataPlaneLost, silentPeers } from './cluster/suspicions.ts';
 import { canaryProgress, type CanaryProgress } from './rollouts/canaries.ts';
@@ -61,6 +61,15 @@ import {
   workerRows,
 } from './views/rows.ts';
 import { unspreadRows } from './views/unspread.ts';
+import {
+  missingVolumes,
+  volumeLack,
+  volumesView,
+  type VolumeLack,
+  type VolumesView,
+} from './views/volumes.ts';
+import type { MissingVolume } from '../model/volume.ts';
+import type { NamedSpec } from './nodes.ts';
 
 export class LeaderViews {
   readonly #s: LeaderState;
@@ -84,6 +93,22 @@ export class LeaderViews {
 
   reachedQuotas(): ReachedQuota[] {
     return reachedQuotas(this.#s);
+  }
+
+  volumes(): VolumesView {
+    return volumesView(this.#s);
+  }
+
+  volumeLack(named: NamedSpec): VolumeLack | undefined {
+    return volumeLack(this.#s, named);
+  }
+
+  hasOnlyPinned(worker: WorkerId): boolean {
+    return hasOnlyPinned(this.#s, worker);
+  }
+
+  missingVolumes(): MissingVolume[] {
+    return missingVolumes(this.#s);
   }
 
   /** Undefined: not all sandboxes are known yet. */

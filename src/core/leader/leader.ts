@@ -27,7 +27,7 @@ import { onWorkerReport, repeatCommands } from './cluster/workers.ts';
 import { edit } from './edit.ts';
 import { checkInvariants } from './invariants.ts';
 import { LeaderViews } from './leader-views.ts';
-import type { TrialPlan } from './nodes.ts';
+import type { NamedSpec, TrialPlan } from './nodes.ts';
 import { close, mayClose, noteOldLeases } from './reconstruction.ts';
 import { judgeCanaries, noteCanary, resumeCanary } from './rollouts/canaries.ts';
 import { deleteFunction, putFunction, settleRoutes } from './rollouts/rollout.ts';
@@ -219,7 +219,7 @@ export class Leader extends LeaderViews {
     requestTrial(this.#at(nowMs), trial, plan);
   }
 
-  fitsNoWorker(revision: Pick<TrialPlan, 'spec'>, nowMs: number): boolean {
+  fitsNoWorker(revision: NamedSpec, nowMs: number): boolean {
     return fitsNoWorker(this.#at(nowMs), revision);
   }
 

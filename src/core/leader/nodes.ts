@@ -28,6 +28,7 @@ import type { Readable } from './editing.ts';
 import { floorOf, STEADY, type Rollout } from './rollouts/phase.ts';
 import type { PlacedState } from './types.ts';
 import type { TimesOfRevision } from './views/revision-times.ts';
+import { volumeNames, type VolumeOffer } from '../model/volume.ts';
 
 interface SandboxRecord {
   readonly id: SandboxId;
@@ -94,11 +95,18 @@ export function groupByPool(sandboxes: Placed[], quota: QuotaNode | undefined): 
   return byWorker;
 }
 
+/** A specification, and the name of its function. */
+export interface NamedSpec {
+  readonly name: FunctionName;
+  readonly spec: FunctionSpec;
+}
+
 /** What a worker must have for a sandbox of this specification. */
-export function fitRequestOf({ sandbox, scaling }: FunctionSpec): FitRequest {
+export function fitRequestOf({ name, spec: { sandbox, scaling } }: NamedSpec): FitRequest {
   return {
     resources: sandbox.resources,
     selector: scaling.selector,
+    volumes: sandbox.volumes && { function: name, names: volumeNames(sandbox.volumes) },
     isolated: needsIsolation(sandbox),
     specVersion: workerVersionOf(sandbox),
   };
@@ -146,6 +154,8 @@ export class WorkerNode implements Candidate {
   /** Its failure domains. They outlast its death. Empty: it has not reported in this term. */
   readonly host: string = '';
   readonly zone: string = '';
+  /** Its offers, without those in conflict (VO2). */
+  readonly volumes: readonly VolumeOffer[] | undefined = undefined;
   /** Since when it has reported without a break, and could take sandboxes. */
   readonly soundSinceMs: number = Number.POSITIVE_INFINITY;
   /** When `view.info` arrived. */
@@ -192,8 +202,8 @@ export class WorkerNode implements Candidate {
 
   /** Whether the request would fit if this much were allocated. */
   wouldFit(request: FitRequest, allocated: Readonly<WorkerCapacity>): boolean {
-    const { capacity, availability, labels, isolates, specVersion } = this;
-    return fits({ capacity, availability, labels, isolates, specVersion, allocated }, request);
+    const { capacity, availability, labels, volumes, isolates, specVersion } = this;
+    return fits({ capacity, availability, labels, volumes, isolates, specVersion, allocated }, request);
   }
 
   /** Whether withdrawals can make room for the request here. */

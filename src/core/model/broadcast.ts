@@ -7,6 +7,7 @@ import type { RoutedFunction } from './function.ts';
 import type { ReachedQuota } from './quota.ts';
 import type { Ending, Endpoint, RevisionOwner } from './sandbox.ts';
 import type { StartTimes } from './timing.ts';
+import type { MissingVolume } from './volume.ts';
 
 /** An order-independent digest of confirmed endpoints and owners: two 32-bit halves. */
 export interface TableDigest {
@@ -43,6 +44,8 @@ export interface Beacon {
   readonly wallMs?: number | undefined;
   /** Undefined: no quota keeps a sandbox from starting. */
   readonly quotas?: { readonly rows: readonly ReachedQuota[] } | undefined;
+  /** Undefined: no start waits for a volume. */
+  readonly missingVolumes?: { readonly rows: readonly MissingVolume[] } | undefined;
   /** Reconciliation has closed: snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */

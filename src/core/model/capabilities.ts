@@ -67,6 +67,7 @@ export const CAPABILITIES = {
   expectedDataPlanes: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the replicated state stores which data planes should run
   chosenRoutes: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // a rollback or a change of traffic replaces the settled routes
   stopFirst: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // the key stopFirst
+  volumes: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // the key volumes
   defaults08: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // a leader accepts the defaults of 0.8
 } as const;
 

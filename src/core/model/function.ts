@@ -13,6 +13,7 @@ import type { Author } from './audit.ts';
 import type { Canary } from './canary.ts';
 import type { Label, ResourceSpec } from './resources.ts';
 import { routedSettings, type FunctionSettings } from './settings.ts';
+import { mountOf, needsJail } from './volume.ts';
 
 /**
  * `javascript`: a module with a web-standard handler. `program`: any program that listens on `$PORT`. `image`: a container image whose
@@ -117,6 +118,8 @@ export interface SandboxSpec {
   readonly allowSharedRandomness?: boolean | undefined;
   /** Whether the stop signal also goes to the children of a running program. Undefined: it depends on `defaults`. */
   readonly signalChildren?: boolean | undefined;
+  /** Its mounts, as volume.ts reads them. Only a deployment has an empty list: without the key, it keeps the function's. */
+  readonly volumes?: readonly string[] | undefined;
   /** `javascript`: the Node that runs it, as a path in the artifact or an absolute one. Undefined: the worker's own. */
   readonly interpreter?: string | undefined;
   /** The release whose defaults it has (lib/defaults.ts). Undefined: 0.5 or earlier. */
@@ -164,8 +167,14 @@ export function needsIsolation({
   runtime,
   egress,
   port,
-}: Pick<SandboxSpec, 'runtime' | 'egress' | 'port'>): boolean {
-  return runtime === 'image' || egress === 'none' || port !== undefined;
+  volumes,
+}: Pick<SandboxSpec, 'runtime' | 'egress' | 'port' | 'volumes'>): boolean {
+  return (
+    runtime === 'image' ||
+    egress === 'none' ||
+    port !== undefined ||
+    volumes?.map(mountOf).some(needsJail) === true
+  );
 }
 
 export const MEMORY_LIMIT_MIB = 1_024;

@@ -4,6 +4,7 @@ import { limits } from '../../lib/limits.ts';
 import type { Machine } from '../../lib/machine.ts';
 import type { Condition } from './condition.ts';
 import type { PublicPorts } from './https.ts';
+import type { VolumeOffer } from './volume.ts';
 
 /** The process' own certificate, its issuers, those for callers, and those of the NATS servers. */
 export const CERTIFICATE_KINDS = ['process', 'authority', 'caller', 'nats'] as const;
@@ -27,6 +28,8 @@ export interface ProcessInfo {
   readonly condition?: Condition | undefined;
   /** Only workers report it. */
   readonly machine?: Machine | undefined;
+  /** Only workers that have any report them. */
+  readonly volumes?: { readonly rows: readonly VolumeOffer[] } | undefined;
   /** Only data planes with the key `public` report it. */
   readonly publicPorts?: PublicPorts | undefined;
   /** It runs with `--ephemeral` and is stopping: once it has ended, it is no part of the cluster. */
@@ -44,6 +47,8 @@ export interface ProcessFacts {
   /** It returns undefined until the interpreters are known. */
   readonly machine?: () => Machine | undefined;
   readonly publicPorts?: () => PublicPorts;
+  /** The next report has each new list. */
+  readonly volumes?: () => readonly VolumeOffer[];
 }
 
 /** Of several that expire together, the first in the list. */
@@ -61,6 +66,7 @@ export class InfoSchedule {
   #dueMs = Number.NEGATIVE_INFINITY;
   #isLeaving = false;
   #wasDiskSlow = false;
+  #volumes: readonly VolumeOffer[] | undefined;
 
   constructor(facts: ProcessFacts | undefined) {
     this.#facts = facts;
@@ -78,7 +84,9 @@ export class InfoSchedule {
 
   addTo<Report extends { readonly info?: ProcessInfo | undefined }>(report: Report, nowMs: number): Report {
     const isDiskSlow = this.#facts?.isDiskSlow?.() === true;
-    if (isDiskSlow !== this.#wasDiskSlow) this.reset();
+    const volumes = this.#facts?.volumes?.();
+    if (isDiskSlow !== this.#wasDiskSlow || volumes !== this.#volumes) this.reset();
+    this.#volumes = volumes;
     this.#wasDiskSlow = isDiskSlow;
     if (nowMs < this.#dueMs || this.#facts === undefined) return report;
     // A leaving process repeats it in each report, because any one may be its last.
@@ -90,6 +98,7 @@ export class InfoSchedule {
       version,
       certificate: earliest(this.#facts.certificates()),
       ...(machine && { machine }),
+      ...(volumes !== undefined && volumes.length > 0 && { volumes: { rows: volumes } }),
       ...(publicPorts && { publicPorts }),
       ...(this.#isLeaving && { leaving: true }),
     };

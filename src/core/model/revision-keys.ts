@@ -71,6 +71,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     clone: { since: 'clones', inert: false },
     allowSharedRandomness: { since: 'sharedRandomness', inert: false },
     signalChildren: { since: 'signalChildren' },
+    volumes: { since: 'volumes', isList: true, emptyFlag: 'noVolumes' },
     parts: { since: 'parts', isList: true },
     interpreter: { since: 'interpreters' },
     defaults: { since: 'defaultsKey', isAdvisory: true },

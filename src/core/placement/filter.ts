@@ -2,6 +2,7 @@
 import type { Label, ResourceSpec } from '../model/resources.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
 import type { Located } from './spread.ts';
+import { usableOffer, type VolumeOffer } from '../model/volume.ts';
 
 export interface Candidate extends Located {
   readonly capacity: WorkerCapacity;
@@ -10,6 +11,7 @@ export interface Candidate extends Located {
   readonly availability: 'available' | 'cordoned' | 'unreachable' | 'cut-off';
   readonly labels: readonly Label[];
   readonly isolates: boolean;
+  readonly volumes?: readonly VolumeOffer[] | undefined;
   /** Its version (model/capabilities.ts). Undefined: 0. */
   readonly specVersion?: number;
   /** Its starts that are commanded, queued or running. Undefined: 0. */
@@ -19,6 +21,8 @@ export interface Candidate extends Located {
 export interface FitRequest {
   readonly resources: ResourceSpec;
   readonly selector: readonly Label[];
+  /** The worker must offer all of these to the function. */
+  readonly volumes?: { readonly function: string; readonly names: readonly string[] } | undefined;
   /** Only a worker that isolates its sandboxes can run it. */
   readonly isolated: boolean;
   /** Workers of a lower version would ignore some of its keys. Undefined: 0. */
@@ -33,6 +37,7 @@ const BLOCKERS = [
   { bit: 256, one: 'is unreachable for data planes', many: 'are unreachable for data planes' },
   { bit: 2, one: 'cordoned', many: 'cordoned' },
   { bit: 4, one: 'does not match the selector', many: 'do not match the selector' },
+  { bit: 512, one: 'lacks its volumes', many: 'lack its volumes' },
   { bit: 64, one: 'cannot isolate functions', many: 'cannot isolate functions' },
   {
     bit: 128,
@@ -43,18 +48,19 @@ const BLOCKERS = [
   { bit: 16, one: 'lacks CPU', many: 'lack CPU' },
   { bit: 32, one: 'lacks memory', many: 'lack memory' },
 ] as const;
-const [UNREACHABLE, CUT_OFF, CORDONED, UNSELECTED, OPEN, OUTDATED, SLOTS, CPU, MEMORY] = BLOCKERS;
+const [UNREACHABLE, CUT_OFF, CORDONED, UNSELECTED, NO_VOLUME, OPEN, OUTDATED, SLOTS, CPU, MEMORY] = BLOCKERS;
 
 /** 0: it fits. As in kube-scheduler, all missing resources are named, but only the first of the other blockers. */
 export function blockersOf(
   candidate: Candidate,
-  { resources, selector, isolated, specVersion = 0 }: FitRequest,
+  { resources, selector, volumes, isolated, specVersion = 0 }: FitRequest,
 ): number {
   const { capacity, allocated, availability } = candidate;
   if (availability === 'unreachable') return UNREACHABLE.bit;
   if (availability === 'cut-off') return CUT_OFF.bit;
   if (availability === 'cordoned') return CORDONED.bit;
   if (!matches(candidate.labels, selector)) return UNSELECTED.bit;
+  if (volumes !== undefined && !offersAll(candidate, volumes)) return NO_VOLUME.bit;
   if (isolated && !candidate.isolates) return OPEN.bit;
   if (specVersion > (candidate.specVersion ?? 0)) return OUTDATED.bit;
   return (
@@ -72,18 +78,23 @@ const NOTHING: WorkerCapacity = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
 
 /** Whether it would fit if the worker were empty and available. */
 export function couldFit(
-  { capacity, labels, isolates, specVersion = 0 }: Candidate,
+  { capacity, labels, volumes, isolates, specVersion = 0 }: Candidate,
   request: FitRequest,
 ): boolean {
   const empty: Candidate = {
     capacity,
     labels,
+    volumes,
     isolates,
     specVersion,
     allocated: NOTHING,
     availability: 'available',
   };
   return blockersOf(empty, request) === 0;
+}
+
+function offersAll({ volumes }: Candidate, wanted: NonNullable<FitRequest['volumes']>): boolean {
+  return wanted.names.every((name) => usableOffer(volumes, name, wanted.function) !== undefined);
 }
 
 /** Whether each label of the selector is there, with its value. */

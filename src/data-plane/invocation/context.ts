@@ -27,8 +27,8 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
   readonly meter: RequestMeter;
   readonly onColdStart: (revision: RevisionId, nowMs: number) => void;
   readonly startDelays: StartDelays;
-  /** Explains a wait for a quota. Undefined: there was none. */
-  readonly reachedQuota: (name: string, arrivedMs: number) => string | undefined;
+  /** Explains a wait for a quota or a volume. Undefined: there was none. */
+  readonly causeOfWait: (name: string, arrivedMs: number) => string | undefined;
   readonly isCutOff: () => boolean;
   readonly forwardedCalls: ForwardedCalls;
   readonly peerToken: string;

@@ -146,7 +146,7 @@ export class Invocation implements OpenRequest {
   }
 
   #onRejected({ arrivedMs }: Ticket<OpenRequest>, reason: RejectReason): void {
-    const { clock, reachedQuota, isCutOff } = this.context;
+    const { clock, causeOfWait, isCutOff } = this.context;
     const { name, deadlineMs } = this.options;
     if (reason === 'not-owner') return this.#fail(reason);
     // Another Invocation would not know that a write has run.
@@ -154,7 +154,7 @@ export class Invocation implements OpenRequest {
     if (reason === 'rerouted')
       return hasWritten || this.body?.isCopied === true ? this.#fail('no-capacity') : this.reply.reroute();
     const why = reason === 'no-capacity' && deadlineMs <= clock.now() ? 'deadline-exceeded' : reason;
-    const cause = isCutOff() ? 'this data plane has no contact with a leader' : reachedQuota(name, arrivedMs);
+    const cause = isCutOff() ? 'this data plane has no contact with a leader' : causeOfWait(name, arrivedMs);
     this.#fail(why, cause && `${ANSWERS[why].message}; ${cause}`);
   }
 

@@ -165,7 +165,7 @@ function noteWait(
   endpoint: EndpointState,
   nowMs: number,
 ): ColdStart | undefined {
-  const { metrics, times, startDelays, reachedQuota, onColdStart } = ticket.payload.context;
+  const { metrics, times, startDelays, causeOfWait, onColdStart } = ticket.payload.context;
   const { name, observed } = ticket.payload.options;
   metrics.queueSeconds.observe((nowMs - ticket.arrivedMs) / 1_000);
   if (endpoint.sinceMs > ticket.arrivedMs) {
@@ -178,6 +178,6 @@ function noteWait(
   metrics.coldStart(coldStart);
   times.cold(ticket.revision, coldStart);
   // A wait for a quota is no overload, which would refuse the cold starts of other prefixes.
-  if (reachedQuota(name, ticket.arrivedMs) === undefined) startDelays.started(coldStart, nowMs);
+  if (causeOfWait(name, ticket.arrivedMs) === undefined) startDelays.started(coldStart, nowMs);
   return coldStart;
 }

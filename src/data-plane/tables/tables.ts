@@ -29,6 +29,7 @@ import type { MalformedMessages } from '../monitoring/malformed.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
 import { Puller } from './puller.ts';
 import { decodeTables, encodeTables, SpecEncoder } from './table-store.ts';
+import type { MissingVolume } from '../../core/model/volume.ts';
 
 const EXPIRE_EVERY_MS = 10_000;
 /** An unchanged table is written again, so that its file does not look outdated while a leader still confirms it. */
@@ -79,6 +80,8 @@ export class Tables {
   readonly acknowledged: AcknowledgedIndex = new AcknowledgedIndex(this.specs);
   readonly routes: Routes;
   readonly quotas: ReachedQuotas = new ReachedQuotas();
+  /** By the last beacon. */
+  missingVolumes: readonly MissingVolume[] | undefined;
   endpoints: EndpointReplica = new EndpointReplica();
   readonly #options: TablesOptions;
   readonly #pullSpecs: Puller;
@@ -183,6 +186,7 @@ export class Tables {
       if (!this.#see(beacon.fence)) return this.#onLowerBeacon(beacon.fence);
       this.#options.link.leaseMs = beacon.leaseMs;
       if (beacon.quotas !== undefined) this.quotas.onBeacon(beacon.quotas.rows, this.#options.clock.now());
+      this.missingVolumes = beacon.missingVolumes?.rows;
       this.#options.onBeacon(beacon);
       if (beacon.certificateDigest !== undefined) this.#options.onCertificates?.(beacon.certificateDigest);
       const update = this.endpoints.onBeacon(beacon, this.#options.clock.now());

@@ -104,6 +104,12 @@ export async function reusePart(from: string, listing: Listing, tree: Tree): Pro
   const isLinked = (name: string): boolean => tree.isReadOnly && isLinkedInArtifact(name);
   try {
     for (const [name] of listing.directories) {
+      // Without jails, it may have become a link to a volume.
+      if (
+        !tree.isReadOnly &&
+        fs.lstatSync(`${from}/${name}`, { throwIfNoEntry: false })?.isSymbolicLink() === true
+      )
+        throw new BatonError('damaged', `${name} was replaced`);
       fs.mkdirSync(`${tree.root}/${name}`, { recursive: true });
       setOwner(`${tree.root}/${name}`, tree);
     }

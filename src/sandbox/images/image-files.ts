@@ -22,6 +22,12 @@ export function readImageFile(rootfs: string, path: string): string {
   return readFileSync(place, 'utf8');
 }
 
+/** @returns an absolute path in the image, whose end may not exist; undefined: a loop, or a file on the way */
+export function pathWithoutLinks(rootfs: string, path: string): string | undefined {
+  const parts = resolved(rootfs, path);
+  return parts && join('/', ...parts.map(({ name }) => name));
+}
+
 export function hasImageFile(rootfs: string, path: string): boolean {
   return resolved(rootfs, path)?.at(-1)?.stat?.isFile() === true;
 }

@@ -19,12 +19,19 @@ export interface JailedProcess {
   readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] };
 }
 
+export interface VolumeBind {
+  readonly destination: string;
+  readonly source: string;
+  readonly isReadOnly: boolean;
+}
+
 export interface Surroundings {
   readonly root: string;
   /** The root is the sandbox's own, an image: it is writable, and its set-user-ID files and file capabilities apply. */
   readonly isRootWritable: boolean;
   /** Directories of the host by their place inside. What is mounted on them later appears inside, too. */
   readonly shared: Readonly<Record<string, string>>;
+  readonly volumes?: readonly VolumeBind[] | undefined;
   /** A sysfs. The runtime cannot mount one, because the jail's user namespace does not own the network. */
   readonly sys?: string;
   /** A file that replaces the address of `eth0` there. crun 1.8 would drop a mount that is already below `sys`. */
@@ -105,7 +112,7 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
   };
 }
 
-function mountsOf({ shared, sys, mac, isGvisor }: Surroundings): readonly object[] {
+function mountsOf({ shared, volumes = [], sys, mac, isGvisor }: Surroundings): readonly object[] {
   const terminals = ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620'];
   // Version 1 has a directory for each controller, which a sysfs has no place for.
   const hasControllers = Object.keys(shared).some((place) => dirname(place) === CGROUPS);
@@ -118,6 +125,9 @@ function mountsOf({ shared, sys, mac, isGvisor }: Surroundings): readonly object
     ...(mac === undefined || isGvisor ? [] : [bound('/sys/devices/virtual/net/eth0/address', mac, 'ro')]),
     ...(hasControllers ? [temporary(CGROUPS, 'mode=755', 'size=4k', 'noexec')] : []),
     ...Object.entries(shared).map(([destination, source]) => bound(destination, source)),
+    ...volumes.map(({ destination, source, isReadOnly }) =>
+      bound(destination, source, isReadOnly ? 'ro' : 'rw'),
+    ),
   ];
 }
 

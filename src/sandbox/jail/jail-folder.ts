@@ -9,7 +9,7 @@ import { pathOfDescriptor, type Keeper } from './keeper.ts';
 import { FILES, type JailMounts, type SysfsPlan } from './kernel/mounts.ts';
 import type { OciRuntime } from './oci-runtime.ts';
 
-const APP = '/app';
+export const APP = '/app';
 
 /** Where a function's files are, inside. gVisor keeps a shared directory open, so it sees only what is later mounted below one. */
 export function directoryInside({ isGvisor }: OciRuntime): string {
@@ -68,6 +68,12 @@ export class JailFolder {
   /** @param sizeMiB of all that the jail writes */
   async mountFiles(files: string, sizeMiB: number): Promise<void> {
     this.#mounting = this.#keeper.call('mountFiles', this.namespace, this.#path, files, sizeMiB);
+    await this.#mounting;
+  }
+
+  /** @param gaps absolute paths that the copy of the root leaves out */
+  async mirrorRoot(root: string, gaps: readonly string[]): Promise<void> {
+    this.#mounting = this.#keeper.call('mirrorRoot', this.namespace, this.#path, root, gaps);
     await this.#mounting;
   }
 

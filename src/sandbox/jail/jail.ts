@@ -36,6 +36,7 @@ import { writeJailSecrets } from './secret-files.ts';
 import { stopBelowInit, stopImage, stopInGvisor, type JailStop } from './stop-jail.ts';
 import { writtenFiles } from './written-files.ts';
 import type { ChildSignals } from '../process/child-signals.ts';
+import { bringVolumes, type JailVolumes } from './jail-volumes.ts';
 
 /** Where the function's files are, inside. */
 /** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
@@ -80,6 +81,7 @@ export class Jail implements Place {
   /** Undefined until a stem cell has its function. */
   #cpu: CpuShare | undefined;
   #hasSecretFiles = false;
+  #volumes: JailVolumes | undefined;
   #memoryLimitMiB = MEMORY_LIMIT_MIB;
   #ports: PortChoice | undefined;
   #freezer: Freezer | undefined;
@@ -127,6 +129,15 @@ export class Jail implements Place {
     this.#demandOpen();
     this.#limit(name, spec);
     await Promise.all([this.#bundle.mountFiles(files, sizeMiB), networks.confine(this.#network, spec)]);
+    if (request.volumes === undefined) return;
+    this.#demandOpen();
+    const { root, runtime } = this.#site;
+    this.#volumes = await bringVolumes(request, {
+      bundle: this.#bundle,
+      folder: this.#folder,
+      root,
+      runtime,
+    });
   }
 
   #demandOpen(): void {
@@ -240,12 +251,18 @@ export class Jail implements Place {
       mac: join(this.#folder, 'mac'),
       cgroup: cgroups.pathOf(this.#id),
       isGvisor: runtime.isGvisor,
+      volumes: this.#volumes?.binds,
     };
     const memory = { '/dev/shm': join(this.#folder, 'shm') };
     if (image === undefined) {
       const shared = sharedOf(this.#folder, runtime);
       const node = IS_NODE_HIDDEN && { [process.execPath]: join(root, process.execPath) };
-      return { ...common, root, isRootWritable: false, shared: { ...shared, ...node } };
+      return {
+        ...common,
+        root: this.#volumes?.root ?? root,
+        isRootWritable: false,
+        shared: { ...shared, ...node },
+      };
     }
     const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, this.#copyOfEtc(name)]);
     // gVisor gives the limit as the size of its memory.

@@ -13,7 +13,11 @@ const LOCALE = /^(?:LANG|LC_)/;
 
 /** Whether a process that has started already would do without the function's own Node, or some of its variables. */
 export function needsFreshProcess({ spec }: StartRequest): boolean {
-  return spec.interpreter !== undefined || spec.env.some(({ name }) => READ_AT_START.test(name));
+  return (
+    spec.interpreter !== undefined ||
+    spec.volumes !== undefined ||
+    spec.env.some(({ name }) => READ_AT_START.test(name))
+  );
 }
 
 /** What every process of a worker has: not the worker's own variables, which may hold secrets. */

@@ -79,7 +79,12 @@ export class Launcher {
         ? this.#startModule(placed, running)
         : this.#startProgram(placed, running);
     });
-    if (trial !== true || spec.clone !== undefined || this.#places.obstacleToClones !== undefined)
+    if (
+      trial !== true ||
+      spec.clone !== undefined ||
+      spec.volumes !== undefined ||
+      this.#places.obstacleToClones !== undefined
+    )
       return started;
     const processes = running.ownPlace?.cloneSite?.(spec).members() ?? [];
     return looksClonable(spec, processes, running.port) ? { isClonable: true, ...started } : started;

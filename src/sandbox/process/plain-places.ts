@@ -23,6 +23,7 @@ import { isGroupAlive, pidsBy, send } from './proc.ts';
 import { writeSecretFiles } from './secrets.ts';
 import { stopGroup } from './stopping.ts';
 import type { ChildSignals } from './child-signals.ts';
+import { linkVolumes } from '../volumes/links.ts';
 
 const EVERYWHERE = '0.0.0.0';
 
@@ -135,6 +136,10 @@ class PlainPlace implements Place {
   }
 
   async bring(request: StartRequest): Promise<void> {
+    if (request.volumes !== undefined) {
+      await linkVolumes(request.artifactDir, request.volumes);
+      if (this.#isOver) throw new BatonError('canceled', 'killed during startup');
+    }
     if (request.secrets?.some(({ asFile }) => asFile) !== true) return;
     const { sockets, memory } = this.#places.guardian;
     // On macOS, the first contains the second.

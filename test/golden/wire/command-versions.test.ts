@@ -83,6 +83,7 @@ it.each([
   [8, { clone: true }],
   [9, { clone: true, allowSharedRandomness: true }],
   [11, { signalChildren: false }],
+  [12, { volumes: ['uploads:media'] }],
   [9, { packaging: '{}' }],
   [9, { runtime: 'javascript', entry: 'index.mjs', interpreter: 'bin/node' }],
   [9, { release: 'migrate' }],

@@ -115,7 +115,8 @@ export class CallCluster {
     for (;;) {
       const sent = this.world.leader()?.service?.call(method, request as never, false);
       const reply = await Promise.race([sent, this.sleep(PATIENCE_MS)]).catch((error: unknown) => {
-        const isRefused = isBatonError(error) && /invalid|not-found|conflict|unsupported/.test(error.code);
+        const isRefused =
+          isBatonError(error) && /invalid|not-found|conflict|unsupported|trial/.test(error.code);
         if (isRefused) throw error;
         this.world.tell(`${method}: ${explain(error)}`);
       });
@@ -124,9 +125,9 @@ export class CallCluster {
     }
   }
 
-  deploy(name: string, keys: Partial<WrittenDocument> = {}): Promise<ReplyOf<'putFunction'>> {
+  deploy(name: string, keys: Partial<WrittenDocument> = {}, trial = false): Promise<ReplyOf<'putFunction'>> {
     const document = writtenToWire({ name, artifact: ARTIFACT, entry: 'index.mjs', ...keys });
-    return this.api('putFunction', { function: document, trial: false, ...this.#mutation() });
+    return this.api('putFunction', { function: document, trial, ...this.#mutation() });
   }
 
   setQuota(prefix: string, limits: Partial<RequestOf<'setQuota'>>): Promise<ReplyOf<'setQuota'>> {

@@ -116,6 +116,7 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
       failingOn: () => [],
       blamedHosts: () => [],
       unspread: () => [],
+      volumes: () => ({ rows: [], lacks: [] }),
       reconstruction: () => ({ ageMs: 0 }),
       scales: () =>
         state.records().flatMap(({ revisions }) => revisions.map(({ id }) => ({ revision: id, ...SCALE }))),

@@ -63,6 +63,7 @@ const everything: FunctionDocument = {
   clone: true,
   allowSharedRandomness: true,
   signalChildren: true,
+  volumes: [],
   packaging: '{"kind":"dockerfile"}',
   timeoutMs: 1,
   queueTimeoutMs: 2,

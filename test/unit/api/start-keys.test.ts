@@ -39,12 +39,12 @@ it('a worker that would ignore them gets only functions without them', () => {
     labels: [],
     isolates: true,
   };
-  const request = fitRequestOf(parseFunctionDocument({ ...base, startTimeoutMs: 30_000 }).spec);
+  const request = fitRequestOf(parseFunctionDocument({ ...base, startTimeoutMs: 30_000 }));
   expect(explainNoRoom([old], request)).toBe(
     '0 of 1 workers: 1 needs an upgrade for the function’s keys or size',
   );
   expect(fits({ ...old, specVersion: CURRENT_VERSION }, request)).toBe(true);
-  expect(fits(old, fitRequestOf(parseFunctionDocument(base).spec))).toBe(true);
-  const large = fitRequestOf(parseFunctionDocument({ ...base, artifactBytes: 70_000_000 }).spec);
+  expect(fits(old, fitRequestOf(parseFunctionDocument(base)))).toBe(true);
+  const large = fitRequestOf(parseFunctionDocument({ ...base, artifactBytes: 70_000_000 }));
   expect([fits(old, large), fits({ ...old, specVersion: CURRENT_VERSION }, large)]).toEqual([false, true]);
 });

@@ -145,6 +145,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   auditObjectBytes: [LOGS, 'Object of a row in the audit list', 'It is cut.'],
   auditDetailBytes: [LOGS, 'Detail of a row in the audit list', 'It is cut.'],
   originChars: [FUNCTIONS, "Length of a deployment's `origin`", INVALID],
+  volumes: [FUNCTIONS, 'Volumes of a function or a worker, and names in a volume’s `--for`', INVALID],
   labels: [FUNCTIONS, "Labels in a function's `selector`, or on a worker", INVALID],
 
   requestHeaderBytes: [

@@ -27,6 +27,7 @@ function firstVersionOf(key: RevisionKey): number {
 
 function sampleOf(key: RevisionKey): unknown {
   if (key.isMap === true) return { jobs: { command: 'work', count: 2 } };
+  if (key.name === 'volumes') return ['uploads:media:temporary'];
   if (key.name === 'parts') return ['a'.repeat(64), 'b'.repeat(64)];
   const field = key.field.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   const type = new RegExp(`message ${messageOf(key)} \\{[^}]*? (\\w+) ${field} =`).exec(PROTO)?.[1];

@@ -39,7 +39,7 @@ export function blockedBy(s: LeaderState, node: RevisionNode): ReadonlySet<Funct
 
 /** WF1 */
 export function mayExceed(quota: QuotaNode, node: RevisionNode, blocked: ReadonlySet<FunctionName>): boolean {
-  return [...blocked].some((name) => reaches(quota, name)) && hasExtraRoom(quota, fitRequestOf(node.spec));
+  return [...blocked].some((name) => reaches(quota, name)) && hasExtraRoom(quota, fitRequestOf(node));
 }
 
 /** WF1: of the workers with a blocked function, the one with the fewest sandboxes. */
@@ -49,7 +49,7 @@ export function workerToExceed(
   blocked: ReadonlySet<FunctionName>,
 ): WorkerNode | undefined {
   if (blocked.size === 0) return undefined;
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   const hosts = new Set<WorkerNode>();
   for (const { name, placed } of s.revisions.touched())
     if (blocked.has(name)) for (const { worker } of placed) hosts.add(worker);

@@ -167,7 +167,7 @@ const isOnWorker = (claim: Preemption): claim is Preemption & { readonly pool: W
 export function takePromisedRoom(s: LeaderState, node: RevisionNode): WorkerNode | undefined {
   const claims = s.capacity.preemptions.get(node);
   if (claims === undefined) return undefined;
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   const free = claims.filter(isOnWorker).filter(({ pool }) => pool.wouldFit(request, pool.used));
   return takeOneOf(s, node, free)?.pool;
 }

@@ -146,7 +146,7 @@ function askForCopy(s: LeaderState, pass: CodePass, record: FunctionRecord, revi
   const { sandbox } = revision.spec;
   const last = pass.requests.get(sandbox.artifact);
   if (last !== undefined && isOpen(s, sandbox.artifact, last)) return 0;
-  const needed = fitRequestOf(revision.spec);
+  const needed = fitRequestOf({ name: record.name, spec: revision.spec });
   const running = [...(s.revisions.peek(revision.id)?.placed ?? [])].map(({ worker }) => worker);
   const holders = [...new Set([...s.cluster.holders.of(sandbox.artifact), ...running])].filter((worker) =>
     worker.couldTake(needed),
@@ -176,7 +176,7 @@ function workerForCopy(
   { spec }: Revision,
   holders: readonly WorkerNode[],
 ): WorkerNode | undefined {
-  const needed = fitRequestOf(spec);
+  const needed = fitRequestOf({ name: record.name, spec });
   const [holder] = holders;
   const openAt = (worker: WorkerNode): number => pass.openRequests.get(worker) ?? 0;
   const copiesAt = (worker: WorkerNode): number => worker.view.artifacts.size + openAt(worker);

@@ -1,7 +1,15 @@
 /** The progress of a worker's drain. scaling/draining.ts moves its sandboxes. */
 import type { WorkerId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
-import { isEnding, isStarting, type RevisionNode, type Sandbox, type WorkerNode } from '../nodes.ts';
+import {
+  fitRequestOf,
+  isEnding,
+  isStarting,
+  type NamedSpec,
+  type RevisionNode,
+  type Sandbox,
+  type WorkerNode,
+} from '../nodes.ts';
 import { noteDrain } from '../sandboxes/move-reasons.ts';
 import { hastenRound, watchScale } from '../scaling/agenda.ts';
 import type { LeaderState } from '../state.ts';
@@ -10,6 +18,7 @@ import { processRows } from '../tasks/processes.ts';
 import type { DrainRow } from '../types.ts';
 import { obstacleOf } from '../views/reason.ts';
 import { edit } from './edit.ts';
+import { mainRevision } from '../../model/function.ts';
 
 /** To be called after a report: the worker's drain may have begun or ended. */
 export function noteDraining(s: LeaderState, node: WorkerNode): void {
@@ -90,6 +99,24 @@ export function isStuck(s: LeaderState, placed: Sandbox): boolean {
   if (node?.obstacle === undefined) return false;
   const awaitsTurn = 'quota' in node.obstacle && node.obstacle.quota !== undefined;
   return !awaitsTurn && obstacleOf(s, node) !== undefined && startingElsewhere(node) === 0;
+}
+
+/** All that is left has volumes that no other worker can mount, so a restart of its host need not wait. */
+export function hasOnlyPinned(s: LeaderState, worker: WorkerId): boolean {
+  const node = s.cluster.workers.get(worker);
+  if (node === undefined || phaseOf(s, node) !== 'draining' || !node.view.hasInventory) return false;
+  return [...node.placed.values()].every((placed) => {
+    const named = specOf(s, placed);
+    const request = named && fitRequestOf(named);
+    return request?.volumes !== undefined && !s.cluster.roster.some((other) => other.couldTake(request));
+  });
+}
+
+/** Of a server or a background process. */
+function specOf(s: LeaderState, placed: Sandbox): NamedSpec | undefined {
+  if (placed.kind === 'server') return s.revisions.get(placed.revision);
+  const record = placed.task.kind === 'process' ? s.revisions.function(placed.task.uid) : undefined;
+  return record && { name: record.name, spec: mainRevision(record).spec };
 }
 
 /** A run or a release command cannot move. */

@@ -29,6 +29,7 @@ export function edit(
   | 'rechecked'
   | 'host'
   | 'zone'
+  | 'volumes'
   | 'soundSinceMs'
   | 'infoMs'
   | 'drainTold'

@@ -6,6 +6,7 @@ import { Claims } from './claims.ts';
 import type { CodePass, CodeSweep } from './code-pass.ts';
 import type { DataPlaneNode } from './data-plane-node.ts';
 import { Holders } from './holders.ts';
+import type { VolumeOffer } from '../../model/volume.ts';
 
 export class ClusterTables {
   readonly workers: ReadonlyMap<WorkerId, WorkerNode> = new Map();
@@ -33,6 +34,9 @@ export class ClusterTables {
   readonly unreported: ReadonlyMap<DataPlaneId, number> = new Map();
   /** The index of the last change to a function with settings for data planes; 0: there is none (outdated-data-planes.ts). */
   readonly settingsIndex: number = 0;
+  /** The volumes that workers last reported, and the names with several ids (volumes.ts). */
+  readonly offers: ReadonlyMap<WorkerNode, readonly VolumeOffer[]> = new Map();
+  readonly conflictingVolumes: ReadonlySet<string> = new Set();
   /** Workers that report a drain. */
   readonly draining: ReadonlySet<WorkerNode> = new Set();
   /** By NATS server: when a message last came through it; -Infinity: none has. */

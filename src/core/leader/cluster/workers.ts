@@ -21,8 +21,9 @@ import { noteReturn } from './returns.ts';
 import { refusedEvent, updateClaims, workerNode } from './roster.ts';
 import { answerDraining, answerStopping } from './stopping.ts';
 import { SMALL_FLEET } from './worker-liveness.ts';
+import { noteVolumes } from './volumes.ts';
 
-/** @returns whether the worker has joined, or its capacity has become known: waiting revisions may have room */
+/** @returns whether the worker has joined, or its capacity or volumes have become known: waiting revisions may have room */
 export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerReport): boolean {
   const node = workerNode(s, id);
   const incarnationBefore = node.view.incarnation;
@@ -44,6 +45,7 @@ export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerRepor
   edit(s.cluster).holders.update(node);
   if (heartbeat !== undefined) acknowledge(s, node, heartbeat);
   if (heartbeat?.info !== undefined) edit(node).infoMs = s.nowMs;
+  const hasNewVolumes = heartbeat?.info !== undefined && noteVolumes(s, node, heartbeat.info.volumes?.rows);
   if (result.restarted) forgetPending(s, node);
   for (const change of result.changes) applyChange(s, node, change);
   if (result.inventoried) {
@@ -61,7 +63,7 @@ export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerRepor
   noteDraining(s, node);
   if (heartbeat?.stopping === true) answerStopping(s, node);
   else if (heartbeat?.info?.leaving === true) answerDraining(s, node);
-  return isNew || (!isKnown && node.view.isKnown);
+  return isNew || hasNewVolumes || (!isKnown && node.view.isKnown);
 }
 
 function heard(s: LeaderState, node: WorkerNode, isNew: boolean): void {

@@ -3,7 +3,7 @@ import { percentOf } from '../../model/function.ts';
 import { noteRoomFor } from '../capacity/marks.ts';
 import { take } from '../capacity/room.ts';
 import { putEndpoint } from '../cluster/early-endpoints.ts';
-import { fitRequestOf, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import { fitRequestOf, type NamedSpec, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import { holdsSpread, inOrderOfKeeping } from '../scaling/spreading.ts';
@@ -95,12 +95,8 @@ export function isRoomToCome(s: LeaderState, { record }: RevisionNode): boolean 
 }
 
 /** Whether the revision would fit on this worker without these sandboxes. */
-export function wouldFit(
-  { spec }: Pick<RevisionNode, 'spec'>,
-  worker: WorkerNode,
-  without: readonly Placed[],
-): boolean {
+export function wouldFit(node: NamedSpec, worker: WorkerNode, without: readonly Placed[]): boolean {
   const allocated = { ...worker.allocated };
   for (const placed of without) if (placed.worker === worker) take(allocated, placed.resources, -1);
-  return worker.wouldFit(fitRequestOf(spec), allocated);
+  return worker.wouldFit(fitRequestOf(node), allocated);
 }

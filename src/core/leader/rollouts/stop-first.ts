@@ -20,7 +20,14 @@ import {
   type FunctionSpec,
 } from '../../model/function.ts';
 import { explainNoRoom } from '../../placement/filter.ts';
-import { fitRequestOf, type Lack, type RevisionNode, type TrialPlan, type WorkerNode } from '../nodes.ts';
+import {
+  fitRequestOf,
+  type Lack,
+  type NamedSpec,
+  type RevisionNode,
+  type TrialPlan,
+  type WorkerNode,
+} from '../nodes.ts';
 import { isNamedAfter } from '../sandboxes/creation.ts';
 import { evictAll } from '../sandboxes/pausing.ts';
 import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
@@ -30,6 +37,7 @@ import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { wouldFit } from './handover.ts';
 import type { SoleTrial } from './tables.ts';
+import { volumeLack } from '../views/volumes.ts';
 
 /** The old sandbox serves this long while a worker fetches the trial's code. A worker does not report a failed prefetch. */
 const PREFETCH_MS = 30_000;
@@ -47,16 +55,16 @@ function rivalsOf(s: LeaderState, record: FunctionRecord | undefined, spec: Func
 /** SF3. A worker with room once the rivals have stopped; their own if possible. */
 function workerAfter(
   s: LeaderState,
-  spec: FunctionSpec,
+  named: NamedSpec,
   rivals: readonly RevisionNode[],
 ): WorkerNode | undefined {
   const sandboxes = rivals.flatMap(({ placed }) => [...placed]);
-  const fits = (worker: WorkerNode): boolean => wouldFit({ spec }, worker, sandboxes);
+  const fits = (worker: WorkerNode): boolean => wouldFit(named, worker, sandboxes);
   return sandboxes.map(({ worker }) => worker).find(fits) ?? s.cluster.roster.find(fits);
 }
 
-const lackOfRoom = (s: LeaderState, spec: FunctionSpec): Lack => ({
-  why: explainNoRoom([...s.cluster.workers.values()], fitRequestOf(spec)),
+const lackOfRoom = (s: LeaderState, named: NamedSpec): Lack => ({
+  why: volumeLack(s, named)?.message ?? explainNoRoom([...s.cluster.workers.values()], fitRequestOf(named)),
 });
 
 function stop(s: LeaderState, node: RevisionNode, successor: number): void {
@@ -107,7 +115,7 @@ export function clearForStart(s: LeaderState, node: RevisionNode): Clearance {
   if (!isSole && rivals.length === 0) return 'clear';
   if (!s.closed || (percent === 0 && !isFallback(s, node))) return 'wait';
   if (rivals.length === 0) return hasStray(s, name) ? 'wait' : 'clear';
-  if (workerAfter(s, spec, rivals) === undefined) return lackOfRoom(s, spec);
+  if (workerAfter(s, node, rivals) === undefined) return lackOfRoom(s, node);
   for (const placed of node.placed)
     if (isToMove(s, placed)) withdraw(s, placed, placed.graceMs, whyMoved(s, placed));
   if (percent > 0 && node.startFailures === 0)
@@ -129,8 +137,8 @@ export function clearForTrial(s: LeaderState, trial: SoleTrial): Clearance {
   // Another deployment may have created the function since the plan.
   const record = s.revisions.function(uid) ?? [...s.revisions.functions()].find((one) => one.name === name);
   const rivals = rivalsOf(s, record, spec).filter((rival) => hasSandboxes(s, rival));
-  const worker = workerAfter(s, spec, rivals);
-  if (worker === undefined) return lackOfRoom(s, spec);
+  const worker = workerAfter(s, trial.plan, rivals);
+  if (worker === undefined) return lackOfRoom(s, trial.plan);
   if (!trial.isStopping && rivals.length > 0 && awaitsCode(s, trial, worker)) return 'wait';
   edit(trial).isStopping = true;
   for (const rival of rivals) stop(s, rival, number);

@@ -8,7 +8,14 @@ import { stopGraceMs } from '../../model/function.ts';
 import { bootMsOf, QUEUED, type SandboxStatus } from '../../model/sandbox.ts';
 import { couldFit, fits } from '../../placement/filter.ts';
 import { quotaLack } from '../capacity/quotas.ts';
-import { fitRequestOf, type Placed, type RevisionNode, type Trial, type TrialPlan } from '../nodes.ts';
+import {
+  fitRequestOf,
+  type NamedSpec,
+  type Placed,
+  type RevisionNode,
+  type Trial,
+  type TrialPlan,
+} from '../nodes.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { assignRevision, transition } from '../sandboxes/lifecycle.ts';
 import { ensureOwner, ownerOfNew } from '../sandboxes/ownership.ts';
@@ -57,7 +64,7 @@ function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Tria
   if (lack !== undefined)
     return first?.failure === undefined ? fail(lackText(lack, 'a trial')) : tellFailure(s, first);
   const record = s.revisions.function(uid);
-  const worker = place(s, spec, s.placer.newTurn(), {
+  const worker = place(s, plan, s.placer.newTurn(), {
     troubles: troublesFor(s, name, spec),
     proven: provenHosts(s, record, number),
     record,
@@ -101,8 +108,8 @@ function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Tria
 }
 
 /** False while the leader may not know all workers. */
-export function fitsNoWorker(s: LeaderState, { spec }: Pick<TrialPlan, 'spec'>): boolean {
-  const request = fitRequestOf(spec);
+export function fitsNoWorker(s: LeaderState, plan: NamedSpec): boolean {
+  const request = fitRequestOf(plan);
   const workers = [...s.cluster.workers.values()];
   return (
     s.closed &&
@@ -164,7 +171,7 @@ function noteTrialFailure(s: LeaderState, trial: Trial, work: Work, reason: stri
 }
 
 function hasOtherHost(s: LeaderState, { plan, placed }: Trial): boolean {
-  const request = fitRequestOf(plan.spec);
+  const request = fitRequestOf(plan);
   return s.cluster.roster.some((worker) => worker.host !== placed.worker.host && fits(worker, request));
 }
 

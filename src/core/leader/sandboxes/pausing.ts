@@ -73,7 +73,7 @@ export function workerToResume(
   const taken = new Map<WorkerNode, number>();
   for (const { state, worker } of node.placed)
     if (state === 'pending') taken.set(worker, (taken.get(worker) ?? 0) + 1);
-  const request = { ...fitRequestOf(node.spec), avoided };
+  const request = { ...fitRequestOf(node), avoided };
   let best: WorkerNode | undefined;
   for (const { worker, isEnding } of paused.values()) {
     if (isEnding) continue;

@@ -143,7 +143,7 @@ function otherHost(s: LeaderState, node: RevisionNode): WorkerNode | undefined {
   );
   const has = ({ host }: Candidate): boolean => recent.some(({ worker }) => worker.host === host);
   const preferences = { troubles, avoided: { has }, spread: spreadOf(s, node), record: node.record };
-  const worker = place(s, node.spec, { ...node.turn }, preferences);
+  const worker = place(s, node, { ...node.turn }, preferences);
   return typeof worker === 'string' || has(worker) ? undefined : worker;
 }
 
@@ -175,7 +175,7 @@ function retry(s: LeaderState, node: RevisionNode, trouble: Trouble): boolean {
   const { worker, work } = trouble;
   if ((work !== 'requests' && work !== 'starts') || s.nowMs - node.busyMs > RECENT_MS) return false;
   if (!mayAddSandbox(node) || s.rollouts.open.has(node.record.uid)) return false;
-  if (s.cluster.impaired.has(worker) || !fits(worker, fitRequestOf(node.spec))) return false;
+  if (s.cluster.impaired.has(worker) || !fits(worker, fitRequestOf(node))) return false;
   const staying = stayingOf(s, node);
   const placed = inOrderOfKeeping(s, node.spec, staying).at(-1);
   if (placed === undefined || staying.some((one) => one.worker === worker)) return false;

@@ -80,7 +80,7 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
     else if (s.nowMs - saturation.seenMs > SATURATED_MS) edit(limit).workers.delete(worker);
   }
   const isOver = limit.workers.size === 0 || node.load <= ready * capacityOf(node.spec).target;
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   const keepsOne =
     !isOver && !isInterrupted && !freeWorkers(s, node, limit).some((one) => fits(one, request));
   for (const placed of held)
@@ -99,7 +99,7 @@ function endLimit(s: LeaderState, node: RevisionNode, scale: number): void {
 
 /** The workers that could run the revision, and are not saturated. They may be full. */
 function freeWorkers(s: LeaderState, node: RevisionNode, { workers }: CpuLimit): WorkerNode[] {
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   const avoided = avoidedBy(s, node);
   return s.cluster.roster.filter(
     (worker) => !workers.has(worker) && worker.couldTake(request) && avoided?.has(worker) !== true,
@@ -108,7 +108,7 @@ function freeWorkers(s: LeaderState, node: RevisionNode, { workers }: CpuLimit):
 
 /** CL2: the saturated workers that may get their one start. */
 function openWorkers(s: LeaderState, node: RevisionNode, { workers }: CpuLimit): WorkerNode[] {
-  const request = { avoided: avoidedBy(s, node), ...fitRequestOf(node.spec) };
+  const request = { avoided: avoidedBy(s, node), ...fitRequestOf(node) };
   const starting = new Set([...node.placed].filter(isStarting).map(({ worker }) => worker));
   return [...workers.keys()].filter((worker) => !starting.has(worker) && fits(worker, request));
 }
@@ -124,7 +124,7 @@ export function cpuCeiling(s: LeaderState, node: RevisionNode, have: number, isM
 export function workersWithCpu(s: LeaderState, node: RevisionNode): WorkerNode[] | undefined {
   const limit = s.scaling.cpuLimits.get(node.id);
   if (limit === undefined) return undefined;
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   const free = freeWorkers(s, node, limit).filter((worker) => fits(worker, request));
   return free.length > 0 ? free : openWorkers(s, node, limit);
 }
@@ -132,7 +132,7 @@ export function workersWithCpu(s: LeaderState, node: RevisionNode): WorkerNode[]
 /** CL3: the room that other sandboxes may be withdrawn for. */
 export function roomRequestOf(s: LeaderState, node: RevisionNode): FitRequest {
   const limit = s.scaling.cpuLimits.get(node.id);
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   return limit === undefined || countOf(s, node) < requiredScale(s, node)
     ? request
     : { avoided: limit.workers, ...request };
@@ -149,7 +149,7 @@ export function claimableOf(s: LeaderState, node: RevisionNode, missing: number)
 /** CL3. @param quota undefined: the revision lacks room on the workers @returns false: no held start has such room */
 export function takeHeldRoom(s: LeaderState, node: RevisionNode, quota: QuotaNode | undefined): boolean {
   if (!s.closed || s.scaling.cpuLimits.has(node.id)) return false;
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   for (const { workers } of s.scaling.cpuLimits.values())
     for (const { start } of workers.values()) {
       const pool = quota ?? start.worker;

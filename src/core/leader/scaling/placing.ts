@@ -1,16 +1,24 @@
 /** Chooses the worker for a sandbox, a trial or a task. core/placement has the strategies. */
-import { isSlowToFetch, type FunctionRecord, type FunctionSpec } from '../../model/function.ts';
+import { isSlowToFetch, type FunctionRecord } from '../../model/function.ts';
 import { explainNoRoom, type FitRequest } from '../../placement/filter.ts';
 import type { PlacementRequest, Turn } from '../../placement/placement.ts';
 import type { Spread } from '../../placement/spread.ts';
 import { holdersOfParts } from '../cluster/code-copies.ts';
-import { fitRequestOf, isStarting, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import {
+  fitRequestOf,
+  isStarting,
+  type NamedSpec,
+  type Placed,
+  type RevisionNode,
+  type WorkerNode,
+} from '../nodes.ts';
 import { clonersOf, workerToResume } from '../sandboxes/pausing.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy, doubtsOf, provenHosts, troublesFor, type Doubt } from './avoidance.ts';
 import { workersWithCpu } from './cpu-limit.ts';
 import type { Trouble } from './host-record.ts';
 import { isSpread, spreadOf, stays } from './spreading.ts';
+import { volumeLack } from '../views/volumes.ts';
 
 interface Preferences {
   /** Workers to use only if no other has room. */
@@ -33,13 +41,14 @@ interface Preferences {
 /** @returns the worker, or in one line why there is none */
 export function place(
   s: LeaderState,
-  spec: FunctionSpec,
+  named: NamedSpec,
   turn: Turn,
   { avoided, troubles, proven, cloners = [], version = 0, spread, first, record }: Preferences,
 ): WorkerNode | string {
+  const { spec } = named;
   const { placement } = spec.scaling;
   const strategy = placement === 'default' ? s.options.placement : placement;
-  const needed = fitRequestOf(spec);
+  const needed = fitRequestOf(named);
   const request: PlacementRequest = {
     strategy,
     spread,
@@ -61,7 +70,8 @@ export function place(
   if (avoided !== undefined) doubts.push((worker) => avoided.has(worker));
   let best = without(doubts);
   while (best === undefined && doubts.shift() !== undefined) best = without(doubts);
-  if (best === undefined) return explainNoRoom([...s.cluster.workers.values()], request);
+  if (best === undefined)
+    return volumeLack(s, named)?.message ?? explainNoRoom([...s.cluster.workers.values()], request);
   if (proven === undefined || proven.has(best.host) || !isSpread(s, spec)) return best;
   const known = without([...doubts, ({ host = '' }) => !proven.has(host)]);
   return known !== undefined && (spread?.crowding(known) ?? 0) <= (spread?.crowding(best) ?? 0)
@@ -76,7 +86,7 @@ export function placeNext(s: LeaderState, node: RevisionNode): WorkerNode | stri
   const resuming = workerToResume(s, node, avoided, spread);
   if (resuming !== undefined && (spread?.isShared(resuming) !== true || isAwaited(s, node))) return resuming;
   const first = holdersToPrefer(s, node);
-  const booting = place(s, node.spec, node.turn, {
+  const booting = place(s, node, node.turn, {
     troubles: troublesFor(s, node.name, node.spec),
     proven: node.rolloutFloor > 0 ? provenHosts(s, node.record, node.revision.number) : undefined,
     spread,
@@ -95,7 +105,7 @@ export function placeOptional(s: LeaderState, node: RevisionNode): WorkerNode | 
   if (usable === undefined) return placeNext(s, node);
   const avoided = new Set(s.cluster.roster);
   for (const worker of usable) avoided.delete(worker);
-  const worker = place(s, node.spec, node.turn, { avoided, troubles: [], spread: spreadOf(s, node) });
+  const worker = place(s, node, node.turn, { avoided, troubles: [], spread: spreadOf(s, node) });
   return typeof worker === 'string' || !avoided.has(worker) ? worker : 'those with room have no free CPU';
 }
 
@@ -107,10 +117,11 @@ export function awaitsDownload({ spec: { sandbox } }: RevisionNode, placed: Plac
 /** A new leader's first reports arrive within this time, and a download takes longer. */
 const FIRST_REPORTS_MS = 200;
 
-/** No worker that has reported to this new leader has the revision's large code, but the next one may. */
+/** No worker that has reported to this new leader has the revision's large code, but the next one may. It may also report a conflict of volumes (VO2). */
 export function awaitsHolder(s: LeaderState, { spec: { sandbox } }: RevisionNode): boolean {
-  if (s.closed || s.nowMs - s.startedMs >= FIRST_REPORTS_MS || !isSlowToFetch(sandbox)) return false;
-  return s.cluster.holders.of(sandbox.artifact).length === 0;
+  if (s.closed || s.nowMs - s.startedMs >= FIRST_REPORTS_MS) return false;
+  if (sandbox.volumes !== undefined) return true;
+  return isSlowToFetch(sandbox) && s.cluster.holders.of(sandbox.artifact).length === 0;
 }
 
 function holdersToPrefer(s: LeaderState, node: RevisionNode): readonly WorkerNode[] | undefined {

@@ -118,7 +118,7 @@ function moveOne(
     isSlowToFetch: false,
     spread: spreadOf(s, node),
     avoided: avoidedBy(s, node),
-    ...fitRequestOf(node.spec),
+    ...fitRequestOf(node),
   };
   const worker = s.placer.place(sound.filter(isElsewhere), request, node.turn);
   const leaving = interleaved(sandboxes).at(-1);

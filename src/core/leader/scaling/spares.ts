@@ -49,7 +49,7 @@ export function nextSpare(s: LeaderState, node: RevisionNode): Spare | undefined
     const troubles = troublesFor(s, node.name, node.spec);
     const { sandbox } = node.spec;
     const first = isSlowToFetch(sandbox) ? s.cluster.holders.of(sandbox.artifact) : undefined;
-    const worker = place(s, node.spec, node.turn, { avoided, troubles, first });
+    const worker = place(s, node, node.turn, { avoided, troubles, first });
     if (typeof worker !== 'string' && !suspectsWorker(dataPlane, worker))
       return { worker, owner: node.isLimited ? asOwner(dataPlane) : undefined };
   }

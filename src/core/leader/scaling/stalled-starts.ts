@@ -5,9 +5,8 @@
  *   SS2  an older start of a revision stays until the disk counts as failed: it may be nearly ready, and a second could outlast its callers.
  */
 import type { Fault } from '../../model/condition.ts';
-import type { FunctionSpec } from '../../model/function.ts';
 import { fits, type FitRequest } from '../../placement/filter.ts';
-import { fitRequestOf, type Sandbox, type WorkerNode } from '../nodes.ts';
+import { fitRequestOf, type NamedSpec, type Sandbox, type WorkerNode } from '../nodes.ts';
 import { moveTrial } from '../rollouts/trials.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
@@ -33,19 +32,19 @@ function moveStart(s: LeaderState, placed: Sandbox): void {
   const why = `the disk of ${placed.worker.id} is slow or hangs`;
   const trial = s.rollouts.trials.get(placed.id);
   if (trial !== undefined) {
-    if (!trial.isLast && hasSoundWorker(s, trial.plan.spec)) moveTrial(s, trial, why);
+    if (!trial.isLast && hasSoundWorker(s, trial.plan)) moveTrial(s, trial, why);
     return;
   }
   const isYoung = s.nowMs - (s.starts.commandedMs(placed.id) ?? s.startedMs) < YOUNG_MS;
   if (!isYoung && !reports(placed.worker, 'disk-failed')) return;
   const node = s.revisions.get(placed.revision);
-  if (node === undefined || !hasSoundWorker(s, node.spec, avoidedBy(s, node))) return;
+  if (node === undefined || !hasSoundWorker(s, node, avoidedBy(s, node))) return;
   noteFailure(s, node.record, { worker: placed.worker, work: 'contact', spec: node.spec, reason: why });
   withdraw(s, placed, 0, why);
   decideNextTick(s, node.id);
 }
 
-function hasSoundWorker(s: LeaderState, spec: FunctionSpec, avoided?: FitRequest['avoided']): boolean {
-  const request = { avoided, ...fitRequestOf(spec) };
+function hasSoundWorker(s: LeaderState, named: NamedSpec, avoided?: FitRequest['avoided']): boolean {
+  const request = { avoided, ...fitRequestOf(named) };
   return s.cluster.roster.some((worker) => !s.cluster.impaired.has(worker) && fits(worker, request));
 }

@@ -60,7 +60,13 @@ export function workerFor(s: LeaderState, { task, spec }: TaskPlan): WorkerNode 
     task.kind === 'release' ? 'release' : `process ${task.name}`,
   );
   const proven = provenHosts(s, record, task.number, task.kind === 'process');
-  return place(s, spec, turn, { troubles, proven, version: CAPABILITIES.tasks.worker, spread, record });
+  return place(s, { name: task.function, spec }, turn, {
+    troubles,
+    proven,
+    version: CAPABILITIES.tasks.worker,
+    spread,
+    record,
+  });
 }
 
 export function startTask(s: LeaderState, plan: TaskPlan): PlacedTask | TaskLack {
@@ -95,7 +101,7 @@ function makeRoom(
   quota: QuotaNode | undefined,
 ): TaskLack {
   const node = tasksOf(s, task.function);
-  const request = { ...fitRequestOf(spec), specVersion: CAPABILITIES.tasks.worker };
+  const request = { ...fitRequestOf({ name: task.function, spec }), specVersion: CAPABILITIES.tasks.worker };
   if (s.nowMs - node.evictedMs >= EVICTION_MS && evictIdleFor(s, request, quota))
     edit(node).evictedMs = s.nowMs;
   edit(s.tasks).supervised.add(node);

@@ -31,13 +31,13 @@ export function unspreadRows(
       min: node.min,
       workers: [...new Set(sandboxes.map(({ worker }) => worker.id))],
       cause: causeOf(s, node, others),
-      detail: explainNoRoom(others, fitRequestOf(node.spec)),
+      detail: explainNoRoom(others, fitRequestOf(node)),
     };
   });
 }
 
 function causeOf(s: LeaderState, node: RevisionNode, others: readonly WorkerNode[]): UnspreadRow['cause'] {
-  const request = fitRequestOf(node.spec);
+  const request = fitRequestOf(node);
   if (!others.some((worker) => worker.couldTake(request)))
     return others.some(({ availability }) => availability !== 'available') ? 'unavailable' : 'unsuited';
   if (!others.some((worker) => fits(worker, request))) return 'room';

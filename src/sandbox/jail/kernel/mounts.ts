@@ -2,7 +2,16 @@
  * The mounts of one jail. They are in a mount namespace of their own, a copy of the keeper's: an OCI runtime copies and reads all mounts that
  * it sees, and so sees none of other jails.
  */
-import { chmodSync, chownSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { limits } from '../../../lib/limits.ts';
 import { layersOf } from '../../layers.ts';
@@ -26,6 +35,9 @@ export const MS = {
 
 /** Where the function's files are mounted, in the bundle. */
 export const FILES = 'app/files';
+
+/** Where a jail with a volume outside its function's files has its root, in the bundle. */
+export const OWN_ROOT = 'root';
 
 /** For secret files and sockets, and for the compile cache while a function loads. */
 const RUN_BYTES = 1_048_576 + limits.compileCacheBytes;
@@ -123,4 +135,29 @@ export function mountFiles(namespace: number, folder: string, files: string, siz
     mount('overlay', join(folder, FILES), MS.NODEV, `metacopy=on,${layers}`);
     if (sizeMiB !== limits.jailWritableMiB) mount('tmpfs', folder, MS.REMOUNT, `size=${sizeMiB}m`);
   });
+}
+
+/** Rebuilds the shared root from bind mounts, so that the parents of `gaps` belong to this jail, and no other jail sees a mount point there. */
+export function mirrorRoot(namespace: number, folder: string, root: string, gaps: readonly string[]): void {
+  const mirror = (directory: string): void => {
+    mkdirSync(join(folder, OWN_ROOT, directory));
+    for (const entry of readdirSync(join(root, directory), { withFileTypes: true })) {
+      const path = join(directory, entry.name);
+      const source = join(root, path);
+      const target = join(folder, OWN_ROOT, path);
+      if (gaps.includes(path)) continue;
+      if (gaps.some((gap) => gap.startsWith(`${path}/`))) {
+        if (!entry.isDirectory())
+          throw new Error(`cannot mount a volume below ${path}, which is a link or a file`);
+        mirror(path);
+      } else if (entry.isSymbolicLink()) symlinkSync(readlinkSync(source), target);
+      else {
+        if (entry.isDirectory()) mkdirSync(target);
+        else writeFileSync(target, '');
+        checked(`bind ${path}`, libc().mount(source, target, null, MS.BIND | MS.REC, null));
+        checked(`protect ${path}`, libc().mount(null, target, null, MS.REMOUNT | MS.BIND | MS.RDONLY, null));
+      }
+    }
+  };
+  inside('mnt', namespace, () => mirror('/'));
 }

@@ -122,6 +122,7 @@ const laterKeys = fc.record(
     clone: fc.boolean(),
     allowSharedRandomness: fc.boolean(),
     signalChildren: fc.boolean(),
+    volumes: fc.array(fc.string(), { maxLength: 2 }),
     interpreter: text,
   },
   { requiredKeys: [] },

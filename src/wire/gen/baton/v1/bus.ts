@@ -310,7 +310,30 @@ export interface ProcessInfo {
     | PublicPorts
     | undefined;
   /** It runs with --ephemeral and is stopping. The leader forgets it once it has ended. */
-  readonly leaving?: boolean | undefined;
+  readonly leaving?:
+    | boolean
+    | undefined;
+  /** Of a worker that has any. */
+  readonly volumes?: VolumeOffers | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface VolumeOffers {
+  readonly rows: readonly VolumeOffer[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface VolumeOffer {
+  readonly name: string;
+  readonly path: string;
+  /** Names of functions, and prefixes that end in *. */
+  readonly allowed: readonly string[];
+  /** From its marker. Empty: it is not known. */
+  readonly id: string;
+  /** Why it cannot be mounted. Empty: it can. */
+  readonly fault: string;
+  readonly freeBytes: number;
+  readonly totalBytes: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -740,7 +763,22 @@ export interface Beacon {
     | number
     | undefined;
   /** The cluster's time, in ms since 1970. Absent: the leader's release does not announce it. */
-  readonly wallMs?: number | undefined;
+  readonly wallMs?:
+    | number
+    | undefined;
+  /** Functions that wait for a volume. */
+  readonly missingVolumes?: MissingVolumes | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface MissingVolumes {
+  readonly rows: readonly MissingVolume[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface MissingVolume {
+  readonly function: string;
+  readonly volume: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3371,6 +3409,7 @@ function createBaseProcessInfo(): ProcessInfo {
     machine: undefined,
     publicPorts: undefined,
     leaving: undefined,
+    volumes: undefined,
     _unknownFields: {},
   };
 }
@@ -3394,6 +3433,9 @@ export const ProcessInfo: MessageFns<ProcessInfo> = {
     }
     if (message.leaving !== undefined) {
       writer.uint32(5600).bool(message.leaving);
+    }
+    if (message.volumes !== undefined) {
+      VolumeOffers.encode(message.volumes, writer.uint32(9282).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3465,6 +3507,204 @@ export const ProcessInfo: MessageFns<ProcessInfo> = {
             }
 
             message.leaving = reader.bool();
+            continue;
+          }
+          case 1160: {
+            if (tag !== 9282) {
+              break;
+            }
+
+            message.volumes = VolumeOffers.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVolumeOffers(): VolumeOffers {
+  return { rows: [], _unknownFields: {} };
+}
+
+export const VolumeOffers: MessageFns<VolumeOffers> = {
+  encode(message: VolumeOffers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      VolumeOffer.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VolumeOffers {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVolumeOffers() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(VolumeOffer.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVolumeOffer(): VolumeOffer {
+  return { name: "", path: "", allowed: [], id: "", fault: "", freeBytes: 0, totalBytes: 0, _unknownFields: {} };
+}
+
+export const VolumeOffer: MessageFns<VolumeOffer> = {
+  encode(message: VolumeOffer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    for (const v of message.allowed) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.id !== "") {
+      writer.uint32(34).string(message.id);
+    }
+    if (message.fault !== "") {
+      writer.uint32(42).string(message.fault);
+    }
+    if (message.freeBytes !== 0) {
+      writer.uint32(49).double(message.freeBytes);
+    }
+    if (message.totalBytes !== 0) {
+      writer.uint32(57).double(message.totalBytes);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VolumeOffer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVolumeOffer() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.allowed.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.freeBytes = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 57) {
+              break;
+            }
+
+            message.totalBytes = reader.double();
             continue;
           }
         }
@@ -7405,6 +7645,7 @@ function createBaseBeacon(): Beacon {
     quotas: undefined,
     storedSeq: undefined,
     wallMs: undefined,
+    missingVolumes: undefined,
     _unknownFields: {},
   };
 }
@@ -7464,6 +7705,9 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.wallMs !== undefined) {
       writer.uint32(9121).double(message.wallMs);
+    }
+    if (message.missingVolumes !== undefined) {
+      MissingVolumes.encode(message.missingVolumes, writer.uint32(9282).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -7631,6 +7875,149 @@ export const Beacon: MessageFns<Beacon> = {
             }
 
             message.wallMs = reader.double();
+            continue;
+          }
+          case 1160: {
+            if (tag !== 9282) {
+              break;
+            }
+
+            message.missingVolumes = MissingVolumes.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMissingVolumes(): MissingVolumes {
+  return { rows: [], _unknownFields: {} };
+}
+
+export const MissingVolumes: MessageFns<MissingVolumes> = {
+  encode(message: MissingVolumes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      MissingVolume.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissingVolumes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissingVolumes() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(MissingVolume.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMissingVolume(): MissingVolume {
+  return { function: "", volume: "", _unknownFields: {} };
+}
+
+export const MissingVolume: MessageFns<MissingVolume> = {
+  encode(message: MissingVolume, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message.volume !== "") {
+      writer.uint32(18).string(message.volume);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissingVolume {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissingVolume() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.volume = reader.string();
             continue;
           }
         }

@@ -179,7 +179,12 @@ export interface SandboxSpec {
   readonly keepPausedMs?: number | undefined;
   readonly clone?: boolean | undefined;
   readonly allowSharedRandomness?: boolean | undefined;
-  readonly signalChildren?: boolean | undefined;
+  readonly signalChildren?:
+    | boolean
+    | undefined;
+  /** NAME:PATH[:OPTION…] */
+  readonly volumes: readonly string[];
+  readonly noVolumes?: boolean | undefined;
   readonly interpreter?:
     | string
     | undefined;
@@ -1309,6 +1314,8 @@ function createBaseSandboxSpec(): SandboxSpec {
     clone: undefined,
     allowSharedRandomness: undefined,
     signalChildren: undefined,
+    volumes: [],
+    noVolumes: undefined,
     interpreter: undefined,
     parts: [],
     defaults: undefined,
@@ -1389,6 +1396,12 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.signalChildren !== undefined) {
       writer.uint32(8240).bool(message.signalChildren);
+    }
+    for (const v of message.volumes) {
+      writer.uint32(9282).string(v!);
+    }
+    if (message.noVolumes !== undefined) {
+      writer.uint32(9288).bool(message.noVolumes);
     }
     if (message.interpreter !== undefined) {
       writer.uint32(6090).string(message.interpreter);
@@ -1613,6 +1626,22 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.signalChildren = reader.bool();
+            continue;
+          }
+          case 1160: {
+            if (tag !== 9282) {
+              break;
+            }
+
+            message.volumes.push(reader.string());
+            continue;
+          }
+          case 1161: {
+            if (tag !== 9288) {
+              break;
+            }
+
+            message.noVolumes = reader.bool();
             continue;
           }
           case 761: {

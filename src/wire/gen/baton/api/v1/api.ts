@@ -211,6 +211,26 @@ export interface ClusterStatus {
     | undefined;
   /** Receivers of alerts that came from a backup, and are not resumed yet. Absent if there are none. */
   readonly pausedReceivers?: number | undefined;
+  readonly volumes: readonly Volume[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A directory that a host offers to functions. */
+export interface Volume {
+  readonly name: string;
+  readonly path: string;
+  /** Names of functions, and prefixes that end in *. */
+  readonly allowed: readonly string[];
+  /** From its marker. Empty: it is not known. */
+  readonly id: string;
+  /** Why it cannot be mounted. Empty: it can. */
+  readonly fault: string;
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  readonly host: string;
+  readonly workers: readonly string[];
+  /** The functions that mount it. */
+  readonly functions: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -238,7 +258,7 @@ export interface DiskUse {
 }
 
 export interface Problem {
-  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, receiver or backup. */
+  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, volume, receiver or backup. */
   readonly kind: string;
   /** critical: calls or deployments fail, or data is at risk. Otherwise warning. */
   readonly severity: string;
@@ -370,6 +390,12 @@ export interface FunctionDocument {
     | undefined;
   /** Whether the stop signal also goes to the children of a running program. Absent: it depends on `defaults`. */
   readonly signalChildren?:
+    | boolean
+    | undefined;
+  /** NAME:PATH, with :file for a single file and :ro for read-only. */
+  readonly volumes: readonly string[];
+  /** Unmounts all volumes. With neither field, the function keeps those that it has. */
+  readonly noVolumes?:
     | boolean
     | undefined;
   /** The kind of project and the build flags of the deployment. Only the command line reads it. */
@@ -4401,6 +4427,7 @@ function createBaseClusterStatus(): ClusterStatus {
     disks: [],
     backups: undefined,
     pausedReceivers: undefined,
+    volumes: [],
     _unknownFields: {},
   };
 }
@@ -4466,6 +4493,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.pausedReceivers !== undefined) {
       writer.uint32(8328).uint32(message.pausedReceivers);
+    }
+    for (const v of message.volumes) {
+      Volume.encode(v!, writer.uint32(9282).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4649,6 +4679,187 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.pausedReceivers = reader.uint32();
+            continue;
+          }
+          case 1160: {
+            if (tag !== 9282) {
+              break;
+            }
+
+            message.volumes.push(Volume.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVolume(): Volume {
+  return {
+    name: "",
+    path: "",
+    allowed: [],
+    id: "",
+    fault: "",
+    freeBytes: 0,
+    totalBytes: 0,
+    host: "",
+    workers: [],
+    functions: [],
+    _unknownFields: {},
+  };
+}
+
+export const Volume: MessageFns<Volume> = {
+  encode(message: Volume, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    for (const v of message.allowed) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.id !== "") {
+      writer.uint32(34).string(message.id);
+    }
+    if (message.fault !== "") {
+      writer.uint32(42).string(message.fault);
+    }
+    if (message.freeBytes !== 0) {
+      writer.uint32(49).double(message.freeBytes);
+    }
+    if (message.totalBytes !== 0) {
+      writer.uint32(57).double(message.totalBytes);
+    }
+    if (message.host !== "") {
+      writer.uint32(66).string(message.host);
+    }
+    for (const v of message.workers) {
+      writer.uint32(74).string(v!);
+    }
+    for (const v of message.functions) {
+      writer.uint32(82).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Volume {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVolume() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.allowed.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.freeBytes = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 57) {
+              break;
+            }
+
+            message.totalBytes = reader.double();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.workers.push(reader.string());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.functions.push(reader.string());
             continue;
           }
         }
@@ -5288,6 +5499,8 @@ function createBaseFunctionDocument(): FunctionDocument {
     clone: undefined,
     allowSharedRandomness: undefined,
     signalChildren: undefined,
+    volumes: [],
+    noVolumes: undefined,
     packaging: undefined,
     defaults: undefined,
     interpreter: undefined,
@@ -5449,6 +5662,12 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.signalChildren !== undefined) {
       writer.uint32(8240).bool(message.signalChildren);
+    }
+    for (const v of message.volumes) {
+      writer.uint32(9298).string(v!);
+    }
+    if (message.noVolumes !== undefined) {
+      writer.uint32(9288).bool(message.noVolumes);
     }
     if (message.packaging !== undefined) {
       writer.uint32(6082).string(message.packaging);
@@ -5897,6 +6116,22 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.signalChildren = reader.bool();
+            continue;
+          }
+          case 1162: {
+            if (tag !== 9298) {
+              break;
+            }
+
+            message.volumes.push(reader.string());
+            continue;
+          }
+          case 1161: {
+            if (tag !== 9288) {
+              break;
+            }
+
+            message.noVolumes = reader.bool();
             continue;
           }
           case 760: {

@@ -1,0 +1,151 @@
+/** `baton volume add|list|remove`: directories of this machine that functions may mount (docs/functions/volumes.md). */
+import { existsSync } from 'node:fs';
+import { configFile, hostPaths } from '../../../cluster/host/paths.ts';
+import { addVolume, hostSite, localSite, removeVolume, type VolumeSite } from '../../../cluster/volumes.ts';
+import { systemClock } from '../../adapters/system/clock.ts';
+import { labelField } from '../../config/common.ts';
+import { check } from '../../config/parse.ts';
+import { allowedField } from '../../config/volumes.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { holdsWithin } from '../../lib/waiting.ts';
+import type { Context } from '../context.ts';
+import { collect, usage } from '../flags.ts';
+import { givenDirectory, selectTarget } from '../target.ts';
+import type { UserCommand } from '../user-command.ts';
+import { VOLUME_COLUMNS, volumesOf, type Volume } from '../volumes.ts';
+import { hasCluster, openCluster } from '../../../cluster/local/topology.ts';
+
+const HELP = `
+"add" and "remove" run on the host that has the directory, or for a local cluster. baton never replicates, moves or
+deletes the data. A function in a jail becomes the owner of the files.
+
+Examples:
+  baton volume add uploads --for shop
+  baton volume add media /mnt/disk/media --for shop-
+  baton deploy . --volume uploads:media
+`;
+
+const REPORT_WAIT = { everyMs: 200, timeoutMs: 10_000 } as const;
+
+export function addVolumeCommands(program: UserCommand): void {
+  const volume = program
+    .command('volume')
+    .description('offer directories in which functions keep their files')
+    .addHelpText('afterAll', HELP);
+  volume
+    .command('add')
+    .description('offer a directory of this machine, or allow further functions to mount it')
+    .argument('<name>', 'the name by which functions mount it')
+    .argument('[dir]', 'the directory (default: a new one beside baton’s state)')
+    .option(
+      '--for <function>',
+      'a function that may mount it, or a prefix such as shop-; repeatable',
+      collect,
+    )
+    .runs(add);
+  volume
+    .command('list')
+    .alias('ls')
+    .description('list the volumes of all hosts, with their free space')
+    .runs(async (context) => {
+      const empty = 'no volumes; add one with baton volume add NAME --for FUNCTION';
+      context.rows(await context.withClient(volumesOf), VOLUME_COLUMNS, empty);
+    });
+  volume
+    .command('remove')
+    .alias('rm')
+    .description('stop offering a volume of this machine, and keep its data')
+    .argument('<name>', 'the volume')
+    .runs(remove);
+}
+
+function siteOf(context: Context): VolumeSite {
+  const paths = hostPaths(givenDirectory(context.flags));
+  const target = selectTarget(context.flags);
+  if (target.kind === 'local' && hasCluster(context.directory))
+    return localSite(context.directory, openCluster(context.directory).workers);
+  // A worker host has no context of its own, so its operator may have logged in.
+  const isNamed = (context.flags.server ?? context.flags.context) !== undefined;
+  if (!isNamed && existsSync(configFile(paths, 'worker'))) return hostSite(paths);
+  context.localCluster();
+  throw new BatonError(
+    'invalid-argument',
+    'volumes are added and removed on their host, not through the API',
+    {
+      hint: 'run this command there as root, without --server or --context; in a container, set the worker’s key volumes',
+    },
+  );
+}
+
+/** The next command then finds the change. The change itself needs no running cluster. */
+async function isReported(
+  context: Context,
+  holds: (volumes: readonly Volume[]) => boolean,
+): Promise<boolean> {
+  return context
+    .withClient((client) =>
+      holdsWithin(
+        systemClock,
+        async () => holds(await volumesOf(client, REPORT_WAIT.timeoutMs)),
+        REPORT_WAIT,
+      ),
+    )
+    .catch(() => false);
+}
+
+async function add(
+  context: Context,
+  name: string,
+  directory: string | undefined,
+  flags: { readonly for?: readonly string[] },
+): Promise<void> {
+  check(labelField, name, 'NAME');
+  if (directory === '') throw usage('DIR', 'is empty', 'name a directory, or omit it');
+  if (flags.for === undefined)
+    throw usage('--for', 'missing', 'name the function that may mount the volume, or a prefix such as shop-');
+  const allowed = check(
+    allowedField,
+    flags.for.flatMap((text) => text.split(',')),
+    '--for',
+  );
+  const added = addVolume(siteOf(context), name, directory, allowed);
+  let own: Volume | undefined;
+  await isReported(context, (volumes) => {
+    own = volumes.find(
+      (one) =>
+        one.name === name &&
+        one.id === added.id &&
+        one.path === added.path &&
+        one.allowed.join() === added.for.join(),
+    );
+    return own !== undefined;
+  });
+  context.value(
+    { name, ...added },
+    () =>
+      `${added.isNew ? 'new' : 'existing'} volume ${name} in ${added.path}, for ${added.for.join(', ')}\n`,
+  );
+  if (own === undefined)
+    return context.progress('baton volume list shows it once its worker has reported it');
+  const { fault } = own;
+  context.progress(
+    fault === ''
+      ? `mount it with baton deploy --volume ${name}:PATH; baton does not replicate it or back it up`
+      : `warning: volume ${name} is unavailable: ${fault}`,
+  );
+}
+
+async function remove(context: Context, name: string): Promise<void> {
+  const { path, id } = removeVolume(siteOf(context), name);
+  const users = new Set<string>();
+  await isReported(context, (volumes) => {
+    const own = volumes.filter((one) => one.name === name && one.path === path && one.id === id);
+    for (const user of own.flatMap(({ functions }) => functions)) users.add(user);
+    return own.length !== 1;
+  });
+  context.value({ name, path }, () => `volume ${name} is no longer offered; its data remains in ${path}\n`);
+  if (users.size > 0)
+    context.progress(
+      `warning: running sandboxes of ${[...users].join(', ')} keep it until they stop, and no new one starts here`,
+    );
+}

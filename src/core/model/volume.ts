@@ -1,0 +1,86 @@
+/** A volume is a directory that an operator offers on a host, and that functions mount by name (docs/internals/adr/0077-volumes.md). */
+import { reaches } from './token.ts';
+
+/** The first line of this file in a volume is the id of its data. */
+export const VOLUME_MARKER = '.baton-volume';
+export const VOLUME_ID: RegExp = /^[\w-]{8,64}$/;
+
+/** One entry of the function key `volumes`, which is written NAME:PATH[:OPTION…]. */
+export interface VolumeMount {
+  readonly name: string;
+  /** Absolute, or relative to the function's directory. */
+  readonly path: string;
+  /** The path is a link to the volume's file of the same name. */
+  readonly isFile: boolean;
+  readonly isReadOnly: boolean;
+  /** An empty directory takes the place of the volume. */
+  readonly isTemporary: boolean;
+}
+
+export const MOUNT_OPTIONS: readonly string[] = ['file', 'ro', 'temporary'];
+
+export function mountOf(text: string): VolumeMount {
+  const [name = '', written = '', ...options] = text.split(':');
+  const parts = written.split('/').filter((part) => part !== '' && part !== '.');
+  return {
+    name,
+    path: (written.startsWith('/') ? '/' : '') + parts.join('/'),
+    isFile: options.includes('file'),
+    isReadOnly: options.includes('ro'),
+    isTemporary: options.includes('temporary'),
+  };
+}
+
+export const asTemporary = (text: string): string => (mountOf(text).isTemporary ? text : `${text}:temporary`);
+
+export const needsJail = ({ path, isReadOnly }: VolumeMount): boolean => isReadOnly || path.startsWith('/');
+
+/** The volumes that a worker must offer for these mounts. */
+export function volumeNames(mounts: readonly string[] = []): string[] {
+  return mounts.map(mountOf).flatMap(({ name, isTemporary }) => (isTemporary ? [] : name));
+}
+
+/** The root of a jail or of a function, and the directories that the jail itself needs. */
+export const isReservedPath = (path: string): boolean =>
+  /^\/?$|^\/(?:proc|sys|dev|run|baton)(?:\/|$)/.test(path);
+
+export const isWithin = (path: string, directory: string): boolean => `${path}/`.startsWith(`${directory}/`);
+
+/** The first item whose path is, or lies in, that of another. */
+export function findNested<Item extends { readonly path: string }>(items: readonly Item[]): Item | undefined {
+  return items.find((item) => items.some((other) => other !== item && isWithin(item.path, other.path)));
+}
+
+/** A volume of a worker's configuration, as the worker last found it. */
+export interface VolumeOffer {
+  readonly name: string;
+  readonly path: string;
+  /** Names of functions, and prefixes that end in `*`. */
+  readonly allowed: readonly string[];
+  /** Empty: it is not known. */
+  readonly id: string;
+  /** Why it cannot be mounted. Empty: it can. */
+  readonly fault: string;
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+export function allows({ allowed }: VolumeOffer, functionName: string): boolean {
+  return allowed.some((one) =>
+    one.endsWith('*') ? reaches({ prefix: one.slice(0, -1) }, functionName) : one === functionName,
+  );
+}
+
+export function usableOffer(
+  offers: readonly VolumeOffer[] | undefined,
+  name: string,
+  functionName: string,
+): VolumeOffer | undefined {
+  return offers?.find((offer) => offer.name === name && offer.fault === '' && allows(offer, functionName));
+}
+
+/** A function that cannot start for lack of a volume. */
+export interface MissingVolume {
+  readonly function: string;
+  readonly volume: string;
+}

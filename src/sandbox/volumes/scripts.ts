@@ -1,0 +1,134 @@
+/**
+ * All of a worker's access to volumes.
+ *
+ *   VS1  it happens in child processes: a hung mount would block a thread that other functions need;
+ *   VS2  it follows no link in a volume. Jails cannot replace the marker, which is a mount point there.
+ */
+import { execFile } from 'node:child_process';
+import { basename } from 'node:path';
+import { VOLUME_MARKER } from '../../core/model/volume.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { GrantedVolume } from '../../ports/sandbox-driver.ts';
+
+const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin';
+
+/** Later steps work in this directory, so they stay on the disk whose marker was read. */
+const ENTER = `
+fail() { echo "$1" >&2; exit 1; }
+cd "$directory" 2>/dev/null || fail "its directory is missing, or closed to the worker"
+[ ! -L $marker ] && [ -f $marker ] || fail "its marker $marker is missing; is its disk mounted?"
+[ -r $marker ] || fail "its marker $marker is closed to the worker"
+found=$(head -c 100 $marker | head -n 1)
+[ -z "$id" ] || [ "$found" = "$id" ] || fail "its marker has a different id; is another disk mounted there?"`;
+
+/** The copy is made in a private directory and then renamed, so no link redirects it, and no file is left half written. macOS has no flock. */
+const FILL = `
+is_new() { ! head -c 200 $marker | grep -qx used; }
+is_empty() { ! ls -A | grep -qv -e "^$marker" -e '^lost+found$'; }
+fill() (
+  volume=$(pwd -P)
+  draft=$(mktemp -d "$volume/$marker.XXXXXX")
+  trap 'rm -rf "$draft"' EXIT
+  cd -P "$draft"
+  [ "$(pwd -P)" = "$draft" ] && [ -O . ] || fail "it was changed while it was filled"
+  if [ -n "$file" ]; then mkdir copy; cp -a "$deployed" "copy/$file"; else cp -a "$deployed" copy; fi
+  rm -rf copy/$marker
+  sync -f .
+  find copy -mindepth 1 -maxdepth 1 -exec sh -c 'mv -n "$@" "$0"' "$volume/" {} +
+  if [ -n "$uid" ] && [ -z "$file" ]; then chown --reference=copy "$volume" 2>/dev/null || true; fi
+)
+if is_new; then
+  exec 9>>$marker
+  flock 9 2>/dev/null || true
+  if is_new && [ -n "$deployed" ] && is_empty; then fill; fi
+  if is_new; then printf '\\nused\\n' >&9; fi
+  exec 9>&-
+fi`;
+
+/** The top level goes last, so an interrupted change is repeated. A file server may refuse it; its own rules then apply. */
+const OWN = `
+if [ -n "$(find . -maxdepth 1 $foreign -print -quit)" ] && chown -h "$uid:$gid" $marker 2>/dev/null; then
+  find . -xdev -depth $foreign -execdir chown -h "$uid:$gid" {} + 2>/dev/null || true
+fi`;
+
+/** Under systemd, the worker sees most of its host as read-only. */
+const BIND = `
+mount --bind "$source" "$directory"
+mount -o "remount,bind,nosuid,nodev,$mode" "$directory"`;
+
+const DEMAND_WRITABLE = `
+[ -w . ] || fail "the worker cannot write to it; check its owner, and ReadWritePaths of the worker's unit"`;
+
+type Variables = Readonly<Record<string, string>>;
+
+function run(
+  steps: readonly string[],
+  variables: Variables,
+  wrapper: readonly string[] = [],
+): Promise<string> {
+  const [file = '', ...args] = [...wrapper, '/bin/sh', '-ec', steps.join('\n')];
+  const env = { PATH: SYSTEM_PATH, marker: VOLUME_MARKER, ...variables };
+  return new Promise((resolve, reject) => {
+    execFile(file, args, { cwd: '/', env }, (error, stdout, stderr) => {
+      if (error === null) resolve(stdout);
+      else reject(new Error(stderr.split('\n', 1)[0] || `its check failed: ${error.code ?? error.signal}`));
+    });
+  });
+}
+
+/** @param id that the marker must have; empty: any */
+export async function inspectVolume(
+  directory: string,
+  id: string,
+): Promise<{ id: string; freeBytes: number; totalBytes: number }> {
+  const output = await run([ENTER, `printf '%s\\n' "$found"; df -Pk . || true`], { directory, id });
+  const [, totalKiB = 0, freeKiB = 0] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%/.exec(output) ?? [];
+  return {
+    id: output.split('\n', 1)[0] ?? '',
+    freeBytes: 1_024 * Number(freeKiB),
+    totalBytes: 1_024 * Number(totalKiB),
+  };
+}
+
+export interface JailBinding {
+  /** The path of the jail's mount namespace, and the directory there that gets the volume. */
+  readonly namespace: string;
+  readonly directory: string;
+  /** The function's user, as the host sees it. */
+  readonly uid: number;
+  readonly gid: number;
+  /** It is the first user of the jail, and may write the files of all others. */
+  readonly isPrivileged: boolean;
+}
+
+/**
+ * Checks the marker and fills a new volume. For a jail, it also binds the volume and gives its files to the function's user.
+ * @param deployed the function's own file or directory at the volume's path. Empty: there is none
+ */
+export async function prepareVolume(
+  volume: GrantedVolume,
+  deployed: string,
+  jail?: JailBinding,
+): Promise<void> {
+  const { name, path, isFile, isReadOnly, source } = volume;
+  if (source?.id === undefined) return;
+  const common = { id: source.id, deployed, file: isFile ? basename(path) : '' };
+  try {
+    if (jail === undefined) await run([ENTER, DEMAND_WRITABLE, FILL], { ...common, directory: source.path });
+    else {
+      const variables = {
+        ...common,
+        source: source.path,
+        directory: jail.directory,
+        mode: isReadOnly ? 'ro' : 'rw',
+        uid: String(jail.uid),
+        gid: String(jail.gid),
+        foreign: jail.isPrivileged ? `-uid -${jail.uid}` : `! -uid ${jail.uid}`,
+      };
+      const steps = isReadOnly ? [BIND, ENTER] : [BIND, ENTER, FILL, OWN];
+      await run(steps, variables, ['nsenter', `--mount=${jail.namespace}`, '--']);
+    }
+  } catch (error) {
+    throw new BatonError('unavailable', `volume ${name} is unavailable: ${(error as Error).message}`);
+  }
+}

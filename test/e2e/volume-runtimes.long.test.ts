@@ -1,0 +1,154 @@
+/** Volumes without jails, under each OCI runtime, and under `baton dev`. */
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { batonProgram } from '../../cluster/package-root.ts';
+import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { writeImage } from '../fixtures/container-image.ts';
+import { Folder } from '../unit/cli/folder.ts';
+import { DevProcess } from './dev-process.ts';
+import { baton, http, TestCluster, until } from './harness.ts';
+
+const { canIsolate } = await examineHost({ runtime: 'crun' });
+const runtimes = ['crun', 'runc', 'runsc'].filter(
+  (name) => canIsolate && spawnSync(name, ['--version']).status === 0,
+);
+const NAMES = ['media', 'db', 'data', 'tmp', 'fixed', 'image', 'counter'];
+const FILES = {
+  'app/media/logo': 'logo',
+  'app/wal.py': `import os, sqlite3
+db = sqlite3.connect('db.sqlite3', isolation_level=None)
+db.executescript('pragma journal_mode=wal; create table if not exists t (x); insert into t values (1)')
+print(db.execute('select count(*) from t').fetchone()[0], flush=True)
+os._exit(0)`,
+  'counter.mjs': `import fs from 'node:fs';
+export default () => { fs.appendFileSync('state/count', 'x'); return new Response(fs.readFileSync('state/count')); };`,
+};
+
+describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
+  const hasJails = runtime !== 'none';
+  const cluster = new TestCluster();
+  const folder = new Folder();
+  let worker: ChildProcess | undefined;
+  const deploy = (name: string, ...volumes: string[]) =>
+    baton(
+      'deploy',
+      '--dir',
+      cluster.dir,
+      folder.at('app'),
+      '--name',
+      name,
+      ...volumes.map((one) => `--volume=${one}`),
+      '--',
+      'python3',
+      '-m',
+      'http.server',
+      '$PORT',
+    );
+  const run = async (name: string, line: string): Promise<string> => {
+    const { stdout, stderr, code } = await baton('run', '--dir', cluster.dir, name, '--', line);
+    return code === 0 ? stdout : stderr;
+  };
+
+  beforeAll(async () => {
+    folder.write({
+      ...FILES,
+      ...Object.fromEntries(NAMES.map((name) => [`${name}/.baton-volume`, `id-of-${name}\n`])),
+    });
+    await cluster.up(
+      '--replicas',
+      '1',
+      '--data-planes',
+      '1',
+      '--workers',
+      '1',
+      '--isolation',
+      hasJails ? 'jail' : 'none',
+    );
+    await cluster.baton('stop', 'w1');
+    const config = join(cluster.dir, 'w1', 'own.json');
+    const settings = JSON.parse(readFileSync(join(cluster.dir, 'w1', 'config.json'), 'utf8')) as object;
+    const volumes = Object.fromEntries(NAMES.map((name) => [name, { path: folder.at(name), for: ['*'] }]));
+    writeFileSync(config, JSON.stringify({ ...settings, volumes, ...(hasJails && { ociRuntime: runtime }) }));
+    worker = spawn(process.execPath, [batonProgram(), 'worker', '--config', config], { stdio: 'ignore' });
+    await until('the volumes', async () => (await cluster.status()).volumes?.length === NAMES.length);
+  });
+  afterAll(async () => {
+    if (worker?.kill() === true) await once(worker, 'exit');
+    await cluster.close();
+    folder.remove();
+  });
+
+  it('fills a volume once, and keeps SQLite’s WAL beside its file', async () => {
+    const { code, stderr } = await deploy('app', 'media:media', 'db:db.sqlite3:file');
+    expect(code, stderr).toBe(0);
+    expect(await run('app', 'cat media/logo && rm media/logo && python3 wal.py')).toBe('logo1\n');
+    expect(readdirSync(folder.at('db'))).toContain('db.sqlite3-wal');
+    expect(await run('app', 'ls media/ && python3 wal.py')).toBe('2\n');
+  });
+
+  it('serves a handler, and starts none without the marker', async () => {
+    await cluster.json('deploy', folder.at('counter.mjs'), '--volume', 'counter:state');
+    expect((await cluster.baton('invoke', 'counter')).stdout).toContain('x');
+    expect(readFileSync(folder.at('counter/count'), 'utf8')).toBe('x');
+    renameSync(folder.at('counter/.baton-volume'), folder.at('marker'));
+    expect(await run('counter', 'true')).toMatch(/volume counter.* marker .baton-volume is missing/);
+  });
+
+  it.runIf(!hasJails)('refuses an absolute path', async () => {
+    expect((await deploy('paths', 'data:/data')).stderr).toContain(
+      'volume data needs a jail for the absolute path /data',
+    );
+  });
+
+  it.runIf(hasJails)(
+    'mounts absolute and read-only paths for one function only, and follows no link',
+    async () => {
+      folder.write({ 'outside/file': '', 'fixed/text': 'text' });
+      symlinkSync(folder.at('outside'), folder.at('data/link'));
+      const { code, stderr } = await deploy(
+        'paths',
+        'data:/var/lib/shop',
+        'tmp:/tmp/a.db:file',
+        'fixed:/data:ro',
+      );
+      expect(code, stderr).toBe(0);
+      const refused =
+        '! touch /data/new && ! touch /usr/new && ! touch /etc/new && ! rm /var/lib/shop/.baton-volume';
+      expect(await run('paths', `cat /data/text | tee /var/lib/shop/a /tmp/a.db && ${refused}`)).toBe('text');
+      for (const path of ['data/a', 'tmp/a.db']) expect(readFileSync(folder.at(path), 'utf8')).toBe('text');
+      for (const path of ['outside', 'outside/file']) expect(statSync(folder.at(path)).uid).toBe(0);
+      expect(await run('app', 'ls /data')).toContain('No such file');
+    },
+  );
+
+  it.runIf(hasJails)('lets an image’s user write, also after a change of user', async () => {
+    await writeImage(folder.at('layout'), { programs: ['/bin/sh'], config: { User: 'web' } });
+    const flags = [
+      '--image',
+      `oci:${folder.at('layout')}`,
+      '--name',
+      'image',
+      '--volume=image:/srv',
+      '--volume=tmp:/new/b.db:file',
+    ];
+    for (const user of ['web', '2000']) {
+      await cluster.json('deploy', ...flags, '--user', user);
+      expect(await run('image', `echo ${user} >> /srv/says && echo ${user} >> /new/b.db`)).toBe('');
+    }
+    expect(readFileSync(folder.at('image/says'), 'utf8')).toBe('helloweb\n2000\n');
+    expect(readFileSync(folder.at('tmp/b.db'), 'utf8')).toBe('web\n2000\n');
+  });
+});
+
+it('baton dev uses the project’s own directory', async () => {
+  const folder = new Folder();
+  folder.write({ ...FILES, 'state/count': 'before ' });
+  const dev = new DevProcess([folder.at('counter.mjs'), '--port', '0', '--volume', 'counter:state']);
+  onTestFinished(() => dev.stop().then(() => folder.remove()));
+  const [url = ''] = await dev.urls(1);
+  expect((await http(url)).body).toBe('before x');
+  expect(readFileSync(folder.at('state/count'), 'utf8')).toBe('before x');
+});

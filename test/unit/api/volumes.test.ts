@@ -1,0 +1,70 @@
+/** The key `volumes`, its flag, and the volumes in the status. */
+import { expect, it } from 'vitest';
+import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { volumeStatus } from '../../../src/api/resources/volumes.ts';
+import { changedSettings, changesOf } from '../../../src/cli/settings.ts';
+import { versionOfRelease } from '../../../src/core/model/capabilities.ts';
+import { workerVersionOf } from '../../../src/core/model/revision-keys.ts';
+import { allows } from '../../../src/core/model/volume.ts';
+
+const parse = (keys: object) =>
+  parseFunctionDocument({ name: 'shop', artifact: 'a'.repeat(64), entry: 'a.mjs', ...keys });
+const ROW = {
+  name: 'db',
+  path: '/db',
+  id: 'x',
+  fault: '',
+  freeBytes: 2 ** 20,
+  totalBytes: 2 ** 30,
+  host: 'a',
+  workers: ['w1'],
+  allowed: ['shop', 'blog-*'],
+  functions: ['shop'],
+};
+
+it.each([
+  [['uploads'], 'is not NAME:PATH'],
+  [['/srv/data:/data'], 'is not NAME:PATH'],
+  [['a:data:z'], 'unknown option'],
+  [['a:./'], 'cannot be mounted'],
+  [['a:data/../..'], 'cannot be mounted'],
+  [['a://proc/1'], 'cannot be mounted'],
+  [['a:data', 'a:media'], 'a is listed twice'],
+  [['a:./data/', 'b:data/db:file'], 'data/db is within'],
+])('refuses %j', (volumes, message) => {
+  expect(() => parse({ volumes })).toThrow(message);
+});
+
+it('refuses pausing', () => {
+  expect(() => parse({ volumes: ['a:data'], keepPausedMs: 1_000 })).toThrow(
+    'pausing does not work with volumes',
+  );
+});
+
+it('keeps a function off the workers of release 0.7', () => {
+  expect(workerVersionOf(parse({ volumes: ['a:data'] }).spec.sandbox)).toBeGreaterThan(
+    versionOfRelease('0.7.0'),
+  );
+});
+
+it('--volume changes only the volumes that it names', () => {
+  const changes = changesOf({ volume: ['b:new', 'c-', 'd:d'] });
+  expect(changedSettings({ volumes: ['a:a', 'b:b', 'c:c'] }, changes)).toEqual({
+    volumes: ['a:a', 'b:new', 'd:d'],
+  });
+});
+
+it('a name is no prefix', () => {
+  expect(['shop', 'shop-x', 'blog-x', 'blog--x'].filter((name) => allows(ROW, name))).toEqual([
+    'shop',
+    'blog-x',
+  ]);
+});
+
+it('reports an almost full volume, but not to another team', () => {
+  const view = { rows: [ROW], lacks: [] };
+  expect(volumeStatus(view, () => true).problems).toMatchObject([
+    { message: 'volume db on a (/db) is almost full: 1 MiB free' },
+  ]);
+  expect(volumeStatus(view, (name) => name.startsWith('other-'))).toEqual({ volumes: [], problems: [] });
+});
