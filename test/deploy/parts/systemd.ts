@@ -88,6 +88,11 @@ async function scenario(): Promise<void> {
   await step('the cluster is whole', () => untilWhole(operator, 4));
   await step('a function in a jail calls another', () => deployAndCall(operator, true));
   await step('an image runs', () => deployImage(operator));
+  await step('a function writes to volumes, although the unit protects the system', async () => {
+    await b.sh('baton volume add own --for notes; baton volume add named /srv/notes --for notes');
+    await operator('baton deploy test/deploy/inside/notes.mjs --volume own:own --volume named:/data');
+    assert.equal(await operator('baton invoke notes'), 'x,x');
+  });
   await step('hello has sandboxes on the first host and on others', spread);
 
   await load.remove(a.address);
@@ -107,6 +112,9 @@ async function scenario(): Promise<void> {
     await load.add(host.address);
   }
   await step('all processes run the new version', isUpgraded);
+  await step('the volumes have their files', async () =>
+    assert.equal(await operator('baton invoke notes'), 'xx,xx'),
+  );
 
   const deployed = await deployments();
   const report = await step('all queued calls end', () => load.report());
