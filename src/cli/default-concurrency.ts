@@ -58,7 +58,7 @@ export function concurrencyHint(document: Document, path: string | undefined): s
   if (limit !== capacity) return undefined;
   const advice = [
     Number(document['max'] ?? 0) === 0 &&
-      'more requests start more sandboxes; if it keeps state in memory or in files, set max=1',
+      'more requests start more sandboxes; if it keeps state in memory, set max=1',
     capacity === 1 && 'if the application is thread-safe, add --env GUNICORN_CMD_ARGS=--threads=8',
   ];
   return advice.filter(Boolean).join('; ') || undefined;

@@ -8,10 +8,12 @@ import { concurrencyHint } from './default-concurrency.ts';
 import { hasAffinity } from './format-keys.ts';
 import { djangoFormsHint } from './host-warnings.ts';
 import { recordHints, shownHints } from './shown-hints.ts';
+import { stateWarning, unkeptSigns, type Deployment } from './state-warning.ts';
 import { printable } from './terminal.ts';
 
 const MAX_HINTS = 3;
 const SLOW_START_MS = 300;
+const STATE_TOPIC = 'state in ';
 
 type Document = Readonly<Record<string, unknown>>;
 type Reply = Pick<
@@ -32,9 +34,10 @@ export interface Advised {
   readonly document: Document;
   readonly path?: string | undefined;
   readonly packaged?:
-    Pick<Packaged, 'hints' | 'kind' | 'hostSettings' | 'imageCommand' | 'implied'> | undefined;
+    Pick<Packaged, 'hints' | 'kind' | 'hostSettings' | 'imageCommand' | 'implied' | 'state'> | undefined;
   /** Those of the command. */
   readonly hints?: Hints;
+  readonly again?: Deployment['again'];
 }
 
 interface Output extends Pick<Context, 'progress'> {
@@ -53,7 +56,7 @@ export function tellHints({ progress, warnings }: Output, functions: readonly Ad
     const plain = fresh.filter((hint) => !isWarning(hint)).slice(0, room);
     room -= plain.length;
     const printed = [...plain, ...fresh.filter(isWarning)];
-    for (const [, text] of printed) progress(printable(`${name}: ${text}`));
+    for (const [, text] of printed) progress(`${name}: ${text}`.split('\n').map(printable).join('\n'));
     recordHints(key, [...shown, ...printed.map(([topic]) => topic)]);
   }
 }
@@ -68,13 +71,17 @@ interface Pending {
 
 function pendingHints(advised: Advised): Pending {
   const { name, generation, unchanged, urls } = advised.reply;
-  const hints = Object.entries(hintsOf(advised)).filter(
+  const hints = Object.entries({ ...hintsOf(advised), ...stateHints(advised) }).filter(
     (hint): hint is [string, string] => hint[1] !== undefined,
   );
   const key = urls.toSorted()[0] ?? name;
   // Without a record, as in CI, the earlier deployments are taken to have printed them. Changed code may have a new warning.
   const presumed = hints.filter((hint) => unchanged || !isWarning(hint)).map(([topic]) => topic);
-  const shown = generation === 1 && !unchanged ? [] : (shownHints(key) ?? presumed);
+  const recorded = generation === 1 && !unchanged ? [] : (shownHints(key) ?? presumed);
+  // That warning returns if a volume is removed again.
+  const shown = recorded.filter(
+    (topic) => !topic.startsWith(STATE_TOPIC) || hints.some(([one]) => one === topic),
+  );
   return { name, key, shown, fresh: hints.filter(([topic]) => !shown.includes(topic)) };
 }
 
@@ -109,6 +116,14 @@ function hintsOf({ reply, document, path, packaged, hints }: Advised): Hints {
       clones: clonesHint(reply),
     }),
   };
+}
+
+/** The topic changes with the signs. A preview keeps no data in any case. */
+function stateHints({ reply: { name }, document, packaged, again }: Advised): Hints {
+  const signs = unkeptSigns(packaged?.state ?? [], document);
+  if (signs.length === 0 || document['preview'] !== undefined) return {};
+  const topic = STATE_TOPIC + signs.map(({ text }) => printable(text)).join();
+  return { [topic]: stateWarning(signs, { name, document, again }).map(printable).join('\n') };
 }
 
 function sessionHints(document: Document): Hints {

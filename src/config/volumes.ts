@@ -6,7 +6,14 @@ import { limits } from '../lib/limits.ts';
 import { complain, labelField, pathField } from './common.ts';
 import { load, type ParseContext } from './parse.ts';
 
-export { isWithin, VOLUME_ID, VOLUME_MARKER, volumeNames } from '../core/model/volume.ts';
+export {
+  isReservedPath,
+  isWithin,
+  mountOf,
+  VOLUME_ID,
+  VOLUME_MARKER,
+  volumeNames,
+} from '../core/model/volume.ts';
 
 /** Beside the worker's configuration file. */
 export const VOLUMES_FILE = 'volumes.json';

@@ -31,7 +31,7 @@ import { fileStart, planFunction, type PackageOptions } from './package-function
 import { packagedPlan, type Packaged } from './packaged.ts';
 import { sourcesOf, type Code, type Plan } from './artifact/plan.ts';
 import { invalidPath, locate } from './files/source.ts';
-import { stateWarnings } from './files/state-in-files.ts';
+import { signsOfState } from './files/state-in-files.ts';
 import { pythonEnvironment } from './python/python.ts';
 import { taskLabel, type Commands, type PackagedTasks } from './tasks/commands.ts';
 import { missingProgramWarnings, runnableCommands } from './tasks/lines.ts';
@@ -96,9 +96,13 @@ async function packageWithWarnings(request: PathRequest): Promise<Packaged> {
   const notices = [...packaged.notices, ...secretWarnings(request, packaged)];
   if (isInPlace) return { ...packaged, notices };
   const code = project?.directory ?? path;
-  const [state] = await stateWarnings(code, () => surroundingsIfUniform(project ?? request));
+  // An image's own volumes are certain, and a site writes nothing.
+  const isKnown = packaged.kind === 'site' || (packaged.state ?? []).length > 0;
+  const state = isKnown
+    ? packaged.state
+    : await signsOfState(code, () => surroundingsIfUniform(project ?? request));
   const affinity = packaged.kind === 'site' ? undefined : affinityHint(code);
-  return { ...packaged, notices, hints: { ...packaged.hints, state, affinity } };
+  return { ...packaged, notices, state, hints: { ...packaged.hints, affinity } };
 }
 
 function secretWarnings({ buildSecrets = [] }: PathRequest, { isBuilt, kind }: Packaged): readonly string[] {

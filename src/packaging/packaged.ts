@@ -1,6 +1,7 @@
 /** Code or a container image, ready to be deployed. */
 import type { ImagePorts } from '../sandbox/process/port-choice.ts';
 import type { HostSettings } from './builds/django.ts';
+import type { SignOfState } from './files/state-in-files.ts';
 import type { Implied } from './formats/keys.ts';
 import type { KindName } from './kinds/names.ts';
 import type { PackagedFunction } from './package-function.ts';
@@ -49,6 +50,7 @@ export interface Packaged extends Artifact {
   /** What the user should know about it, one line each. */
   readonly notices: readonly string[];
   readonly hints?: Hints;
+  readonly state?: readonly SignOfState[] | undefined;
 }
 
 export function packagedCode(packaged: PackagedFunction, origin: string): Packaged {

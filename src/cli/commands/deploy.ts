@@ -174,9 +174,14 @@ async function deploy(
   tellHints(
     context,
     deployed.map(({ reply, described }, i) => {
-      const [host] =
-        flags.preview === undefined ? missingHostWarnings(reply, redeploy(source, reply.name, command)) : [];
-      return { ...described, reply, hints: { host, ...(i === 0 && variableHints(untaken)) } };
+      const again = redeploy(source, reply.name, command);
+      const [host] = flags.preview === undefined ? missingHostWarnings(reply, again) : [];
+      return {
+        ...described,
+        reply,
+        ...(described.base === undefined && { again }),
+        hints: { host, ...(i === 0 && variableHints(untaken)) },
+      };
     }),
   );
   await printOutcome(context, deployed, flags);

@@ -1,79 +1,182 @@
-/**
- * Warns of a project that keeps state in files. Each sandbox has its own files, and they end with it. Jails report the files that they
- * discard, so source text counts only for workers without jails.
- */
-import { basename, join, relative } from 'node:path';
-import { listed } from './file-choice.ts';
-import type { Surroundings } from '../kinds/project.ts';
+/** Finds the signs that a project keeps data in files, and their paths. src/cli/state-warning.ts warns of them. */
+import { dirname, isAbsolute, join, normalize, relative } from 'node:path';
 import { manifestOf } from '../node/installed-packages.ts';
+import { withOwnPlaces } from '../python/python-places.ts';
+import { factOf } from './file-facts.ts';
 import { ownFiles } from './own-files.ts';
-import { isForDevelopment, referencesIn } from './references.ts';
+import { isForDevelopment, isPython, referencesIn } from './references.ts';
 import { headOf, headTextOf, statOf } from './source.ts';
+import type { Surroundings } from '../kinds/project.ts';
+
+export interface SignOfState {
+  readonly text: string;
+  /** As a volume is mounted. Undefined: the sign does not show it. */
+  readonly path?: string | undefined;
+  readonly isFile?: boolean;
+  /** The `KEY=VALUE` pairs with which a Dockerfile points the program to this path. */
+  readonly variables?: readonly string[];
+}
 
 const MAX_READ_FILES = 300;
+const READ_BYTES = 65_536;
 /** Packages and modules of Node and Python. */
 const STORES = new Set([
   ...['sqlite3', 'sqlite', 'better-sqlite3', 'node:sqlite', 'lowdb', 'nedb', 'level', 'session-file-store'],
   ...['aiosqlite', 'shelve', 'tinydb'],
 ]);
 const GO_STORES = /github\.com\/mattn\/go-sqlite3|modernc\.org\/sqlite|go\.etcd\.io\/bbolt/g;
-const DATABASE_PATH = /^[\w./-]*\w\.sqlite3?$(?<!backends\.sqlite3)|^sqlite(?:\+\w+)?:\/\/\/[^:]/;
-const UPLOADS = /^(?:\.\/)?(?:(?:public|static)\/)?uploads?\/?$/;
+const DATABASE_PATH = /^(sqlite(?:\+\w+)?:(?:\/\/\/?)?|file:)?([\w./-]*\w\.(?:db|sqlite3?))(?:\?.*)?$/;
+const SQLITE_SETTING =
+  /sqlite(?:\+\w+)?:\/\/\/[^:]|backends\.sqlite3|(?:provider *= *|dialect: *|Open\()['"]sqlite/;
+/** These look like files. */
+const DJANGO_MODULE = /^django\.|backends\./;
+const UPLOADS = /^(?:(?:public|static)\/)?uploads?$/;
+const UPLOAD_SETTING = /\b(?:MEDIA_ROOT|UPLOADS?_(?:FOLDER|DIR|PATH))\b['"\]\s]*=|\bmulter\(.*\bdest:/;
+/** Literals that form one path. `__dirname` also stands for Python's ways to say it. */
+const WRITTEN_PATH = /(__dirname\s*[,+]\s*)?((['"`])[^'"`\n]{0,200}\3(?:\s*[,/]\s*\3[\w./-]{1,200}\3){0,8})/g;
 const DATABASE_VARIABLE = /^(?:\w+_)?DATABASE_UR[LI]$/;
-const DATABASE_SERVER = /^(?:postgres|postgis|mysql|mariadb|mssql|sqlserver|cockroach|mongodb)[\w+]*:/;
+const DATABASE_SERVER = /^(?:postgres|postgis|mysql|mariadb|mssql|sqlserver|cockroach|mongodb|libsql)[\w+]*:/;
+
+const isOfSqlite = ({ text, isFile }: SignOfState): boolean => isFile === true || text.includes('sqlite');
 
 /**
- * Projects use SQLite where no variable names a database server. The value of a secret is not known, but a file needs no secret.
+ * A variable that names a database replaces the project's SQLite. The value of a secret is not known, but a file needs no secret.
  * @param path a function's directory, or its only file
  */
-export async function stateWarnings(
+export async function signsOfState(
   path: string,
-  surroundings: () => Promise<Pick<Surroundings, 'variables' | 'secrets' | 'isJailed'> | undefined>,
-): Promise<readonly string[]> {
-  const { ofFiles, ofSource } = signsOfState(path);
-  if (ofFiles.length + ofSource.length === 0) return [];
-  const isOfSqlite = (sign: string): boolean => /sqlite|\.db$/.test(sign);
-  const { variables = {}, secrets = [], isJailed = false } = (await surroundings()) ?? {};
-  const all = [...new Set([...ofFiles, ...(isJailed ? [] : ofSource)])];
-  const hasServer =
+  surroundings: () => Promise<Pick<Surroundings, 'variables' | 'secrets'> | undefined>,
+): Promise<readonly SignOfState[]> {
+  const signs = signsInProject(path);
+  if (signs.length === 0) return [];
+  const { variables = {}, secrets = [] } = (await surroundings()) ?? {};
+  const isElsewhere =
     secrets.some((name) => DATABASE_VARIABLE.test(name)) ||
     Object.entries(variables).some(
-      ([name, value]) => DATABASE_VARIABLE.test(name) && DATABASE_SERVER.test(value),
+      ([name, value]) =>
+        (DATABASE_VARIABLE.test(name) && DATABASE_SERVER.test(value)) || databaseInVariable(value).length > 0,
     );
-  const signs = all.filter((sign) => !hasServer || !isOfSqlite(sign));
-  if (signs.length === 0) return [];
+  return signs.filter((sign) => !isElsewhere || !isOfSqlite(sign));
+}
+
+/** @param text a path or a URL. @returns nothing if it names no SQLite file */
+function databaseAt(text: string): SignOfState[] {
+  const [, , file] = DATABASE_PATH.exec(text) ?? [];
+  if (file === undefined || DJANGO_MODULE.test(file)) return [];
+  const path = normalize(file);
+  return [{ text: `SQLite in ${path}`, path, isFile: true }];
+}
+
+/** A host's name may end in .db too. */
+export const databaseInVariable = (value: string): SignOfState[] =>
+  /sqlite|^file:|\//.test(value) ? databaseAt(value) : [];
+
+export const declaredVolume = (path: string): SignOfState => ({ text: `VOLUME ${path}`, path });
+
+const uploadsAt = (path: string): SignOfState => ({ text: `${path}/`, path });
+
+function signsInProject(path: string): SignOfState[] {
+  const isDirectory = statOf(path)?.isDirectory() === true;
+  const root = isDirectory ? path : dirname(path);
+  const { files, directories } = isDirectory ? ownFiles(path) : { files: [path], directories: [] };
+  const own = files.filter((file) => !isForDevelopment(relative(root, file)));
+  const code = own.filter((file) => /\.(?:py|[cm]?[jt]s|go|prisma)$/.test(file)).slice(0, MAX_READ_FILES);
+  const imports = code.flatMap((file) => referencesIn(file).imports);
+  const textOf = (name: string): string =>
+    own.includes(join(root, name)) ? headTextOf(join(root, name), READ_BYTES) : '';
+  const sources = code.map((file) => ({ file, ...factOf('state', file, () => scan(file)) }));
+  const stores = [
+    ...[...Object.keys(manifestOf(path).dependencies ?? {}), ...imports].filter((name) => STORES.has(name)),
+    ...(sources.some(({ usesSqlite }) => usesSqlite) ? ['sqlite'] : []),
+    ...(textOf('go.mod')
+      .replaceAll(/.*\/\/ indirect/g, '')
+      .match(GO_STORES) ?? []),
+  ];
+  const named = sources.flatMap(({ file, paths }) =>
+    paths.flatMap(({ text, isFromModule, isUploads }) => {
+      const written = isFromModule ? relative(root, join(dirname(file), text.replace(/^file:/, ''))) : text;
+      if (isUploads) return uploadsAt(join(written, '.'));
+      // Flask-SQLAlchemy resolves a relative path in the instance folder.
+      const url = imports.includes('flask_sqlalchemy')
+        ? written.replace(/^sqlite:\/\/\/(?!\/)/, '$&instance/')
+        : written;
+      // The name of a module or a host may end in .db too.
+      return stores.length > 0 || /sqlite|^file:/.test(text) ? databaseAt(url) : [];
+    }),
+  );
   return [
-    `warning: it seems to keep state in files (${listed(signs)}); each sandbox has its own copy, which is lost when the sandbox stops; keep data that changes in a database server or an object store`,
+    ...named,
+    ...own
+      .filter((file) => /\.(?:db|sqlite3?)$/.test(file) && headOf(file).startsWith('SQLite format 3'))
+      .flatMap((file) => databaseAt(relative(root, file))),
+    ...directories
+      .map((directory) => relative(root, directory))
+      .filter((name) => UPLOADS.test(name))
+      .map(uploadsAt),
+    ...dockerfileVolumes(textOf('Dockerfile') || textOf('Containerfile')),
+    ...stores.map((text) => ({ text })).filter((store) => !isOfSqlite(store) || !named.some(isOfSqlite)),
   ];
 }
 
-function signsOfState(path: string): Readonly<Record<'ofFiles' | 'ofSource', readonly string[]>> {
-  const isDirectory = statOf(path)?.isDirectory() === true;
-  const { files, directories } = isDirectory ? ownFiles(path) : { files: [path], directories: [] };
-  const own = files.filter((file) => !isForDevelopment(relative(path, file)));
-  const code = own
-    .filter((file) => /\.(?:py|[cm]?[jt]s)$/.test(file))
-    .slice(0, MAX_READ_FILES)
-    .map(referencesIn);
-  const goModule = join(path, 'go.mod');
-  const ofFiles = [
-    ...Object.keys(manifestOf(path).dependencies ?? {}).filter((name) => STORES.has(name)),
-    ...(own.includes(goModule)
-      ? (headTextOf(goModule, 65_536)
-          .replaceAll(/.*\/\/ indirect/g, '')
-          .match(GO_STORES) ?? [])
-      : []),
-    ...own
-      .filter((file) => /\.(?:db|sqlite3?)$/.test(file) && headOf(file).startsWith('SQLite format 3'))
-      .map((file) => basename(file)),
-    ...directories.map((directory) => `${relative(path, directory)}/`).filter((name) => UPLOADS.test(name)),
-  ];
-  const ofSource = [
-    ...code.flatMap(({ imports }) => imports).filter((name) => STORES.has(name)),
-    ...code
-      .flatMap(({ paths }) => paths.flatMap(({ parts }) => parts))
-      .filter((part) => DATABASE_PATH.test(part))
-      .map((part) => part.replace(/^(?:\.\.?\/)+/, '')),
-  ];
-  return { ofFiles, ofSource };
+interface WrittenPath {
+  readonly text: string;
+  readonly isFromModule: boolean;
+  readonly isUploads: boolean;
+}
+
+function scan(file: string): { readonly usesSqlite: boolean; readonly paths: readonly WrittenPath[] } {
+  const source = headTextOf(file, READ_BYTES).replaceAll(/^[ \t]*(?:#|\/\/|\*).*$/gm, '');
+  const code = isPython(file) ? withOwnPlaces(source) : source.replaceAll('import.meta.dirname', '__dirname');
+  return {
+    usesSqlite: SQLITE_SETTING.test(code),
+    paths: code.split('\n').flatMap((line) => pathsInLine(line, file)),
+  };
+}
+
+function pathsInLine(line: string, file: string): WrittenPath[] {
+  const isUploads = UPLOAD_SETTING.test(line);
+  if (!isUploads && !/\.(?:db|sqlite)/.test(line)) return [];
+  const paths = Array.from(line.matchAll(WRITTEN_PATH), ([, module, literals = '', quote = '']) => {
+    const parts = literals.split(quote).filter((_part, i) => i % 2 === 1);
+    // Otherwise the others are arguments, such as the name of a variable before its default.
+    const text =
+      module === undefined
+        ? (parts.find((part) => DATABASE_PATH.test(part)) ?? parts.at(-1) ?? '')
+        : join(...parts);
+    return {
+      text,
+      isFromModule: module !== undefined || (file.endsWith('.prisma') && !text.startsWith('file:/')),
+      isUploads,
+    };
+  });
+  return isUploads
+    ? paths.slice(-1).filter(({ text }) => /^(?=.*[a-z])[\w./-]+$/.test(text))
+    : paths.filter(({ text }) => DATABASE_PATH.test(text));
+}
+
+function dockerfileVolumes(text: string): SignOfState[] {
+  const lines = text.replaceAll(/\\\r?\n/g, ' ').replaceAll(/["']/g, '');
+  const valuesOf = (instruction: string): string[] =>
+    Array.from(lines.matchAll(new RegExp(`^[ \\t]*${instruction}[ \\t]+(.*)`, 'gim')), ([, value = '']) =>
+      value.trim(),
+    );
+  const pairs = valuesOf('ENV').flatMap((value) => value.replace(/^(\w+)\s+/, '$1=').match(/\w+=\S+/g) ?? []);
+  const variable = (whole: string, name: string): string =>
+    pairs.findLast((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1) ?? whole;
+  const workDirectory = valuesOf('WORKDIR').at(-1);
+  return valuesOf('VOLUME')
+    .flatMap((value) => value.replaceAll(/\$\{?(\w+)\}?/g, variable).match(/[^\s,[\]]+/g) ?? [])
+    .map((written) => {
+      const path = join(written, '.');
+      const variables = pairs.filter((pair) =>
+        `${pair}/`.replace(/=\w+:\/*(?=\/)/, '=').includes(`=${path}/`),
+      );
+      // Without the image, the function's directory takes the place of WORKDIR.
+      const isInside = variables.length === 0 && isAbsolute(path) && path.startsWith(`${workDirectory}/`);
+      return {
+        ...declaredVolume(path),
+        variables,
+        ...(isInside && { path: relative(workDirectory ?? '', path) }),
+      };
+    });
 }

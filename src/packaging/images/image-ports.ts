@@ -1,5 +1,6 @@
-/** Reads an image's ports and command from its configuration. */
+/** Reads an image's ports, command and volumes from its configuration. */
 import { tcpPorts, type ImagePorts } from '../../sandbox/process/port-choice.ts';
+import { declaredVolume, type SignOfState } from '../files/state-in-files.ts';
 
 interface Configuration {
   readonly config?: {
@@ -7,6 +8,7 @@ interface Configuration {
     readonly Env?: readonly string[] | null;
     readonly Entrypoint?: readonly string[] | null;
     readonly Cmd?: readonly string[] | null;
+    readonly Volumes?: Readonly<Record<string, unknown>> | null;
   } | null;
 }
 
@@ -20,4 +22,10 @@ export function imagePortsOf(json: string): ImagePorts {
 export function imageCommandOf(json: string): readonly string[] {
   const { config } = JSON.parse(json) as Configuration;
   return [...(config?.Entrypoint ?? []), ...(config?.Cmd ?? [])];
+}
+
+/** @param json as for {@link imagePortsOf} */
+export function imageVolumesOf(json: string): readonly SignOfState[] {
+  const { config } = JSON.parse(json) as Configuration;
+  return Object.keys(config?.Volumes ?? {}).map(declaredVolume);
 }

@@ -24,7 +24,7 @@ import { bytesOf, fileAt, type Entry } from '../artifact/archive.ts';
 import { fileContent } from '../artifact/file-content.ts';
 import { packParts, type Artifact, type PackOptions } from '../artifact/parts.ts';
 import type { Packaged } from '../packaged.ts';
-import { imageCommandOf, imagePortsOf } from './image-ports.ts';
+import { imageCommandOf, imagePortsOf, imageVolumesOf } from './image-ports.ts';
 import { COPY_AS_PLAIN, splitPlainLayers } from './plain-layers.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
@@ -102,6 +102,7 @@ export async function localImage(
     keys: { runtime: 'image', entry: '', command, ...made.keys, image: undefined },
     imagePorts: imagePortsOf(configuration),
     imageCommand: imageCommandOf(configuration),
+    state: imageVolumesOf(configuration),
     origin: `${hostname()}:${kind}${path}`,
     notices: [],
   };

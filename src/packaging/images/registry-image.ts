@@ -4,7 +4,7 @@ import { digest } from '../../lib/ids.ts';
 import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
 import { skopeoError } from '../../sandbox/images/skopeo.ts';
 import type { Packaged } from '../packaged.ts';
-import { imageCommandOf, imagePortsOf } from './image-ports.ts';
+import { imageCommandOf, imagePortsOf, imageVolumesOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
@@ -48,6 +48,7 @@ export async function registryImage(
     ...(configuration.ok && {
       imagePorts: imagePortsOf(configuration.stdout),
       imageCommand: imageCommandOf(configuration.stdout),
+      state: imageVolumesOf(configuration.stdout),
     }),
     keys: {
       ...{ runtime: 'image', entry: '', command, artifact, artifactBytes: 0 },

@@ -133,3 +133,11 @@ test.each([
   expect(JSON.stringify(keys).includes('--import')).toBe(isMoved);
   expect(movedServer(keys)).toBeUndefined();
 });
+
+test('the warning of state in files returns when its volume is removed', () => {
+  const env = { DATABASE_URL: 'file:dev.db' };
+  const counts = [[], [], ['db:dev.db:file'], []].map(
+    (volumes, i) => linesFor({ generation: i + 1 }, { env, volumes }).length,
+  );
+  expect(counts).toEqual([1, 0, 0, 1]);
+});

@@ -6,7 +6,6 @@ import { commonMachine } from '../../../src/cli/surroundings.ts';
 import { isOnPath, OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { packagePath, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
 import { referencesIn } from '../../../src/packaging/files/references.ts';
-import { stateWarnings } from '../../../src/packaging/files/state-in-files.ts';
 import { Folder } from '../cli/folder.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -330,43 +329,6 @@ describe('a build command', () => {
       message: 'seq 100; exit 3 failed with exit code 3',
       fields: { log: expect.stringMatching(/^71\n[^]*\n100$/) as unknown },
     });
-  });
-});
-
-describe('state in files', () => {
-  const warningsOf = (files: Files, variables = {}, secrets: string[] = []): Promise<readonly string[]> =>
-    stateWarnings(requestFor(files).path, () => Promise.resolve({ variables, secrets }));
-
-  it('is not SQLite if a variable names a database server', async () => {
-    const files = { 'settings.py': 'NAME = BASE_DIR / "db.sqlite3"' };
-    expect(await warningsOf(files, { DATABASE_URL: 'postgresql://db/shop' })).toEqual([]);
-    expect(await warningsOf(files, {}, ['DATABASE_URL'])).toEqual([]);
-    expect(await warningsOf(files, { DATABASE_URL: 'sqlite:///shop.db' })).toHaveLength(1);
-    expect(await warningsOf({ 'uploads/a': '' }, {}, ['DATABASE_URL'])).toEqual([
-      expect.stringContaining('(uploads/)'),
-    ]);
-  });
-
-  it.each<[Files, string]>([
-    [uses('better-sqlite3'), 'better-sqlite3'],
-    [{ 'shop/db.py': 'import sqlite3' }, 'sqlite3'],
-    [{ 'settings.py': 'NAME = BASE_DIR / "db.sqlite3"' }, 'db.sqlite3'],
-    [{ 'data/shop.db': 'SQLite format 3\0' }, 'shop.db'],
-    [{ 'uploads/.gitkeep': '' }, 'uploads/'],
-  ])('is named: %j', async (files, sign) => {
-    expect(await warningsOf(files)).toEqual([expect.stringContaining(`(${sign})`)]);
-  });
-
-  it('is not guessed from source text if jails observe it', async () => {
-    const { path } = requestFor({ 'db.py': 'import sqlite3', 'shop.db': 'SQLite format 3\0' });
-    const jails = { variables: {}, secrets: [], isJailed: true };
-    expect(await stateWarnings(path, () => Promise.resolve(jails))).toEqual([
-      expect.stringContaining('(shop.db)'),
-    ]);
-  });
-
-  it('is not that of tests', async () => {
-    expect(await warningsOf({ 'tests/db.py': 'import sqlite3', 'app.py': '' })).toEqual([]);
   });
 });
 
