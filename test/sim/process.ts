@@ -1,6 +1,7 @@
 /** A process of the simulated cluster: what it scheduled, subscribed and connected dies with it. */
 import { ClusterTime } from '../../src/core/clock/cluster-time.ts';
 import type { Clock, Timer } from '../../src/ports/system.ts';
+import { hostOf } from './sim-facts.ts';
 import type { Scheduler } from './scheduler.ts';
 
 /** 2026-01-01: incarnations look like real ones. */
@@ -46,7 +47,7 @@ export class SimProcess {
       },
       soon: (run) => void scheduler.soon(guarded(run)),
     };
-    const clusterTime = new ClusterTime(this.clock);
+    const clusterTime = new ClusterTime(this.clock, hostOf(id));
     // Not a copy, because tests wrap the methods of `clock` while the role runs.
     const clock: Clock = {
       now: () => this.clock.now(),

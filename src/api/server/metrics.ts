@@ -66,9 +66,12 @@ export class StatusSeries {
 }
 
 /** Absent until the first backup. */
-export function backupSeries({ backups }: Pick<ClusterStatus, 'backups'>): string {
+export function backupSeries({
+  backups,
+  wallMs = Date.now(),
+}: Pick<ClusterStatus, 'backups' | 'wallMs'>): string {
   if (backups?.lastMs === undefined) return '';
-  const seconds = Math.max(0, Math.round((Date.now() - backups.lastMs) / 1_000));
+  const seconds = Math.max(0, Math.round((wallMs - backups.lastMs) / 1_000));
   return family('baton_backup_age_seconds', 'gauge', 'Age of the last backup, scheduled or manual', seconds);
 }
 

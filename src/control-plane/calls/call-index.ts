@@ -225,7 +225,8 @@ export class CallIndex {
     const { scheduler } = this;
     const nowMs = ports.clock.now();
     const wallMs = ports.clock.wall();
-    if (!raft.mayAct() || !ports.bus.status().up) return this.#alarm.set(nowMs + RETRY_MS);
+    if (!raft.mayAct() || !ports.bus.status().up || this.#host.awaitsClocks)
+      return this.#alarm.set(nowMs + RETRY_MS);
     this.retention.start(this.follower.seq);
     // A data plane must know a quota before its first call.
     if (scheduler.quotas.limited.length > 0) this.#roundsLeft = LAST_ROUNDS;

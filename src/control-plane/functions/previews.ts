@@ -92,7 +92,7 @@ export class PreviewExpiry implements LeaderService {
 
   #poll(): void {
     const { clock } = this.#term.ports;
-    const wallMs = clock.wall();
+    const wallMs = this.#term.awaitsClocks ? 0 : clock.wall();
     const expire = (record: FunctionRecord): void => {
       const isDue = (record.settings?.preview?.expiresMs ?? Infinity) <= wallMs;
       if (isDue && !this.#deleting.has(record.uid) && this.#deleting.size < BATCH) void this.#delete(record);

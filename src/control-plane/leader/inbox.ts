@@ -1,6 +1,7 @@
 /** Receives the messages under a term's subjects: passes reports and demand to the leader state, and serves lookups and snapshots. */
 import { unreachable } from '../../lib/assert.ts';
 import type { Pull } from '../../core/model/data-plane-report.ts';
+import type { ProcessInfo } from '../../core/model/process-info.ts';
 import { dataPlaneId, workerId } from '../../lib/ids.ts';
 import type { BusMessage, BusSubscription } from '../../ports/bus.ts';
 import { encodeEndpointSnapshot } from '../../wire/broadcast-codec.ts';
@@ -105,8 +106,7 @@ export class Inbox implements LeaderService {
       switch (kind) {
         case 'heartbeat':
         case 'change':
-          this.#term.timeline.reach('hello');
-          return this.#term.leader.workerReport(workerId(from), decodeWorkerReport(message.payload), now);
+          return this.#workerReport(from, message, now);
         case 'report':
           return this.#report(from, message, now, arrival);
         case 'demand':
@@ -127,8 +127,23 @@ export class Inbox implements LeaderService {
     if (message.reply !== '' && !this.#term.isOver) this.#term.ports.bus.publish(message.reply, payload);
   }
 
+  #workerReport(from: string, { payload }: BusMessage, now: number): void {
+    this.#term.timeline.reach('hello');
+    const report = decodeWorkerReport(payload);
+    if (report.kind !== 'inventory')
+      this.#compareClock((report.kind === 'hello' ? report.heartbeat : report).info);
+    this.#term.leader.workerReport(workerId(from), report, now);
+  }
+
+  #compareClock(info: ProcessInfo | undefined): void {
+    const { ports, raft } = this.#term;
+    if (info?.condition !== undefined && raft.members.length === 1)
+      ports.clusterTime?.onHost(info.condition.host, info.condition.wallMs);
+  }
+
   #report(from: string, { payload }: BusMessage, now: number, arrival: number): void {
     const message = decodeDataPlaneMessage(payload);
+    if (message.kind === 'report') this.#compareClock(message.info);
     if (message.kind !== 'usage')
       return this.#term.leader.dataPlaneMessage(dataPlaneId(from), message, now, arrival);
     const subject = this.#term.subjects.specs(this.#term.config.replica);

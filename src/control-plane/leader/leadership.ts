@@ -97,6 +97,18 @@ export class Leadership {
     return this.#isOver;
   }
 
+  /** A single replica may have started with a wrong clock, and workers that could outvote it have not reported yet. Nothing is due meanwhile. */
+  get awaitsClocks(): boolean {
+    const { leader, ports, raft } = this;
+    if (leader.isReconciled || raft.members.length > 1 || ports.clusterTime?.isPending !== true) return false;
+    const known = raft.state.tables.processes
+      .list()
+      .filter(({ isDataPlane, lostMs }) => !isDataPlane && lostMs === 0);
+    return (
+      known.length > 1 && leader.workers().filter(({ info }) => info !== undefined).length < known.length
+    );
+  }
+
   /**
    * Visits the rows within the loop's budget of time, over as many turns as that takes. Tables may change between two rows.
    * @param then runs after the last row. Neither function is called once the term is over

@@ -198,7 +198,7 @@ export class Publisher implements LeaderService {
       specDigest: raft.state.tables.functions.digest,
       leaseMs: config.leaseMs,
       suspicionMs: config.suspicionMs,
-      wallMs: ports.clock.wall(),
+      wallMs: ports.clusterTime?.reading().agreedMs,
       keyDigest: raft.state.tables.keys.digest,
       certificateDigest: raft.state.tables.https.digest,
       voucherKey: ports.vouchers?.publicKey,

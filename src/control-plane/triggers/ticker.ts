@@ -25,7 +25,8 @@ export class Ticker {
   }
 
   add(schedule: RunningSchedule): void {
-    schedule.dueMs = this.#clock.wall();
+    // Not the present time, which may be set back before the first check.
+    schedule.dueMs = 0;
     this.#waiting.add(schedule);
     this.#alarm.set(this.#clock.now());
   }

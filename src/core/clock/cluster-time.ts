@@ -1,16 +1,21 @@
 /**
- * The wall time that the replicas agree on (docs/internals/adr/0076-the-clusters-time.md). Other clocks are held as offsets from this process'
+ * The wall time that the hosts agree on (docs/internals/adr/0076-the-clusters-time.md). Other clocks are held as offsets from this process'
  * monotonic clock, so a step of its own wall clock moves none of them.
  *
  *   CT1  a process uses its own wall clock while that is close to the agreed time, or while it knows none;
- *   CT2  the agreed time is always the reading of one replica's clock, so the delays of messages do not add up.
+ *   CT2  the agreed time is always the reading of one host's clock, so the delays of messages do not add up;
+ *   CT3  one clock alone makes no agreed time.
  */
 
 /** Far more than a message is delayed, and less than the tolerance for JWTs and vouchers. */
 export const MAX_SKEW_MS = 10_000;
 /** The clock of a replica counts for this long after its last message. */
 const VOTE_MS = 3_000;
-/** The monotonic clock stops while a machine is suspended, so the agreed time is not kept for ever. */
+/** Three reports of a host's clock, and far more than an election. */
+const SILENCE_MS = 15_000;
+/** Further hosts would make each report more expensive, and the median no better. */
+const MAX_HOSTS = 8;
+/** A process whose clock was wrong at the last message keeps the agreed time for this long. */
 const HOLD_MS = 600_000;
 /** A process that was paused first reads old messages, which look like a step back. */
 const CONFIRM_MS = 500;
@@ -29,7 +34,7 @@ export interface ClockReading {
 interface Sample {
   readonly offsetMs: number;
   /** Monotonic. */
-  readonly atMs: number;
+  readonly untilMs: number;
 }
 
 interface OwnClock {
@@ -39,13 +44,17 @@ interface OwnClock {
 
 export class ClusterTime {
   readonly #own: OwnClock;
+  readonly #host: string;
   readonly #startedMs: number;
-  readonly #replicas = new Map<string, Sample>();
-  #agreed: Sample = { offsetMs: Number.NEGATIVE_INFINITY, atMs: Number.NEGATIVE_INFINITY };
+  readonly #votes = new Map<string, Sample>();
+  #agreed: Sample = { offsetMs: Number.NEGATIVE_INFINITY, untilMs: Number.NEGATIVE_INFINITY };
+  #beaconMs = Number.NEGATIVE_INFINITY;
   #earlierSinceMs: number | undefined;
   #isOwnWrong = false;
 
-  constructor(own: OwnClock) {
+  /** @param host the name of this machine */
+  constructor(own: OwnClock, host: string) {
+    this.#host = host;
     this.#own = own;
     this.#startedMs = own.now();
   }
@@ -61,34 +70,43 @@ export class ClusterTime {
 
   /** The process has just started, and its clock has not been compared yet. */
   get isPending(): boolean {
-    return this.#agreedMs() === undefined && this.#own.now() - this.#startedMs < START_MS;
+    return !Number.isFinite(this.#agreed.offsetMs) && this.#own.now() - this.#startedMs < START_MS;
   }
 
   /** For a process that does not decode every beacon. A step of its own clock may be the end of a suspension. */
   get needsBeacon(): boolean {
-    const nowMs = this.#own.now();
-    const { offsetMs, atMs } = this.#agreed;
-    return nowMs - atMs >= RENEW_MS || Math.abs(nowMs + offsetMs - this.#own.wall()) > MAX_SKEW_MS;
+    if (this.#own.now() - this.#beaconMs >= RENEW_MS || this.#earlierSinceMs !== undefined) return true;
+    const ownMs = this.#own.wall();
+    return Math.abs((this.#agreedMs() ?? ownMs) - ownMs) > MAX_SKEW_MS;
   }
 
   reading(): ClockReading {
     return { wallMs: this.#own.wall(), agreedMs: this.#agreedMs() };
   }
 
-  /** For data planes and workers. @param wallMs undefined: the leader's release sends none */
+  /** For data planes and workers. @param wallMs undefined: the leader knows no agreed time */
   onBeacon(wallMs: number | undefined): void {
+    this.#beaconMs = this.#own.now();
     if (wallMs !== undefined) this.#adopt(wallMs);
   }
 
-  /** For replicas: takes the median. Of two in the middle that differ, it takes the one nearer to the time agreed before (CT2). */
   onReplica(id: string, { wallMs, agreedMs = this.#agreedMs() }: ClockReading): void {
+    this.#vote(id, wallMs, VOTE_MS, agreedMs);
+  }
+
+  /** For a single replica, which compares its clock with those that workers and data planes report. Each host counts once (CT3). */
+  onHost(host: string, wallMs: number): void {
+    if (host !== this.#host) this.#vote(`host ${host}`, wallMs, SILENCE_MS, this.#agreedMs());
+  }
+
+  /** Takes the median. Of two in the middle that differ, it takes the one nearer to the time agreed before (CT2). */
+  #vote(voter: string, wallMs: number, forMs: number, agreedMs: number | undefined): void {
     const nowMs = this.#own.now();
-    this.#replicas.set(id, { offsetMs: wallMs - nowMs, atMs: nowMs });
+    for (const [other, { untilMs }] of this.#votes) if (nowMs > untilMs) this.#votes.delete(other);
+    if (this.#votes.size >= MAX_HOSTS && !this.#votes.has(voter)) return;
+    this.#votes.set(voter, { offsetMs: wallMs - nowMs, untilMs: nowMs + forMs });
     const times = [this.#own.wall()];
-    for (const [other, { offsetMs, atMs }] of this.#replicas) {
-      if (nowMs - atMs > VOTE_MS) this.#replicas.delete(other);
-      else times.push(nowMs + offsetMs);
-    }
+    for (const { offsetMs } of this.#votes.values()) times.push(nowMs + offsetMs);
     times.sort((a, b) => a - b);
     const lower = times[Math.floor((times.length - 1) / 2)] ?? wallMs;
     const upper = times[Math.floor(times.length / 2)] ?? wallMs;
@@ -98,19 +116,21 @@ export class ClusterTime {
 
   #agreedMs(): number | undefined {
     const nowMs = this.#own.now();
-    const { offsetMs, atMs } = this.#agreed;
-    return nowMs - atMs < HOLD_MS ? Math.round(nowMs + offsetMs) : undefined;
+    const { offsetMs, untilMs } = this.#agreed;
+    return nowMs < untilMs ? Math.round(nowMs + offsetMs) : undefined;
   }
 
   #adopt(wallMs: number): void {
     const nowMs = this.#own.now();
     // An offset that is no longer held counts too, since a pause may be longer than that.
     const isStepBack = wallMs < nowMs + this.#agreed.offsetMs - MAX_SKEW_MS;
-    if (isStepBack && Math.abs(wallMs - this.#own.wall()) > MAX_SKEW_MS) {
+    const isOwnWrong = Math.abs(wallMs - this.#own.wall()) > MAX_SKEW_MS;
+    if (isStepBack && isOwnWrong) {
       this.#earlierSinceMs ??= nowMs;
       if (nowMs - this.#earlierSinceMs < CONFIRM_MS) return;
     }
     this.#earlierSinceMs = undefined;
-    this.#agreed = { offsetMs: wallMs - nowMs, atMs: nowMs };
+    // The end of a suspension looks like a step of the own clock. So a clock that was right counts again, unless a message soon contradicts it.
+    this.#agreed = { offsetMs: wallMs - nowMs, untilMs: nowMs + (isOwnWrong ? HOLD_MS : SILENCE_MS) };
   }
 }

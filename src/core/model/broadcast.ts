@@ -40,7 +40,7 @@ export interface Beacon {
   readonly silent?: { readonly rows: readonly ConnectionCheck[] } | undefined;
   /** The leader's setting, which data planes apply to their peers. Undefined: its release does not announce it. */
   readonly suspicionMs?: number | undefined;
-  /** The cluster's time. Absent: the leader's release does not announce it. */
+  /** The cluster's time. Absent: the leader knows no agreed time. */
   readonly wallMs?: number | undefined;
   /** Undefined: no quota keeps a sandbox from starting. */
   readonly quotas?: { readonly rows: readonly ReachedQuota[] } | undefined;

@@ -7,3 +7,7 @@ it.each([1, 2])(
     await expect(runClockSteps(seed)).resolves.toBeUndefined();
   },
 );
+
+it('two hosts outvote the clock of a single replica', async () => {
+  await expect(runClockSteps(2, 1)).resolves.toBeUndefined();
+});

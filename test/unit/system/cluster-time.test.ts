@@ -10,7 +10,7 @@ class Clocks {
   readonly times: ClusterTime[] = this.skews.map((_, i) => this.started(i));
 
   started(i: number): ClusterTime {
-    return new ClusterTime({ now: () => this.nowMs, wall: () => this.nowMs + (this.skews[i] ?? 0) });
+    return new ClusterTime({ now: () => this.nowMs, wall: () => this.nowMs + (this.skews[i] ?? 0) }, `h${i}`);
   }
 
   /** Process 0 leads these followers for 10 s. */
@@ -87,4 +87,31 @@ it('reads the first beacon after its machine was suspended', () => {
   expect(time.needsBeacon).toBe(true);
   time.onBeacon(clocks.nowMs + DAY);
   expect([time.needsBeacon, time.wall()]).toEqual([false, clocks.nowMs + DAY]);
+});
+
+it('returns to its own clock soon after it wakes without a leader, unless that clock was wrong before', () => {
+  const clocks = new Clocks();
+  clocks.skews = [0, DAY, 0];
+  for (const time of clocks.times) time.onBeacon(clocks.nowMs);
+  clocks.skews = [DAY, DAY, 0];
+  clocks.nowMs += 15_000;
+  expect(clocks.errors).toEqual([DAY, 0, 0]);
+});
+
+it('gives a single replica no time to announce until two hosts agree', () => {
+  const clocks = new Clocks();
+  clocks.skews = [DAY];
+  const time = clocks.started(0);
+  time.onHost('h0', clocks.nowMs + DAY);
+  time.onHost('h1', clocks.nowMs);
+  time.onHost('h1', clocks.nowMs);
+  expect(time.reading().agreedMs).toBeUndefined();
+  time.onHost('h2', clocks.nowMs);
+  expect([time.reading().agreedMs, time.wall()]).toEqual([clocks.nowMs, clocks.nowMs]);
+});
+
+it('reads one beacon a second also if they have no time', () => {
+  const time = new Clocks().started(0);
+  time.onBeacon(undefined);
+  expect(time.needsBeacon).toBe(false);
 });
