@@ -86,6 +86,10 @@ export const DEFAULTS = {
     release: '0.8',
     text: 'jails stop faster, and their counters of traffic are only in /proc/net/dev, not in /sys/class/net',
   },
+  steadyIntervals: {
+    release: '0.8',
+    text: 'if the clock is set back, a schedule without fixed times continues, and repeats the times of its ticks',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

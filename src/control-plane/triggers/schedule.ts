@@ -2,8 +2,18 @@
 import { tickText, timetableOf } from '../../api/resources/timetable.ts';
 import { MAX_SKEW_MS } from '../../core/clock/cluster-time.ts';
 import { isOpen, type CallId } from '../../core/model/call.ts';
+import { mainRevision } from '../../core/model/function.ts';
 import type { Schedule } from '../../core/model/trigger.ts';
-import { nextStep, nextTick, type Cursor, type Step, type Timetable } from '../../core/triggers/ticks.ts';
+import {
+  decidedUntil,
+  isInterval,
+  nextStep,
+  nextTick,
+  type Cursor,
+  type Step,
+  type Timetable,
+} from '../../core/triggers/ticks.ts';
+import { hasDefault } from '../../lib/defaults.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { decodeCursor, encodeCursor } from '../../wire/cursor-codec.ts';
 import { tickRequest } from './requests.ts';
@@ -13,7 +23,7 @@ import { tickFingerprint } from './waiting-ticks.ts';
 const NO_BODY: Uint8Array = new Uint8Array(0);
 const FIRST_RETRY_MS = 100;
 const LAST_RETRY_MS = 1_000;
-/** A cursor that is further ahead of the clock is a problem. */
+/** Ticks that have run, and are further ahead of the clock, are a problem. */
 const AHEAD_MS = 60_000;
 const NO_RETRY = (): boolean => false;
 
@@ -59,7 +69,7 @@ export class RunningSchedule extends RunningTrigger<Schedule> {
     const cursor = this.#stored?.cursor ?? { atMs: 0 };
     const ticks: string[] = [];
     for (let timeMs = this.host.clock.wall(); ticks.length < count;) {
-      timeMs = nextTick(cursor, this.#ticks(), timeMs);
+      timeMs = this.#nextTick(cursor, timeMs);
       if (timeMs === Number.POSITIVE_INFINITY) break;
       ticks.push(tickText(this.trigger, timeMs));
     }
@@ -85,19 +95,37 @@ export class RunningSchedule extends RunningTrigger<Schedule> {
       const nowMs = clock.wall();
       const openSinceMs = await this.#openSince(cursor, nowMs);
       if (this.isStopped || !this.host.mayAct()) return clock.wall() + FIRST_RETRY_MS;
-      const step = nextStep(cursor, this.trigger, this.#ticks(), { nowMs, leadingSinceMs, openSinceMs });
+      const keepsInterval = this.#keepsInterval();
+      const step = nextStep(cursor, this.trigger, this.#ticks(), {
+        nowMs,
+        leadingSinceMs,
+        openSinceMs,
+        keepsInterval,
+      });
       await this.#carryOut(step, cursor);
       this.problem = '';
       this.#retryMs = FIRST_RETRY_MS;
       if (step.kind !== 'wait') return nowMs;
-      if (cursor.atMs - nowMs <= AHEAD_MS) return step.untilMs;
-      this.problem = `the clock was set back, and the ticks until ${tickText(this.trigger, cursor.atMs)} have already run; to repeat them, remove the schedule and add it again`;
-      return cursor.atMs - AHEAD_MS;
+      const decidedMs = decidedUntil(cursor, this.#ticks(), nowMs) ?? nowMs;
+      if (keepsInterval || decidedMs - nowMs <= AHEAD_MS) return step.untilMs;
+      this.problem = `the clock was set back, and the ticks until ${tickText(this.trigger, decidedMs)} have already run; to repeat them, remove the schedule and add it again`;
+      // A deployment may change the defaults meanwhile.
+      return Math.min(decidedMs - AHEAD_MS, nowMs + AHEAD_MS);
     } catch (error) {
       this.fail(error);
       this.#retryMs = Math.min(2 * this.#retryMs, LAST_RETRY_MS);
       return clock.wall() + this.#retryMs;
     }
+  }
+
+  #keepsInterval(): boolean {
+    const record = this.host.term.raft.state.byUid(this.owner.uid);
+    const release = record && mainRevision(record).spec.sandbox.defaults;
+    return hasDefault(release, 'steadyIntervals') && isInterval(this.trigger);
+  }
+
+  #nextTick(cursor: Cursor, afterMs?: number): number {
+    return nextTick(this.#keepsInterval() ? { atMs: cursor.atMs } : cursor, this.#ticks(), afterMs);
   }
 
   #ticks(): Timetable {
@@ -120,7 +148,7 @@ export class RunningSchedule extends RunningTrigger<Schedule> {
   async #openSince(cursor: Cursor, nowMs: number): Promise<number | undefined> {
     const call = cursor.chosen?.call;
     if (call === undefined || this.trigger.overlap === 'allow') return undefined;
-    if (nextTick(cursor, this.#ticks()) > nowMs) return undefined;
+    if (this.#nextTick(cursor) > nowMs) return undefined;
     return this.#openedMs(call);
   }
 
@@ -138,6 +166,7 @@ export class RunningSchedule extends RunningTrigger<Schedule> {
     if (step.kind === 'enqueue') {
       const { tickMs } = step;
       const key = ['tick', this.owner.key, `${tickMs}`];
+      if (cursor.rewinds !== undefined) key.push(`${cursor.rewinds}`);
       const previous = this.#previousCall;
       const call = await this.host.submit(this.owner.uid, {
         key,

@@ -3,16 +3,20 @@
  *
  *   TK1  a tick is decided once: the cursor passes it in the same write that chooses to enqueue or skip it;
  *   TK2  a tick that was chosen is enqueued before the cursor moves again, by this leader or a later one;
- *   TK3  the cursor moves back only over ticks that were never enqueued.
+ *   TK3  the cursor moves back only over ticks that were never enqueued;
+ *   TK4  as an exception to TK1 and TK3, a schedule that keeps its interval runs a tick again when the clock passes its time again.
  */
 import { limits } from '../../lib/limits.ts';
-import type { SchedulePolicy } from '../model/trigger.ts';
+import { MAX_SKEW_MS } from '../clock/cluster-time.ts';
+import type { Schedule, SchedulePolicy } from '../model/trigger.ts';
 
 /** A tick waits at most this long for a previous call that a failover has delayed. Below the grace, so that it is not missed by waiting. */
 const HOLD_MS = (limits.tickGraceMs * 2) / 3;
 const HOLD_POLL_MS = 50;
 /** A cursor that is less far ahead of the clock is waited for. */
 const REWIND_MS = 10_000;
+/** TK4. The clocks of two leaders may differ by this much, and a failover repeats no tick. */
+const REPEAT_MS = 2 * MAX_SKEW_MS;
 /** A cursor keeps this many of its latest gaps, and as many of its longest. */
 const KEPT_GAPS = 4;
 const MAX_DECIDED = 16;
@@ -44,6 +48,8 @@ export interface Cursor {
   readonly gap?: Span | undefined;
   /** Spans that were decided before the cursor moved back. */
   readonly decided?: readonly Span[] | undefined;
+  /** How often the cursor has moved back. It distinguishes the calls of a tick that runs again (TK4). */
+  readonly rewinds?: number | undefined;
 }
 
 export interface Situation {
@@ -51,6 +57,8 @@ export interface Situation {
   readonly leadingSinceMs: number;
   /** When the call of the last chosen tick was enqueued, if that call has not ended. */
   readonly openSinceMs: number | undefined;
+  /** TK4. */
+  readonly keepsInterval: boolean;
 }
 
 export type Step =
@@ -64,6 +72,23 @@ export type Step =
       readonly missedFromMs?: number;
       readonly skippedMs?: number;
     };
+
+/** It has no fixed times of day. Daylight saving has the same rule. */
+export function isInterval(schedule: Schedule): boolean {
+  if ('every' in schedule || schedule.cron === '@hourly') return true;
+  return schedule.cron
+    .split(/\s+/)
+    .slice(0, -3)
+    .some((field) => /[*?/]/.test(field));
+}
+
+/** The end of the decided ticks that the clock is about to pass. Undefined: its next tick is undecided. */
+export function decidedUntil(cursor: Cursor, timetable: Timetable, nowMs: number): number | undefined {
+  if (cursor.atMs > nowMs) return cursor.atMs;
+  if (cursor.decided === undefined) return undefined;
+  const tickMs = timetable.after(nowMs);
+  return cursor.decided.find(([fromMs, toMs]) => fromMs < tickMs && tickMs <= toMs)?.[1];
+}
 
 /** The first undecided tick after `afterMs`. */
 export function nextTick(
@@ -80,12 +105,16 @@ export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Time
   const { chosen, catchUpMs = 0 } = cursor;
   const { nowMs } = now;
   if (chosen !== undefined && chosen.call === undefined) return { kind: 'enqueue', tickMs: chosen.tickMs };
-  const rewound = rewind(cursor, nowMs);
-  if (rewound !== undefined) return { kind: 'move', cursor: rewound };
-  const tickMs = nextTick(cursor, timetable);
-  if (tickMs > nowMs) return { kind: 'wait', untilMs: tickMs };
+  const rewound = rewind(cursor, nowMs) ?? (now.keepsInterval ? rewindOverDecided(cursor, nowMs) : undefined);
+  if (rewound !== undefined)
+    return { kind: 'move', cursor: { ...rewound, rewinds: (cursor.rewinds ?? 0) + 1 } };
   // A new leader needs time for the ticks that its election has delayed.
   const judgedMs = nowMs - now.leadingSinceMs < limits.tickGraceMs ? now.leadingSinceMs : nowMs;
+  let tickMs = nextTick(cursor, timetable);
+  // TK4. A decided tick runs again only on time, never as a missed one.
+  if (now.keepsInterval && cursor.decided !== undefined)
+    tickMs = Math.min(tickMs, timetable.after(Math.max(cursor.atMs, judgedMs - limits.tickGraceMs)));
+  if (tickMs > nowMs) return { kind: 'wait', untilMs: tickMs };
   if (judgedMs - tickMs > limits.tickGraceMs) {
     const atMs = lastDropped(policy, timetable, nowMs);
     if (tickMs <= atMs) return { kind: 'move', cursor: dropUntil(cursor, atMs), missedFromMs: tickMs };
@@ -135,6 +164,12 @@ function rewind(cursor: Cursor, nowMs: number): Cursor | undefined {
     gaps: gaps.filter(([fromMs]) => fromMs < atMs).map(([fromMs, toMs]) => [fromMs, Math.min(toMs, atMs)]),
     decided: bounded(inOrder([...(cursor.decided ?? []), ...between]), atMs),
   };
+}
+
+/** TK4. Otherwise the correction of a clock that was hours ahead for a long time would silence the schedule for those hours. */
+function rewindOverDecided({ atMs, chosen, gaps, decided = [] }: Cursor, nowMs: number): Cursor | undefined {
+  if (atMs - nowMs <= REPEAT_MS) return undefined;
+  return { atMs: nowMs, chosen, gaps, decided: bounded(inOrder([...decided, [nowMs, atMs]]), nowMs) };
 }
 
 /** Joins neighbours, which loses the ticks between them: first those that the cursor has passed, then the closest ones ahead of it. */

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { tickText, timetableOf } from '../../../src/api/resources/timetable.ts';
 import type { Schedule } from '../../../src/core/model/trigger.ts';
-import { nextStep, type Cursor } from '../../../src/core/triggers/ticks.ts';
+import { decidedUntil, isInterval, nextStep, type Cursor } from '../../../src/core/triggers/ticks.ts';
 
 const SECOND = 1_000;
 const HOUR = 3_600_000;
@@ -15,6 +15,7 @@ class Run {
   readonly skipped: number[] = [];
   cursor: Cursor;
   leadingSinceMs = 0;
+  keepsInterval = false;
   /** How long each call stays open. */
   callMs = 0;
   #enqueuedMs = 0;
@@ -32,6 +33,7 @@ class Run {
       const isOpen = this.callMs > 0 && nowMs < this.#enqueuedMs + this.callMs;
       const now = {
         nowMs,
+        keepsInterval: this.keepsInterval,
         leadingSinceMs: this.leadingSinceMs,
         openSinceMs: isOpen ? this.#enqueuedMs : undefined,
       };
@@ -195,6 +197,48 @@ describe('a change of the clock', () => {
         .through(aheadMs + 20_000, aheadMs + 24_000);
       expect(run.through(nowMs + 30_000, nowMs + 32_000).enqueued.at(-1)).toBe(nowMs + 32_000);
     }
+  });
+
+  it('tells when it reaches the ticks that ran during a jump', () => {
+    const run = new Run({ every: '1h' }, 0).through(6 * HOUR, 8 * HOUR);
+    const until = (hours: number): number | undefined =>
+      decidedUntil(
+        run.through(hours * HOUR, hours * HOUR).cursor,
+        timetableOf({ every: '1h' }),
+        hours * HOUR,
+      );
+    expect([4, 5, 9].map(until)).toEqual([undefined, 8 * HOUR, undefined]);
+  });
+
+  it('lets an interval continue within a period after any steps', () => {
+    const minutes = fc.array(fc.integer({ min: 0, max: 300 }), { maxLength: 30 });
+    const policies = fc.constantFrom<Pick<Schedule, 'missed'>>({}, { missed: 'all' }, { missed: 'none' });
+    fc.assert(
+      fc.property(minutes, policies, (steps, policy) => {
+        const run = new Run({ every: '1m', ...policy }, 0);
+        run.keepsInterval = true;
+        for (const minute of steps) {
+          const { length } = run.enqueued;
+          run.through((minute + 0.5) * 60_000, (minute + 3) * 60_000);
+          expect(run.seconds.slice(length).slice(-3)).toEqual([1, 2, 3].map((i) => (minute + i) * 60));
+        }
+      }),
+      { seed: 1 },
+    );
+  });
+
+  it('repeats no tick of an interval after a small step, or as a missed one', () => {
+    const run = new Run({ every: '1h', missed: 'all' }, 0);
+    run.keepsInterval = true;
+    run.through(0, 4 * HOUR).through(4 * HOUR - 20_000, 4 * HOUR);
+    run.through(0.5 * HOUR, HOUR).through(4.5 * HOUR, 5 * HOUR);
+    expect(run.enqueued.map((ms) => ms / HOUR)).toEqual([1, 2, 3, 4, 1, 5]);
+  });
+
+  it('takes only schedules without fixed times for intervals', () => {
+    const intervals = ['0 * * * *', '0 0-23/2 * * *', '*/5 0 3 * * *', '@hourly'];
+    const fixed = ['30 2,14 * * *', '0 0 3 */2 * *', '@daily'];
+    expect([...intervals, ...fixed].filter((cron) => isInterval({ cron }))).toEqual(intervals);
   });
 
   it('returns into the gap of an earlier release’s cursor', () => {
