@@ -1,25 +1,53 @@
 /** Connections to servers outside the cluster. They follow `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, which Node ignores. Import it on demand. */
+import { BlockList, isIP } from 'node:net';
 import { EnvHttpProxyAgent, Pool, type Dispatcher } from 'undici';
 import { BatonError } from '../lib/errors.ts';
+
+const LOOPBACK = ['127.0.0.0/8', '::1', '0.0.0.0'];
 
 export interface OutboundLimits {
   readonly connectMs: number;
   readonly silenceMs: number;
   /** Of a response. Give each request a `highWaterMark` of at least this: undici 7 fails an assertion if the server closes while a body is paused. */
-  readonly maxBytes: number;
+  readonly maxBytes?: number;
 }
 
-/** Destroy it after use. @throws BatonError `invalid-argument` that names a wrong variable */
-export function outboundAgent({ connectMs, silenceMs, maxBytes }: OutboundLimits): Dispatcher {
+/**
+ * Destroy it after use.
+ * @param only the server of all its requests. Then only the variable of that scheme counts, and none for loopback or a range in `NO_PROXY`
+ * @throws BatonError `invalid-argument` that names a wrong variable
+ */
+export function outboundAgent(
+  { connectMs, silenceMs, maxBytes = -1 }: OutboundLimits,
+  only?: URL,
+): Dispatcher {
+  const isProxied = (protocol: string): boolean =>
+    only === undefined || (only.protocol === protocol && !isDirect(only));
   return new EnvHttpProxyAgent({
-    httpProxy: proxyOf('HTTP_PROXY'),
-    httpsProxy: proxyOf('HTTPS_PROXY'),
+    httpProxy: isProxied('http:') ? proxyOf('HTTP_PROXY') : '',
+    httpsProxy: isProxied('https:') ? proxyOf('HTTPS_PROXY') : '',
     clientFactory: (proxy, options) => new Tunnels(proxy, { headersTimeout: silenceMs, ...options }),
     connectTimeout: connectMs,
     headersTimeout: silenceMs,
     bodyTimeout: silenceMs,
     maxResponseSize: maxBytes,
   });
+}
+
+/** A proxy would connect to its own loopback. undici matches the names in `NO_PROXY`, but no ranges. */
+function isDirect({ hostname }: URL): boolean {
+  const host = hostname.replaceAll(/[[\]]/g, '');
+  const ip = isIP(host);
+  if (ip === 0) return /(?:^|\.)localhost\.?$/.test(host);
+  const family = ip === 4 ? 'ipv4' : 'ipv6';
+  const allBits = ip === 4 ? 32 : 128;
+  const exempt = (process.env['no_proxy'] ?? process.env['NO_PROXY'] ?? '').split(/[,\s]/);
+  const direct = new BlockList();
+  for (const range of [...LOOPBACK, ...exempt]) {
+    const [, address = '', bits = allBits] = /^([^/]+)(?:\/(\d+))?$/.exec(range) ?? [];
+    if (isIP(address) === ip && Number(bits) <= allBits) direct.addSubnet(address, Number(bits), family);
+  }
+  return direct.check(host, family);
 }
 
 /** Its errors name the proxy. With its own error for a closed connection, undici would also reconnect without end. */

@@ -1,12 +1,13 @@
 /** Sends the signed requests of the AWS SDK, whose own handler knows no proxies. */
 import { Readable } from 'node:stream';
-import type { Dispatcher } from 'undici';
+import { errors, type Dispatcher } from 'undici';
 import { isBatonError } from '../../lib/errors.ts';
 import { connectionCode } from '../../os/outbound.ts';
 
 /** A response is held in memory. It is a page of a list, or a range of an object. */
-export const MAX_RESPONSE_BYTES: number = 64 * 1_048_576;
+const MAX_RESPONSE_BYTES = 64 * 1_048_576;
 const PIECE_BYTES = 65_536;
+const OK = 200;
 const PARTIAL_CONTENT = 206;
 
 interface SignedRequest {
@@ -49,6 +50,10 @@ export class S3Transport {
         bodyTimeout: requestTimeout ?? null,
         highWaterMark: MAX_RESPONSE_BYTES,
       });
+      const length = Number(response.headers['content-length'] ?? Infinity);
+      // A store, or a cache in front of it, may ignore the range and send an object of any size.
+      if ('range' in headers && response.statusCode === OK && length > MAX_RESPONSE_BYTES)
+        return { response };
       const pieces = await bodyOf(response);
       abortSignal.throwIfAborted();
       return {
@@ -71,8 +76,13 @@ function* inPieces(bytes: Uint8Array): Generator<Uint8Array> {
 /** An interrupted range counts as a shorter one, so the download continues after its last byte. */
 async function bodyOf({ statusCode, body }: Dispatcher.ResponseData): Promise<Buffer[]> {
   const pieces: Buffer[] = [];
+  let bytes = 0;
   try {
-    for await (const piece of body as AsyncIterable<Buffer>) pieces.push(piece);
+    for await (const piece of body as AsyncIterable<Buffer>) {
+      bytes += piece.length;
+      if (bytes > MAX_RESPONSE_BYTES) throw new errors.ResponseExceededMaxSizeError();
+      pieces.push(piece);
+    }
   } catch (error) {
     if (statusCode !== PARTIAL_CONTENT || pieces.length === 0) throw error;
   }

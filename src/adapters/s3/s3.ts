@@ -23,7 +23,7 @@ import { countGarbage } from '../../os/young-garbage.ts';
 import type { Bucket, BucketCredentials, OpenBucket, Written } from '../../ports/bucket.ts';
 import { systemClock } from '../system/clock.ts';
 import { isBusy, isOutage, statusOf, storeError } from './s3-errors.ts';
-import { MAX_RESPONSE_BYTES, S3Transport, type SendOptions } from './s3-transport.ts';
+import { S3Transport, type SendOptions } from './s3-transport.ts';
 
 /** S3 takes up to 10,000 parts of at least 5 MiB. */
 const PART_BYTES = 8 * 1_048_576;
@@ -50,11 +50,7 @@ class S3Bucket implements Bucket {
     this.#place = place;
     this.#signal = signal;
     const { accessKeyId, secretAccessKey, sessionToken } = credentials;
-    const agent = outboundAgent({
-      connectMs: SILENCE_MS,
-      silenceMs: SILENCE_MS,
-      maxBytes: MAX_RESPONSE_BYTES,
-    });
+    const agent = outboundAgent({ connectMs: SILENCE_MS, silenceMs: SILENCE_MS }, new URL(place.endpoint));
     signal.addEventListener('abort', () => void agent.destroy(), { once: true });
     const transport = new S3Transport(agent, place.endpoint);
     // The library is bundled, so its notice about later versions is of no use to an operator.
@@ -148,11 +144,16 @@ class S3Bucket implements Bucket {
         (options) => this.#client.send(command, options),
         isOutage,
       );
-      for await (const piece of Body as AsyncIterable<Buffer>) {
-        yield piece;
-        at += piece.length;
+      try {
+        for await (const piece of Body as AsyncIterable<Buffer>) {
+          yield piece;
+          at += piece.length;
+          countGarbage(piece.length);
+        }
+      } catch (error) {
+        this.#signal.throwIfAborted();
+        throw storeError(error, 'read from', this.#place);
       }
-      countGarbage(at - from);
       // Without the header, the store has sent the whole object. The reader's checksum finds a wrong range.
       const size = Number(ContentRange?.split('/')[1] ?? at);
       if (at >= size || at === from) return;

@@ -17,7 +17,10 @@ const UNKNOWN_CHECK = 'OK (not found)';
 export const callWebhook: CallWebhook = async (url, payload) => {
   let agent: Dispatcher | undefined;
   try {
-    agent = outboundAgent({ connectMs: TIMEOUT_MS, silenceMs: TIMEOUT_MS, maxBytes: MAX_BYTES });
+    agent = outboundAgent(
+      { connectMs: TIMEOUT_MS, silenceMs: TIMEOUT_MS, maxBytes: MAX_BYTES },
+      new URL(url),
+    );
     const response = await within(systemClock, TIMEOUT_MS, send(agent, new URL(url), payload));
     if (response !== undefined) return await failureIn(response);
     return { reason: `no response in ${TIMEOUT_MS / 1_000} s`, retryAfterMs: 0 };

@@ -11,6 +11,10 @@ import { listenOnLoopback } from '../../upkeep/webhook.ts';
 
 const EMPTY_LIST = '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>';
 
+/** 127.0.0.1 as an IPv6 address, which stands for another host. */
+const MAPPED = '[::ffff:7f00:1]';
+const remote = (url: string): string => url.replace('127.0.0.1', MAPPED);
+
 function serve(listener: RequestListener, server = createServer()): Promise<string> {
   onTestFinished(() => server.close().closeAllConnections());
   return listenOnLoopback(server.on('request', listener));
@@ -85,14 +89,36 @@ it('completes a download although every connection is lost after 1 MB', async ()
   expect(content.equals(await buffer(bucketAt(url).read('key')))).toBe(true);
 });
 
-it('sends backups and alerts through the proxy, except to the hosts in NO_PROXY', async () => {
+it('reads a large object from a store that ignores ranges', async () => {
+  const content = Buffer.alloc(70_000_000);
+  const url = await serve((_request, response) => response.end(content));
+  let bytes = 0;
+  for await (const piece of bucketAt(url).read('key')) bytes += piece.length;
+  expect(bytes).toBe(content.length);
+});
+
+it('sends backups and alerts through the proxy, except to the hosts and ranges in NO_PROXY', async () => {
   const { url, tunnels } = await behindProxy('http_proxy');
-  for (const exempt of ['', '127.0.0.1']) {
+  for (const exempt of ['10.0.0.0/8,::/999', MAPPED, 'other.test, ::ffff:0:0/96']) {
     vi.stubEnv('no_proxy', exempt);
-    expect(await bucketAt(url).list('')).toEqual([]);
-    expect(await callWebhook(url, undefined)).toBeUndefined();
+    expect(await bucketAt(remote(url)).list('')).toEqual([]);
+    expect(await callWebhook(remote(url), undefined)).toBeUndefined();
     expect(tunnels).toHaveLength(2);
   }
+});
+
+it.each(['127.0.0.1', 'localhost'])('reaches %s without the proxy', async (host) => {
+  const { url } = await behindProxy('http_proxy', (socket) => socket.end());
+  const local = url.replace('127.0.0.1', host);
+  expect(await bucketAt(local).list('')).toEqual([]);
+  expect(await callWebhook(local, undefined)).toBeUndefined();
+});
+
+it('does not use HTTP_PROXY for an https: URL', async () => {
+  const { url, tunnels } = await behindProxy('http_proxy');
+  vi.stubEnv('https_proxy', '').stubEnv('HTTPS_PROXY', '');
+  await callWebhook(remote(url).replace('http', 'https'), undefined);
+  expect(tunnels).toEqual([]);
 });
 
 it.each([
@@ -100,7 +126,7 @@ it.each([
   ['', 'ECONNRESET'],
 ])('names a proxy that responds with %j', async (response, cause) => {
   const { url } = await behindProxy('https_proxy', (socket) => socket.end(response));
-  const secure = url.replace('http', 'https');
+  const secure = remote(url).replace('http', 'https');
   const reason = `the proxy ${url} opens no tunnel (${cause})`;
   await expect(bucketAt(secure).list('')).rejects.toThrow(reason);
   expect(await callWebhook(secure, undefined)).toMatchObject({ reason });
