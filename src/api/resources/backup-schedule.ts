@@ -13,7 +13,8 @@ const MAX_URL_CHARS = 700;
 const MAX_CREDENTIAL_CHARS = 8_192;
 
 type PlaceRequest = Pick<api.EnableBackupsRequest, 'location' | 'endpoint' | 'region'>;
-type ScheduleRequest = PlaceRequest & Pick<api.EnableBackupsRequest, 'schedule' | 'timeZone' | 'keep'>;
+type ScheduleRequest = PlaceRequest &
+  Pick<api.EnableBackupsRequest, 'schedule' | 'timeZone' | 'keep' | 'endpointIsDefault' | 'regionIsDefault'>;
 
 /** @throws BatonError `invalid-argument` */
 export function parsePlace({ location, endpoint, region }: PlaceRequest): BucketPlace {
@@ -92,15 +93,19 @@ export function parseSchedule(request: ScheduleRequest): NewSchedule {
   );
 }
 
-/** Fills the omitted fields of a request from the stored schedule. */
+/** Fills the omitted fields of a request from the stored schedule. The client's defaults count only for another bucket. */
 export function withStored(request: ScheduleRequest, stored: NewSchedule | undefined): ScheduleRequest {
   if (stored === undefined) return request;
   const location = request.location || urlOf(stored);
-  const { endpoint } = parsePlace({ ...request, location, endpoint: request.endpoint || stored.endpoint });
+  const isSameBucket = parsePlace({ ...stored, location }).bucket === stored.bucket;
+  const given = isSameBucket && request.endpointIsDefault === true ? '' : request.endpoint;
+  const { endpoint } = parsePlace({ ...stored, location, endpoint: given || stored.endpoint });
+  const isSamePlace = isSameBucket && endpoint === stored.endpoint;
+  const region = isSamePlace && request.regionIsDefault === true ? '' : request.region;
   return {
     location,
     endpoint,
-    region: request.region || (endpoint !== stored.endpoint && regionIn(new URL(endpoint))) || stored.region,
+    region: region || (endpoint !== stored.endpoint && regionIn(new URL(endpoint))) || stored.region,
     schedule: request.schedule ?? stored.cron,
     timeZone: request.timeZone ?? stored.timeZone,
     keep: request.keep ?? stored.keep,

@@ -1,7 +1,12 @@
 /** `baton backups enable|list|run|resume|disable`: scheduled backups to S3 (docs/operate/scheduled-backups.md). */
 import { backgroundClock } from '../../adapters/system/clock.ts';
 import { backupsAmong, folderOf, SCHEDULE_DEFAULTS, storedBackupView } from '../../api/client/buckets.ts';
-import type { ApiClient, RunBackupReply, StoredBackup } from '../../api/client/client.ts';
+import {
+  obstacleTo,
+  type ApiClient,
+  type RunBackupReply,
+  type StoredBackup,
+} from '../../api/client/client.ts';
 import { backupText } from '../../api/client/health.ts';
 import { sizeText } from '../../lib/quantities.ts';
 import { within } from '../../lib/waiting.ts';
@@ -16,7 +21,7 @@ import {
 } from '../bucket.ts';
 import type { Context } from '../context.ts';
 import { withFlagNames } from '../field-names.ts';
-import { wholeNumber } from '../flags.ts';
+import { usage, wholeNumber } from '../flags.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { ageText, type Column } from '../output.ts';
 import { printable } from '../terminal.ts';
@@ -92,12 +97,32 @@ async function enable(
   location: string | undefined,
   { schedule, timeZone, keep, ...flags }: EnableFlags,
 ): Promise<void> {
-  const request = { schedule, timeZone, keep, ...bucketRequest(location ?? '', flags) };
+  const request = {
+    schedule,
+    timeZone,
+    keep,
+    endpointIsDefault: flags.endpoint === undefined,
+    regionIsDefault: flags.region === undefined,
+    ...bucketRequest(location ?? '', flags),
+  };
   if (request.sessionToken !== '')
     context.progress(
       'warning: AWS_SESSION_TOKEN is set, so backups fail once it expires; use a permanent key',
     );
+  if (keep === undefined) await demandKeptCount(context);
   await withFlagNames(FIELDS, () => backUp(context, (client) => client.mutate('enableBackups', request)));
+}
+
+/** A leader of 0.7 resets an omitted count, and deletes backups. Any replica may lead when the request arrives. */
+async function demandKeptCount(context: Context): Promise<void> {
+  const status = await context.call('getStatus', { brief: true });
+  const obstacle = status.backups?.schedule ? obstacleTo('keptSettings', status) : undefined;
+  if (obstacle !== undefined)
+    throw usage(
+      '--keep',
+      `is missing, and ${obstacle}`,
+      'until all replicas are upgraded, repeat all settings',
+    );
 }
 
 async function backUp(

@@ -258,6 +258,15 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
         : [
             `${urlOf(settings)} also has ${counted(foreign, 'backup')} of other clusters, which this one never deletes`,
           ];
+    if (
+      request.endpointIsDefault === true &&
+      request.endpoint !== '' &&
+      !request.endpoint.startsWith(settings.endpoint) &&
+      settings.endpoint === stored?.endpoint
+    )
+      warnings.push(
+        `the endpoint stays ${settings.endpoint}, despite AWS_ENDPOINT_URL; --endpoint changes it`,
+      );
     return { ...reply, warnings: [...reply.warnings, ...warnings] };
   }
 

@@ -65,6 +65,7 @@ export const CAPABILITIES = {
   signalChildren: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the key signalChildren
   upkeep: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the replicated state stores the receivers of alerts and the schedule of backups
   expectedDataPlanes: { release: '0.7', replica: 11, worker: 11, dataPlane: 11 }, // the replicated state stores which data planes should run
+  keptSettings: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // a leader keeps the omitted settings of backups
   chosenRoutes: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // a rollback or a change of traffic replaces the settled routes
   stopFirst: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // the key stopFirst
   volumes: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // the key volumes

@@ -100,6 +100,11 @@ it('keeps each stored setting that a request omits', () => {
   expect(after({ keep: 3 })).toEqual({ ...stored, keep: 3 });
   const endpoint = 'https://s3.dualstack.us-west-2.store.example';
   expect(after({ endpoint })).toEqual({ ...stored, endpoint, region: 'us-west-2' });
+  const ofShell = { endpoint, region: 'other', endpointIsDefault: true, regionIsDefault: true };
+  expect(after(ofShell)).toEqual(stored);
+  expect(after({ location: request.location, ...ofShell })).toEqual(stored);
+  for (const moved of [{ location: 's3://another' }, { endpointIsDefault: false }])
+    expect(after({ ...ofShell, ...moved })).toMatchObject({ endpoint, region: 'other' });
 });
 
 it('refuses a restore whose code does not fit a majority of disks', () => {

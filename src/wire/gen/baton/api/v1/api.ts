@@ -2384,6 +2384,9 @@ export interface EnableBackupsRequest {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken: string;
+  /** The value is from the client's environment. It does not replace the stored one for the same bucket. */
+  readonly endpointIsDefault?: boolean | undefined;
+  readonly regionIsDefault?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -23305,6 +23308,8 @@ function createBaseEnableBackupsRequest(): EnableBackupsRequest {
     accessKeyId: "",
     secretAccessKey: "",
     sessionToken: "",
+    endpointIsDefault: undefined,
+    regionIsDefault: undefined,
     _unknownFields: {},
   };
 }
@@ -23340,6 +23345,12 @@ export const EnableBackupsRequest: MessageFns<EnableBackupsRequest> = {
     }
     if (message.sessionToken !== "") {
       writer.uint32(82).string(message.sessionToken);
+    }
+    if (message.endpointIsDefault !== undefined) {
+      writer.uint32(88).bool(message.endpointIsDefault);
+    }
+    if (message.regionIsDefault !== undefined) {
+      writer.uint32(96).bool(message.regionIsDefault);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -23443,6 +23454,22 @@ export const EnableBackupsRequest: MessageFns<EnableBackupsRequest> = {
             }
 
             message.sessionToken = reader.string();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.endpointIsDefault = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.regionIsDefault = reader.bool();
             continue;
           }
         }
