@@ -1,12 +1,14 @@
 /** Decides how long a replica keeps an artifact that no revision names (AR3 and AR5 in control-plane/artifacts). Times are monotonic ms. */
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import type { DiskSpace } from '../worker/cache-policy.ts';
+import { lacksInodes, type DiskSpace } from '../worker/cache-policy.ts';
 
 /** Twice the free space at which workers on the same disk drop their cache, so that dead artifacts go first. */
 const SHORT_BYTES = 2 * 2 ** 30;
 
-export function isDiskShort({ freeBytes, totalBytes }: DiskSpace): boolean {
+export const isDiskShort = (space: DiskSpace): boolean => lacksBytes(space) || lacksInodes(space);
+
+function lacksBytes({ freeBytes, totalBytes }: DiskSpace): boolean {
   return freeBytes < Math.min(totalBytes / 2, Math.max(SHORT_BYTES, totalBytes / 10));
 }
 
@@ -15,7 +17,7 @@ export function isDiskShort({ freeBytes, totalBytes }: DiskSpace): boolean {
  * @param namedBytes of the artifacts of all revisions @param ownBytes of those of this function
  */
 export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: number): boolean {
-  return isDiskShort(space) && namedBytes > space.totalBytes / 3 && ownBytes > space.totalBytes / 100;
+  return lacksBytes(space) && namedBytes > space.totalBytes / 3 && ownBytes > space.totalBytes / 100;
 }
 
 /** The parts of deployments in progress (AR6). A reservation ends when revisions name all its parts, or when its time is up. */

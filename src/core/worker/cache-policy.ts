@@ -43,9 +43,14 @@ const BUDGET_SHARE = 0.25;
 /** As many as ext4 has for 1 GiB. */
 const SHORT_INODES = 65_536;
 
+export function lacksInodes({ inodes }: DiskSpace): boolean {
+  return inodes !== undefined && inodes.free < Math.min(SHORT_INODES, inodes.total / 2);
+}
+
 /** Removal begins well above the free space at which logs, pulls and the queue stop. */
-export function isShort({ freeBytes, totalBytes, inodes }: DiskSpace, wantedBytes: number): boolean {
-  if (inodes !== undefined && inodes.free < Math.min(SHORT_INODES, inodes.total / 2)) return true;
+export function isShort(space: DiskSpace, wantedBytes: number): boolean {
+  if (lacksInodes(space)) return true;
+  const { freeBytes, totalBytes } = space;
   return freeBytes - wantedBytes < Math.min(2 * limits.diskReserveBytes, totalBytes / 2);
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { TimedDiskProbe } from '../../../src/adapters/system/disk-probe.ts';
 import { watchCondition } from '../../../src/bin/processes/condition.ts';
+import { isDiskShort } from '../../../src/core/metadata/artifact-retention.ts';
 import { isShort } from '../../../src/core/worker/cache-policy.ts';
 import { watchNode } from '../../../src/os/machine.ts';
 
@@ -16,6 +17,7 @@ it.each([
 ])('evicts code before it warns, with %i of a million inodes free', (free, failure, evicts, faults) => {
   const state = { freeBytes: 1e11, totalBytes: 1e11, inodes: { free, total: 1e6 }, failure };
   expect(isShort(state, 0)).toBe(evicts);
+  expect(isDiskShort(state)).toBe(evicts);
   expect(watchCondition('/data', { probe: { state } as TimedDiskProbe })().faults).toMatchObject(faults);
 });
 
