@@ -86,7 +86,7 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
     expect(code, stderr).toBe(0);
     expect(await run('app', 'cat media/logo && rm media/logo && python3 wal.py')).toBe('logo1\n');
     expect(readdirSync(folder.at('db'))).toContain('db.sqlite3-wal');
-    expect(await run('app', 'ls media/ && python3 wal.py')).toBe('2\n');
+    expect(await run('app', 'test ! -e media/logo && python3 wal.py')).toBe('2\n');
   });
 
   it('serves a handler, and starts none without the marker', async () => {
@@ -120,7 +120,7 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       expect(await run('paths', `cat /data/text | tee /var/lib/shop/a /tmp/a.db && ${refused}`)).toBe('text');
       for (const path of ['data/a', 'tmp/a.db']) expect(readFileSync(folder.at(path), 'utf8')).toBe('text');
       for (const path of ['outside', 'outside/file']) expect(statSync(folder.at(path)).uid).toBe(0);
-      expect(await run('app', 'ls /data')).toContain('No such file');
+      expect(await run('app', 'cat /data')).toContain('No such file');
     },
   );
 
