@@ -3,10 +3,9 @@ import { existsSync } from 'node:fs';
 import { configFile, hostPaths } from '../../../cluster/host/paths.ts';
 import { addVolume, hostSite, localSite, removeVolume, type VolumeSite } from '../../../cluster/volumes.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
-import { labelField } from '../../config/common.ts';
-import { check } from '../../config/parse.ts';
 import { allowedField } from '../../config/volumes.ts';
 import { BatonError } from '../../lib/errors.ts';
+import { isLabel } from '../../lib/ids.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import type { Context } from '../context.ts';
 import { collect, usage } from '../flags.ts';
@@ -99,15 +98,15 @@ async function add(
   directory: string | undefined,
   flags: { readonly for?: readonly string[] },
 ): Promise<void> {
-  check(labelField, name, 'NAME');
+  if (!isLabel(name)) throw usage('NAME', 'not a valid name', 'use 1 to 63 characters from a-z, 0-9 and "-"');
   if (directory === '') throw usage('DIR', 'is empty', 'name a directory, or omit it');
-  if (flags.for === undefined)
-    throw usage('--for', 'missing', 'name the function that may mount the volume, or a prefix such as shop-');
-  const allowed = check(
-    allowedField,
-    flags.for.flatMap((text) => text.split(',')),
-    '--for',
-  );
+  const allowed = allowedField.safeParse(flags.for?.flatMap((text) => text.split(','))).data;
+  if (allowed === undefined)
+    throw usage(
+      '--for',
+      flags.for === undefined ? 'missing' : 'neither a function’s name nor a prefix',
+      'name the function that may mount the volume, or a prefix such as shop-',
+    );
   const added = addVolume(siteOf(context), name, directory, allowed);
   let own: Volume | undefined;
   await isReported(context, (volumes) => {
