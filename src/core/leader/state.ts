@@ -53,7 +53,7 @@ export class LeaderState {
   readonly placer: Placer;
   readonly revisions: Readable<
     Revisions<RevisionNode>,
-    'has' | 'get' | 'peek' | 'function' | 'functions' | 'touched' | 'touchedOf'
+    'has' | 'get' | 'peek' | 'function' | 'functions' | 'functionsWithVolumes' | 'touched' | 'touchedOf'
   >;
   readonly starts: Starts = new Starts();
   readonly closed: boolean = false;

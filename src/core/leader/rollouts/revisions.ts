@@ -7,6 +7,7 @@ import type { FunctionRecord, Revision } from '../../model/function.ts';
 
 export class Revisions<Node extends { readonly revision: Revision }> {
   readonly #functions: Map<FunctionUid, FunctionRecord> = new Map();
+  readonly #withVolumes: Map<FunctionUid, FunctionRecord> = new Map();
   /** Revisions without a record yet, and their functions. */
   readonly #untouched: Map<RevisionId, FunctionUid> = new Map();
   readonly #nodes: Map<RevisionId, Node> = new Map();
@@ -45,6 +46,11 @@ export class Revisions<Node extends { readonly revision: Revision }> {
     return this.#functions.values();
   }
 
+  /** Those of which a revision has volumes. */
+  functionsWithVolumes(): Iterable<FunctionRecord> {
+    return this.#withVolumes.values();
+  }
+
   /** The function's revisions that have a record. */
   touchedOf(record: FunctionRecord): readonly Node[] {
     return record.revisions.flatMap(({ id }) => this.#nodes.get(id) ?? []);
@@ -53,7 +59,11 @@ export class Revisions<Node extends { readonly revision: Revision }> {
   /** A new or changed function. Delete the revisions that it lost first. */
   put(record: FunctionRecord): void {
     this.#functions.set(record.uid, record);
-    for (const { id } of record.revisions) if (!this.#nodes.has(id)) this.#untouched.set(id, record.uid);
+    this.#withVolumes.delete(record.uid);
+    for (const { id, spec } of record.revisions) {
+      if (!this.#nodes.has(id)) this.#untouched.set(id, record.uid);
+      if (spec.sandbox.volumes !== undefined) this.#withVolumes.set(record.uid, record);
+    }
   }
 
   delete(id: RevisionId): void {
@@ -64,6 +74,7 @@ export class Revisions<Node extends { readonly revision: Revision }> {
 
   deleteFunction(uid: FunctionUid): void {
     this.#functions.delete(uid);
+    this.#withVolumes.delete(uid);
   }
 
   /** All revisions that have a record: no other has a sandbox, an owner or load. */

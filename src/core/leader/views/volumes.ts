@@ -96,7 +96,7 @@ export function missingVolumes(s: LeaderState): MissingVolume[] {
 
 export function volumesView(s: LeaderState): VolumesView {
   const users: NamedSpec[] = [];
-  for (const record of s.revisions.functions())
+  for (const record of s.revisions.functionsWithVolumes())
     for (const revision of record.revisions)
       if (revision.spec.sandbox.volumes !== undefined && isInUse(record, revision))
         users.push({ name: record.name, spec: revision.spec });
