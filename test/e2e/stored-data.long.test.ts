@@ -11,6 +11,8 @@ import { FORMAT_3 } from '../fixtures/format-3/written.ts';
 import { DATA_PLANE, FORMAT_4, UPLOADED } from '../fixtures/format-4/written.ts';
 import { FORMAT_5 } from '../fixtures/format-5/written.ts';
 import { FORMAT_6 } from '../fixtures/format-6/written.ts';
+import { Servers } from '../fixtures/format-7/servers.ts';
+import { FORMAT_7 } from '../fixtures/format-7/written.ts';
 import { isPreview, type CallName, type Format } from '../fixtures/formats/written.ts';
 import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
 
@@ -179,6 +181,29 @@ async function assertSiteIsWhole(cluster: TestCluster): Promise<void> {
     for (const letter of 'ab') expect(await read(`${name}/${letter}.txt`)).toBe(letter.repeat(800_000));
 }
 
+async function openServers(): Promise<Servers> {
+  const servers = new Servers();
+  onTestFinished(() => servers.close());
+  await servers.open();
+  return servers;
+}
+
+/** The encrypted URLs and the bucket's key still work. @returns the owner of the one backup that the cluster has made */
+async function assertUpkeepWorks(cluster: TestCluster, { webhook }: Servers): Promise<string | undefined> {
+  await cluster.json('alerts', 'test', 'team');
+  await expect
+    .poll(() => new Set(webhook.requests.map(({ method, path }) => `${method} ${path}`)))
+    .toEqual(new Set(['POST /team-secret', 'GET /watchdog-secret']));
+  const backups = await cluster.json<typeof FORMAT_7.reported.backups>('backups', 'list');
+  expect(backups).toMatchObject({
+    location: 's3://backups/shop',
+    keep: 90,
+    state: { schedule: '0 3 29 2 *', timeZone: 'Europe/Berlin', paused: false },
+  });
+  expect(backups.rows).toHaveLength(1);
+  return backups.rows[0]?.owner;
+}
+
 it(
   'opens the data directory of 0.3 with the same state hash, and runs its calls',
   { timeout: LONG_MS },
@@ -242,7 +267,22 @@ it(
   },
 );
 
-it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6])(
+it(
+  'opens the data directory of 0.7, and also continues its alerts and backups',
+  { timeout: LONG_MS },
+  async () => {
+    const { audit, receivers, backups } = FORMAT_7.reported;
+    const servers = await openServers();
+    const cluster = await open(FORMAT_7);
+    expect(await cluster.json('audit')).toMatchObject(audit);
+    expect(await cluster.json('alerts', 'list')).toMatchObject(receivers);
+    await assertCallsRun(cluster, FORMAT_7);
+    await cluster.json('backups', 'run');
+    expect(await assertUpkeepWorks(cluster, servers)).toBe(backups.rows[0]?.owner);
+  },
+);
+
+it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7])(
   'restores the backup of $release into a new cluster that has the key for secrets',
   { timeout: LONG_MS },
   async (format) => {
@@ -255,5 +295,10 @@ it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6])(
     if (format === FORMAT_4) await assertUploadedCertificate(cluster);
     if (format === FORMAT_6) await assertSiteIsWhole(cluster);
     if (format === FORMAT_5 || format === FORMAT_6) await assertApplicationRuns(cluster);
+    if (format === FORMAT_7) {
+      const servers = await openServers();
+      for (const paused of ['alerts', 'backups']) await cluster.json(paused, 'resume');
+      await assertUpkeepWorks(cluster, servers);
+    }
   },
 );

@@ -1,5 +1,5 @@
 /**
- * Rolling upgrades from releases 0.2 to 0.6, in the manual's order: nats.conf, replicas, data planes, workers, one process at a time.
+ * Rolling upgrades from releases 0.2 and later, in the manual's order: nats.conf, replicas, data planes, workers, one process at a time.
  * As behind a load balancer, a data plane gets no new requests while it is replaced. No request that was sent is retried.
  */
 import { execFile, execFileSync } from 'node:child_process';

@@ -63,6 +63,8 @@ export async function openBackup(path: string): Promise<OpenedBackup> {
     ...acme,
     ...quotas.values(),
     ...audit,
+    ...backup.receivers,
+    ...backup.schedules,
   ];
   return {
     entries: extents.map((extent) => decodeEntry(extent.subarray())),

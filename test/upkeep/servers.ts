@@ -149,13 +149,14 @@ export class S3Server extends Server {
   static readonly isAvailable: boolean = has('micromamba');
   #client!: S3Client;
 
-  async open(): Promise<void> {
+  async open(port?: number): Promise<void> {
     const program = fromCondaForge('seaweedfs', 'weed');
     const names = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
       `${part}.port`,
       `${part}.port.grpc`,
     ]);
     const ports = await freePorts(HOST, names.length);
+    if (port !== undefined) ports[0] = port;
     this.url = `http://${HOST}:${ports[0]}`;
     const flags = [
       `-ip=${HOST}`,

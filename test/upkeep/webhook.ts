@@ -17,8 +17,8 @@ export const gistOf = ({ alerts }: JsonMessage): string =>
     .join(', ');
 
 /** @returns its URL */
-export async function listenOnLoopback(server: Server): Promise<string> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+export async function listenOnLoopback(server: Server, port = 0): Promise<string> {
+  await once(server.listen(port, '127.0.0.1'), 'listening');
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
@@ -36,8 +36,8 @@ export class Webhook {
     });
   });
 
-  async open(): Promise<this> {
-    this.url = await listenOnLoopback(this.#server);
+  async open(port = 0): Promise<this> {
+    this.url = await listenOnLoopback(this.#server, port);
     return this;
   }
 
