@@ -14,6 +14,9 @@
  *   --tail               the stages of the slowest starts, and the CPU of each process, at 1,000 a second
  *   --storm              starts beside thousands of queued requests for one function
  *
+ * Flags of release 0.6: `--elections N` is `--overload --rounds N`. `--held RATE` is `--rates RATE`, where the search for the highest
+ * rate begins. Without `--overload`, `--rounds N` multiplies `--seconds`.
+ *
  * Exit code 1: a request was lost or was not exactly one start, or the leader changed. The cycle must last some seconds, so a fast machine
  * needs more `--functions`.
  *
@@ -64,6 +67,8 @@ const FLAGS = {
   'data-planes': { type: 'string' },
   overload: { type: 'boolean', default: false },
   rounds: { type: 'string' },
+  elections: { type: 'string', default: '0' },
+  held: { type: 'string' },
   bursts: { type: 'string' },
   tail: { type: 'boolean', default: false },
   storm: { type: 'boolean', default: false },
@@ -76,18 +81,23 @@ function measurementsOf(
   flags: ReturnType<typeof flagsOf<typeof FLAGS>>,
   bench: Bench,
 ): (() => Promise<Part>)[] {
-  const { before, warm, overload, tail, storm } = flags;
+  const { before, warm, tail, storm } = flags;
   const setup = {
     bench,
     functions: count('functions', flags.functions),
     warmUp: whole('warm-up', flags['warm-up']),
   };
-  const rates = flags.rates?.split(',').map((text) => positive('rates', text));
+  const held = flags.held === undefined ? [] : [positive('held', flags.held)];
+  const given = [...held, ...(flags.rates?.split(',').map((text) => positive('rates', text)) ?? [])];
+  const rates = given.length > 0 ? given : undefined;
   const rate = rates?.[0];
   const seconds = flags.seconds === undefined ? undefined : positive('seconds', flags.seconds);
   const idle = whole('idle', flags.idle);
   const dataPlanes = flags['data-planes']?.split(',').map((text) => count('data-planes', text));
-  const rounds = count('rounds', flags.rounds ?? '3');
+  const elections = whole('elections', flags.elections);
+  const overload = flags.overload || elections > 0;
+  const rounds = count('rounds', flags.rounds ?? (overload ? '3' : '1'));
+  const secondsOr = (usual: number): number => (seconds ?? usual) * (overload ? 1 : rounds);
   const minutes = flags.bursts === undefined ? 0 : positive('bursts', flags.bursts);
   const builds: Plans = { now: {}, ...(before !== undefined && { before: { program: programIn(before) } }) };
   if (setup.functions + idle > limits.functions)
@@ -96,22 +106,18 @@ function measurementsOf(
       '--functions, --idle: a cluster cannot hold that many functions',
       { hint: `at most ${limits.functions} together` },
     );
-  if (flags.rounds !== undefined && !overload)
-    throw new BatonError('invalid-argument', '--rounds: only --overload has rounds', {
-      hint: 'use --seconds for a longer measurement',
-    });
 
   const all: (() => Promise<Part>)[] = [];
-  if (warm) all.push(() => compareWarmRequests(setup, builds, seconds ?? 10));
-  if (idle > 0) all.push(() => compareBesideIdle(setup, builds, idle, rate ?? 100, seconds ?? 10));
-  if (before !== undefined && all.length === 0) all.push(() => compareStarts(setup, builds, seconds ?? 30));
-  if (dataPlanes) all.push(() => compareDataPlanes(setup, dataPlanes, offering(rate ?? 300, seconds ?? 10)));
-  if (overload) all.push(() => measureOverload(setup, rates ?? CURVE, seconds ?? 10, rounds));
+  if (warm) all.push(() => compareWarmRequests(setup, builds, secondsOr(10)));
+  if (idle > 0) all.push(() => compareBesideIdle(setup, builds, idle, rate ?? 100, secondsOr(10)));
+  if (before !== undefined && all.length === 0) all.push(() => compareStarts(setup, builds, secondsOr(30)));
+  if (dataPlanes) all.push(() => compareDataPlanes(setup, dataPlanes, offering(rate ?? 300, secondsOr(10))));
+  if (overload) all.push(() => measureOverload(setup, rates ?? CURVE, secondsOr(10), elections || rounds));
   if (minutes > 0)
-    all.push(() => measureBursts(setup, offering(rate ?? 1_000, seconds ?? BURST_SECONDS), minutes));
-  if (tail) all.push(() => measureTail(setup, offering(rate ?? 1_000, seconds ?? 10)));
+    all.push(() => measureBursts(setup, offering(rate ?? 1_000, secondsOr(BURST_SECONDS)), minutes));
+  if (tail) all.push(() => measureTail(setup, offering(rate ?? 1_000, secondsOr(10))));
   if (storm) all.push(() => measureStorm(setup));
-  return all.length > 0 ? all : [() => measureCurve(setup, rates ?? CURVE, seconds ?? 10)];
+  return all.length > 0 ? all : [() => measureCurve(setup, rates ?? CURVE, secondsOr(10))];
 }
 
 await runBench('bench:cold', async (bench) => {
