@@ -233,7 +233,7 @@ export class ControlPlane implements ControlPlaneBackend {
   }
 
   isReady(): boolean {
-    return this.#replica.isReady && !this.raft().isRemoved;
+    return this.#replica.isReady && !this.#replica.driver().isRemoved;
   }
 
   leader(): LeaderView {

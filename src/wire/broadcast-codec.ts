@@ -32,8 +32,11 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       fence: fenceFrom(beacon.fence),
       endpointSeq: beacon.endpointSeq,
       digest: { high, low },
-      ...(beacon.storedSeq !== undefined && { storedSeq: beacon.storedSeq }),
       specIndex: beacon.specIndex,
+      complete: beacon.complete,
+      http: beacon.http,
+      grpc: beacon.grpc,
+      ...(beacon.storedSeq !== undefined && { storedSeq: beacon.storedSeq }),
       ...(beacon.specDigest === undefined ? {} : { specDigest: beacon.specDigest }),
       ...(beacon.leaseMs === undefined ? {} : { leaseMs: beacon.leaseMs }),
       ...(beacon.keyDigest !== undefined && { keyDigest: beacon.keyDigest }),
@@ -45,9 +48,6 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       ...(Number.isFinite(beacon.wallMs) && { wallMs: beacon.wallMs }),
       ...(beacon.quotas && { quotas: { rows: reachedFrom(beacon.quotas) } }),
       ...(beacon.missingVolumes && { missingVolumes: beacon.missingVolumes }),
-      complete: beacon.complete,
-      http: beacon.http,
-      grpc: beacon.grpc,
     };
   });
 }

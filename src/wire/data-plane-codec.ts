@@ -107,7 +107,6 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     peer: report.peer,
     fence: fenceFrom(report.fence),
     endpointSeq: report.endpointSeq,
-    ...(report.storedSeq !== undefined && { storedSeq: report.storedSeq }),
     specIndex: report.specIndex,
     loads: loadsFrom(report.loads),
     withdrawing: report.withdrawing.map(({ sandbox, inFlight }) => ({
@@ -127,6 +126,7 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     })),
     settingsVersion: report.settingsVersion,
     domain: report.domain,
+    ...(report.storedSeq !== undefined && { storedSeq: report.storedSeq }),
     ...(report.advertiseUrl !== undefined && { advertiseUrl: report.advertiseUrl }),
     ...(report.info && { info: infoFrom(report.info) }),
     ...(report.counted && { counted: { rows: report.counted.rows.map(countsFrom) } }),

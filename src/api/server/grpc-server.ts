@@ -55,6 +55,15 @@ interface Chunk {
   readonly data: Uint8Array;
 }
 
+/** All servers share it, because it indexes every descriptor. */
+let reflection: ReflectionService | undefined;
+
+function newReflection(): ReflectionService {
+  // The service reads only this property of each definition.
+  const all = { fileDescriptorProtos: fileDescriptors() } as MessageTypeDefinition<object, object>;
+  return new ReflectionService({ all });
+}
+
 export class GrpcServer {
   readonly #service: ApiService;
   readonly #backend: ControlPlaneBackend;
@@ -82,9 +91,7 @@ export class GrpcServer {
     const handlers = METHODS.map((method) => [method, this.#handlerOf(method, isAnonymous)] as const);
     server.addService(BatonService, Object.fromEntries(handlers));
     this.#health.addToServer(server);
-    // The service reads only this property of each definition.
-    const all = { fileDescriptorProtos: fileDescriptors() } as MessageTypeDefinition<object, object>;
-    new ReflectionService({ all }).addToServer(server);
+    (reflection ??= newReflection()).addToServer(server);
     return server;
   }
 

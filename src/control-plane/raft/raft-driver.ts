@@ -411,6 +411,10 @@ export class RaftDriver {
     return this.#raft.status();
   }
 
+  get isRemoved(): boolean {
+    return this.#raft.isRemoved;
+  }
+
   get state(): MetadataState {
     return this.#state;
   }

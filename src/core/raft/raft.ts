@@ -306,6 +306,10 @@ export class Raft {
     return this.#s.role;
   }
 
+  get isRemoved(): boolean {
+    return this.#s.isRemoved;
+  }
+
   /** Index of the no-op of the term that this replica leads; 0 otherwise. */
   get termStartIndex(): number {
     return this.#s.role === 'leader' ? this.#s.termStartIndex : 0;

@@ -204,6 +204,7 @@ export class Reporter {
     const results = hasRoom ? dispatcher.health.results.take(clock.now()) : [];
     const suspicions = this.#options.suspicions?.().slice(0, limits.suspicions) ?? [];
     const unreachable = suspicions.length === 0 ? [] : dispatcher.unreachable();
+    const { specIndex, unfollowed } = this.#followed();
     return {
       kind: 'report',
       incarnation: self.incarnation,
@@ -217,7 +218,8 @@ export class Reporter {
       fence: table.fence,
       endpointSeq: table.seq,
       storedSeq: this.#options.storedSeq(),
-      ...this.#followed(),
+      specIndex,
+      unfollowed,
       loads: loads.slice(0, reportBounds.loads),
       withdrawing: withdrawing.slice(0, reportBounds.withdrawing),
       refused: [...dispatcher.health.refused(), ...unreachable].slice(0, reportBounds.refused),
