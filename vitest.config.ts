@@ -1,4 +1,5 @@
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
+import { Sequencer } from './test/setup/sequencer.ts';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -60,15 +61,31 @@ const SERVERS = 'test/setup/servers.ts';
 
 const SETUP = ['patience', 'port-range', 'restore', 'user-files'].map((name) => `test/setup/${name}.ts`);
 
+/** For processes that run many files. The cores are busy, so helper threads only add work. */
+const V8_FLAGS = [
+  '--max-semi-space-size=32',
+  '--single-threaded-gc',
+  '--v8-pool-size=1',
+  '--no-memory-reducer',
+  '--no-allocation-site-pretenuring',
+  '--no-flush-bytecode',
+];
+const STRIP_TYPES = ['--import', new URL('test/setup/strip-types.mjs', import.meta.url).href];
+
 /** Their steps bound these tests, so the timeout only catches a hang. */
 const logic: Options = { env: NO_AUTHORITIES, maxWorkers: 2, testTimeout: 300_000 };
 /** Node imports the modules itself, so a test cannot replace them or their exports. */
 const native: Options = {
   ...logic,
-  execArgv: ['--import', new URL('test/setup/strip-types.mjs', import.meta.url).href],
+  execArgv: STRIP_TYPES,
   experimental: { viteModuleRunner: false, nodeLoader: false },
 };
-const sharing: Options = { ...native, isolate: false, setupFiles: [...SETUP, 'test/setup/logic.ts'] };
+const sharing: Options = {
+  ...native,
+  execArgv: [...V8_FLAGS, ...STRIP_TYPES],
+  isolate: false,
+  setupFiles: [...SETUP, 'test/setup/logic.ts'],
+};
 const processes: Options = { globalSetup: [BUILD] };
 const system: Options = {
   globalSetup: [BUILD, SERVERS],
@@ -120,6 +137,7 @@ const GROUPS: readonly Readonly<Record<string, Options>>[] = [
 
 const config: ViteUserConfig = defineConfig({
   test: {
+    sequence: { sequencer: Sequencer },
     projects: GROUPS.flatMap((group, groupOrder) =>
       Object.entries(group).map(([name, options]) => ({
         test: {

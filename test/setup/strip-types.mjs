@@ -16,6 +16,12 @@ const OPTIONS = {
   jsc: { target: 'esnext', parser: { syntax: 'typescript' }, transform: { verbatimModuleSyntax: true } },
 };
 
+/** Node would look up the real path and the package of each import. */
+export function resolve(specifier, context, next) {
+  if (!/^\.\.?\/.*\.ts$/.test(specifier)) return next(specifier, context);
+  return { url: new URL(specifier, context.parentURL).href, shortCircuit: true };
+}
+
 export function load(url, context, next) {
   if (!/^file:.*\.ts(?:\?|$)/.test(url)) return next(url, context);
   const filename = fileURLToPath(url);
@@ -27,5 +33,5 @@ export function load(url, context, next) {
 }
 
 // Before Node 22.15, hooks run on a thread of their own, which imports this file again.
-if (module.registerHooks !== undefined) module.registerHooks({ load });
+if (module.registerHooks !== undefined) module.registerHooks({ resolve, load });
 else if (isMainThread) module.register(import.meta.url);

@@ -1,4 +1,5 @@
 /** The route table of a data plane against a reference that scans all routes. */
+import { deepStrictEqual } from 'node:assert';
 import { posix } from 'node:path';
 import { unescape as decode } from 'node:querystring';
 import fc from 'fast-check';
@@ -140,10 +141,10 @@ it('forwards only paths that every server reads as being under the matched route
           outcomes.add(match?.kind);
           if (match?.kind !== 'function') continue;
           const { address, prefix, target } = match;
-          for (const [reader, read] of Object.entries(READERS))
-            expect(reference(functions, 'x.test', prefix + read(target)), `${reader}: ${path}`).toMatchObject(
-              { address, prefix },
-            );
+          for (const [reader, read] of Object.entries(READERS)) {
+            const found = reference(functions, 'x.test', prefix + read(target));
+            deepStrictEqual(found, { ...found, address, prefix }, `${reader}: ${path}`);
+          }
         }
       },
     ),

@@ -1,4 +1,5 @@
 /** A worker that starts and ends sandboxes, and a leader's view of it behind a bus that loses, repeats and reorders. */
+import { ok } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WorkerView } from '../../../src/core/fleet/worker-view.ts';
@@ -217,9 +218,7 @@ class World {
     }
     for (const [id, now] of this.view.sandboxes) {
       const was = before.get(id);
-      expect(now.version, `${id} never goes back`).toBeGreaterThanOrEqual(
-        incarnation.ms > known.ms ? 0 : (was?.version ?? 0),
-      );
+      ok(now.version >= (incarnation.ms > known.ms ? 0 : (was?.version ?? 0)), `${id} never goes back`);
     }
     return result.needInventory;
   }
@@ -241,13 +240,14 @@ class World {
     if (this.view.incarnation.ms !== this.truth.incarnation.ms) return;
     const history = new Set(this.truth.history.map((one) => JSON.stringify(one)));
     for (const one of this.view.sandboxes.values()) {
-      expect(history.has(JSON.stringify(one)), 'nothing is known but what the worker said').toBe(true);
+      ok(history.has(JSON.stringify(one)), 'nothing is known but what the worker said');
     }
     // "Every change up to this one is in this view."
     for (const [id, then] of this.truth.asOf(this.view.version)) {
       const now = this.view.sandboxes.get(sandboxId(id));
-      if (then.state === 'gone') expect(now, `${id} is gone since ${then.version}`).toBeUndefined();
-      else if (!this.seenGone.has(id)) expect(now?.version ?? -1).toBeGreaterThanOrEqual(then.version);
+      if (then.state === 'gone') ok(now === undefined, `${id} is gone since ${then.version}`);
+      else if (!this.seenGone.has(id))
+        ok((now?.version ?? -1) >= then.version, `${id} has reached ${then.version}`);
     }
   }
 

@@ -2,6 +2,7 @@
  * Random deployments, routes, tags and deletions, with or without a log of format 1 before them: what holds of every record, and that nobody
  * can tell replicas apart by the way in which they came to their state.
  */
+import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonical } from '../../../src/core/metadata/canonical.ts';
@@ -229,7 +230,7 @@ describe('replicas', () => {
         let restored = new MetadataState();
         const restore = (bytes: Uint8Array): void => {
           restored = MetadataState.restore(decodeMetadataSnapshot(bytes));
-          expect(restored.hash()).toBe(replayed.hash());
+          strictEqual(restored.hash(), replayed.hash());
           expect(restored.snapshot()).toEqual(replayed.snapshot());
         };
         for (const [i, command] of [...old, ...recent].entries()) {
@@ -241,7 +242,7 @@ describe('replicas', () => {
           expect(restored.apply(i + 1, decodeMetadataCommand(bytes))).toEqual(
             replayed.apply(i + 1, decodeMetadataCommand(bytes)),
           );
-          expect(restored.hash()).toBe(replayed.hash());
+          strictEqual(restored.hash(), replayed.hash());
         }
         expect(restored.snapshot()).toEqual(replayed.snapshot());
       }),

@@ -20,6 +20,10 @@ export function tarOf(entries: readonly Entry[]): Buffer {
 export const digestOf = (content: Buffer | string): Digest =>
   digest(createHash('sha256').update(content).digest('hex'));
 
+/** Many tests add the same archives. */
+const compressed: { readonly tar: Buffer; readonly content: Buffer; readonly part: Digest }[] = [];
+const KEPT_BYTES = 2_000_000;
+
 export class Replicas implements ArtifactSource {
   readonly fetched: Digest[] = [];
   /** By `REPLICA PART`: the content that it sends instead; undefined: it lacks the part. */
@@ -27,9 +31,15 @@ export class Replicas implements ArtifactSource {
   readonly parts: Map<Digest, Buffer> = new Map();
 
   add(...entries: readonly Entry[]): Digest {
-    const content = gzipSync(tarOf(entries), { level: 1 });
-    this.parts.set(digestOf(content), content);
-    return digestOf(content);
+    const tar = tarOf(entries);
+    let known = compressed.find((one) => one.tar.equals(tar));
+    if (known === undefined) {
+      const content = gzipSync(tar, { level: 1 });
+      known = { tar, content, part: digestOf(content) };
+      if (tar.length <= KEPT_BYTES) compressed.push(known);
+    }
+    this.parts.set(known.part, Buffer.from(known.content));
+    return known.part;
   }
 
   async *fetch(replica: string, part: Digest): AsyncGenerator<Uint8Array> {

@@ -299,11 +299,11 @@ function longest(name: string, revisions: number): RoutedFunction {
 
 describe('functions for data planes', () => {
   it.each([1, 2, 100])('that are said to fit a batch do, with %i revisions each', (revisions) => {
-    const put = Array.from({ length: 5_000 }, (_, i) => longest(`f${i}-`, revisions));
-    let most = 0;
-    while (fitsSpecBatch(put.slice(0, most + 1))) most++;
-    expect(most, 'one always does').toBeGreaterThan(0);
-    const batch = { fence: FENCE, prevSpecIndex: 1, specIndex: 2, put: put.slice(0, most), deleted: [] };
+    const put: RoutedFunction[] = [];
+    while (put.length < 5_000 && fitsSpecBatch(put)) put.push(longest(`f${put.length}-`, revisions));
+    put.pop();
+    expect(put.length, 'one always does').toBeGreaterThan(0);
+    const batch = { fence: FENCE, prevSpecIndex: 1, specIndex: 2, put, deleted: [] };
     expect(encodeSpecBatch(batch).length).toBeLessThanOrEqual(limits.messageBytes);
   });
 });

@@ -13,7 +13,7 @@ import { CODECS, type Codec } from './codecs.ts';
 function verdict(codec: Codec, bytes: Uint8Array): string {
   // Capturing a stack costs more than decoding a message.
   const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = 1;
+  Error.stackTraceLimit = 0;
   try {
     codec.decode(bytes);
     return 'read';

@@ -1,0 +1,31 @@
+/** Runs the logic tests folder by folder. V8 discards optimized code when it lies unused, or meets the objects of other tests. */
+import { relative } from 'node:path';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+
+const FIRST = [
+  // These fork for each lock, which costs less while the process is small.
+  'test/property/log-file/',
+  'test/unit/log-file/',
+  // These run whole clusters, and gain the most from optimized code.
+  'test/sim/',
+  'test/property/recovery/',
+  'test/unit/control-plane/',
+  'test/unit/leader/',
+];
+
+function rankOf({ project, moduleId }: TestSpecification): number {
+  const path = relative(project.config.root, moduleId);
+  const rank = FIRST.findIndex((folder) => path.startsWith(folder));
+  return rank === -1 ? FIRST.length : rank;
+}
+
+const isLogic = ({ project }: TestSpecification): boolean => project.name === 'logic';
+
+export class Sequencer extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const logic = files
+      .filter(isLogic)
+      .sort((a, b) => rankOf(a) - rankOf(b) || a.moduleId.localeCompare(b.moduleId));
+    return [...logic, ...(await super.sort(files.filter((file) => !isLogic(file))))];
+  }
+}
