@@ -31,7 +31,7 @@ export async function createCluster(
       `${directory} has no cluster.json, but ${left.directory} holds data`,
       {
         fields: { path: '--dir' },
-        hint: 'remove the directory, or choose another',
+        hint: `${existsSync(join(directory, 'volumes')) ? 'save its volumes/ and ' : ''}remove the directory, or choose another`,
       },
     );
   }

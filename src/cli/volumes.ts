@@ -1,5 +1,5 @@
 /** The table of volumes, and the notices that state what depends on them. */
-import type { ApiClient, ClusterStatus } from '../api/client/client.ts';
+import type { ApiClient, ClusterStatus, FunctionMessage } from '../api/client/client.ts';
 import { parseFunctionDocument } from '../api/resources/spec.ts';
 import { volumeNames } from '../config/volumes.ts';
 import { sizeText } from '../lib/quantities.ts';
@@ -40,6 +40,26 @@ export async function volumeNotices(client: ApiClient, document: unknown): Promi
         : `it now depends on the directory that ${hosts.join(', ')} share as volume ${name}`;
     return hosts.length === 0 ? [] : printable(`${price}; baton does not replicate it or back it up`);
   });
+}
+
+/** For a rollback or a change of traffic, which may return to a revision from before a volume. */
+export async function unmountWarnings(
+  client: ApiClient,
+  before: FunctionMessage | undefined,
+): Promise<string[]> {
+  const mounts = before?.spec?.volumes ?? [];
+  if (before === undefined || mounts.length === 0) return [];
+  const after = await client.call('getFunction', { name: before.name }).catch(() => before);
+  const kept = volumeNames(after.spec?.volumes);
+  return mounts.flatMap((mount) =>
+    volumeNames([mount])
+      .filter((name) => !kept.includes(name))
+      .map((name) =>
+        printable(
+          `warning: revision ${after.revision} does not mount volume ${name}: it sees none of that data, and loses its own writes; deploy with --volume ${mount}, or run baton rollback ${before.name} --to ${before.revision}`,
+        ),
+      ),
+  );
 }
 
 /** Names the functions that have their volumes only on these workers. */

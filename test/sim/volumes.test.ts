@@ -86,6 +86,13 @@ scenario('a new directory does not replace that of a dead worker', async (cluste
   expect(counts(cluster)).toEqual([0]);
 });
 
+scenario('a cordon that keeps a function from its volume is a problem', async (cluster) => {
+  await cluster.deploy('shop', SHOP);
+  await cluster.api('drainWorker', { worker: 'w2' });
+  expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
+  expect(await problems(cluster)).toEqual(['shop cannot start: volume uploads is only on cordoned workers']);
+});
+
 scenario('a deployment names the volume that it cannot have', async (cluster) => {
   await expect(cluster.deploy('blog', SHOP, true)).rejects.toThrow('volume uploads is not offered to blog');
   await offer(cluster, 'w1', { name: 'db' });

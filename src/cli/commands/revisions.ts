@@ -16,8 +16,9 @@ import { laterSecretWarnings } from '../later-secrets.ts';
 import { ageText, escaping, type Column } from '../output.ts';
 import { numberOf, pairOf, sharesOf, trafficOf, unknownRevision } from '../routing.ts';
 import type { UserCommand } from '../user-command.ts';
+import { unmountWarnings } from '../volumes.ts';
 import { changedText, keysText, pairsText, tellNotices, warnLaggards, warnOfTriggers } from './answers.ts';
-import { demandRevisions } from './current.ts';
+import { currentFunction, demandRevisions } from './current.ts';
 
 interface TrafficFlags {
   readonly tag?: readonly string[];
@@ -74,9 +75,11 @@ export function addRevisionCommands(program: UserCommand): void {
     .runs(async (context, name: string, flags: { to?: number; ifGeneration?: number }) => {
       await context.withClient(async (client) => {
         const { to, ifGeneration } = flags;
+        const before = await currentFunction(client, functionName(name));
         const reply = await client.rollbackFunction(functionName(name), { to, ifGeneration });
         answer(context, reply);
         tellNotices(context, reply.name, await laterSecretWarnings(client, reply));
+        tellNotices(context, reply.name, await unmountWarnings(client, before));
       });
     });
 }
@@ -146,16 +149,16 @@ async function route(
       'nothing to change',
       `pass shares such as 3=90 4=10, --tag or --untag; baton revisions ${name} lists the revisions`,
     );
-  const reply = await context.withClient(async (client) => {
+  await context.withClient(async (client) => {
     const fn = await read(client, name);
     for (const old of untag) if (!Object.hasOwn(fn.tags, old)) throw unknownRevision(fn, old);
     const tags = Object.fromEntries([
       ...untag.map((old) => [old, 0] as const),
       ...tagged.map(([key, which]) => [key, numberOf(fn, which)] as const),
     ]);
-    return client.routeFunction(name, { ifGeneration, traffic: trafficOf(fn, shares), tags });
+    answer(context, await client.routeFunction(name, { ifGeneration, traffic: trafficOf(fn, shares), tags }));
+    tellNotices(context, name, await unmountWarnings(client, fn));
   });
-  answer(context, reply);
 }
 
 function answer(context: Context, reply: RouteFunctionReply): void {

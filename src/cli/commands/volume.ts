@@ -126,7 +126,11 @@ async function add(
   );
   if (own === undefined)
     return context.progress('baton volume list shows it once its worker has reported it');
-  const { fault } = own;
+  const { fault, functions } = own;
+  if (fault === '' && added.isNew && functions.length > 0)
+    return context.progress(
+      `warning: ${functions.join(', ')} already mounts ${name}, and now gets this new volume; if its data is on another disk or host, run baton volume remove ${name}`,
+    );
   context.progress(
     fault === ''
       ? `mount it with baton deploy --volume ${name}:PATH; baton does not replicate it or back it up`

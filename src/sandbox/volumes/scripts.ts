@@ -35,7 +35,11 @@ fill() (
   rm -rf copy/$marker
   sync -f .
   find copy -mindepth 1 -maxdepth 1 -exec sh -c 'mv -n "$@" "$0"' "$volume/" {} +
-  if [ -n "$uid" ] && [ -z "$file" ]; then chown --reference=copy "$volume" 2>/dev/null || true; fi
+  if [ -n "$uid" ] && [ -z "$file" ]; then
+    chown --reference=copy "$volume" 2>/dev/null || true
+    # An image that starts as root may have opened the directory to the user of its workers.
+    find copy -maxdepth 0 -perm /022 -exec chmod --reference=copy "$volume" ';' 2>/dev/null
+  fi
 )
 if is_new; then
   exec 9>>$marker

@@ -246,6 +246,17 @@ describe('traffic', () => {
     ]);
   });
 
+  it.each([['rollback'], ['traffic', '2=100']])(
+    '%s warns of a revision from before a volume',
+    async (command, ...words) => {
+      await deploy('--volume', 'db:data');
+      expect((await baton(command, 'hello', ...words)).err).toMatch(
+        /revision 2 does not mount volume db.* --to 4/,
+      );
+      expect((await baton('rollback', 'hello', '--to', '4')).err).toBe('');
+    },
+  );
+
   it('is split by numbers, tags and latest, and given back', async () => {
     expect((await baton('traffic', 'hello', '2=90', 'next=10')).out).toBe(
       'hello, generation 4\n  traffic 2=90 3=10, tags next=3\n',

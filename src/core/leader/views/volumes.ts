@@ -61,7 +61,7 @@ export function volumeLack(s: LeaderState, { name, spec }: NamedSpec): VolumeLac
     if (first === undefined)
       return lack(
         `is not offered to ${name} by any running worker`,
-        `if its host is down, start it; otherwise run on that host: baton volume add ${volume} --for ${name}`,
+        `if its host is down, start it; otherwise run on that host: baton volume add ${volume} --for ${name} (append its directory if it has data)`,
       );
     const sound = offers.filter((offer) => faultOf(s, offer) === '').map(({ worker }) => worker);
     if (sound.length === 0)
@@ -72,6 +72,8 @@ export function volumeLack(s: LeaderState, { name, spec }: NamedSpec): VolumeLac
         `needs a jail for ${mount.isReadOnly ? ':ro' : `the absolute path ${mount.path}`}, and its worker has none`,
         'use a relative path without :ro; baton doctor shows what jails need',
       );
+    if (able.every(({ view }) => view.cordoned))
+      return lack('is only on cordoned workers', `run baton uncordon ${able[0]?.id}, or move the volume`);
     suited = suited?.filter((worker) => able.includes(worker)) ?? able;
     if (suited.length === 0)
       return lack(
