@@ -30,6 +30,7 @@ function mountProblemOf(text: string): Problem | undefined {
       .some((option) => !MOUNT_OPTIONS.includes(option))
   )
     return problem('has an unknown option', 'append :file, :ro, or :file:ro');
+  if (path !== path.trim()) return problem('has a space around its path', 'remove the space');
   if (isReservedPath(path) || path.split('/').includes('..') || /^~|\p{Cc}/u.test(path))
     return problem(
       'has a path that cannot be mounted',

@@ -91,6 +91,12 @@ function canonicalValue(value: unknown, key: string, known: KeySchema, path: str
       return booleanOf(value, path);
     case 'array':
       if (key === 'secrets') return namesOf(value, path);
+      if (key === 'volumes' && [value].flat().some(isMap))
+        throw invalidField(
+          path,
+          'not a list of NAME:PATH',
+          'write volumes: [uploads:media], with no space after the name’s colon',
+        );
       return known.items?.type === 'integer' ? numbersOf(value, key, path) : wordsOf(value, path);
     case 'object': {
       const { properties } = known;

@@ -186,7 +186,7 @@ export class SandboxLifecycle {
       .map((path) => JSON.stringify(shortened(this.masked(path), MAX_PATH_CHARS)));
     if (files.length === 0) return;
     const list = `${files.slice(0, NAMED_FILES).join(', ')}${files.length > NAMED_FILES ? ' and more' : ''}`;
-    this.log('stderr', `${DISCARDED}: ${list}; keep data in a database server or an object store`);
+    this.log('stderr', `${DISCARDED}: ${list}; keep data in a volume, a database server or an object store`);
   }
 
   async #finish(how: string, drained: Promise<void>): Promise<void> {

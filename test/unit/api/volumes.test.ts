@@ -26,6 +26,8 @@ it.each([
   [['uploads'], 'is not NAME:PATH'],
   [['/srv/data:/data'], 'is not NAME:PATH'],
   [['a:data:z'], 'unknown option'],
+  [['a: data'], 'has a space'],
+  [[{ a: 'data' }], 'not a list of NAME:PATH'],
   [['a:./'], 'cannot be mounted'],
   [['a:data/../..'], 'cannot be mounted'],
   [['a://proc/1'], 'cannot be mounted'],
