@@ -45,7 +45,10 @@ const DATA_PLANE = {
   heardMsAgo: 0,
 };
 
-export async function startReplica(access: Partial<GrpcServerOptions> = {}): Promise<TestReplica> {
+export async function startReplica(
+  access: Partial<GrpcServerOptions> = {},
+  version = 'test',
+): Promise<TestReplica> {
   const state = new MetadataState();
   const trials: boolean[] = [];
   const decide = (command: MetadataCommand): RouteResult => {
@@ -136,7 +139,7 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     new SimProcess('r1', new Scheduler()).clock,
     {
       pid: 1,
-      version: 'test',
+      version,
       leaderWaitMs: 100,
       peerTimeoutMs: 100,
       authorities: () => access.identity?.authorities ?? '',

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
 import { volumeStatus } from '../../../src/api/resources/volumes.ts';
+import { canonicalDocument } from '../../../src/api/resources/written.ts';
 import { changedSettings, changesOf } from '../../../src/cli/settings.ts';
 import { versionOfRelease } from '../../../src/core/model/capabilities.ts';
 import { workerVersionOf } from '../../../src/core/model/revision-keys.ts';
@@ -27,7 +28,6 @@ it.each([
   [['/srv/data:/data'], 'is not NAME:PATH'],
   [['a:data:z'], 'unknown option'],
   [['a: data'], 'has a space'],
-  [[{ a: 'data' }], 'not a list of NAME:PATH'],
   [['a:./'], 'cannot be mounted'],
   [['a:data/../..'], 'cannot be mounted'],
   [['a://proc/1'], 'cannot be mounted'],
@@ -35,6 +35,10 @@ it.each([
   [['a:./data/', 'b:data/db:file'], 'data/db is within'],
 ])('refuses %j', (volumes, message) => {
   expect(() => parse({ volumes })).toThrow(message);
+});
+
+it('refuses the map that YAML makes of "- a: data"', () => {
+  expect(() => canonicalDocument({ volumes: [{ a: 'data' }] })).toThrow('not a list of NAME:PATH');
 });
 
 it('refuses pausing', () => {

@@ -223,6 +223,17 @@ it('apply says everything, tries a version before it counts, and knows traffic a
   expect(replica.trials).toEqual([true, true, true, false]);
 });
 
+it('a return to a revision from before a volume gets a warning', async () => {
+  await replica.close();
+  replica = await startReplica({}, '0.8.0');
+  await deploy();
+  await deploy('--volume', 'db:data');
+  const warning = /revision 1 does not mount volume db.* --to 2/;
+  expect((await baton('rollback', 'hello')).err).toMatch(warning);
+  expect((await baton('rollback', 'hello', '--to', '2')).err).toBe('');
+  expect((await baton('traffic', 'hello', '1=100')).err).toMatch(warning);
+});
+
 describe('traffic', () => {
   beforeEach(async () => {
     await deploy();
@@ -245,17 +256,6 @@ describe('traffic', () => {
       { number: 3, tags: ['next'] },
     ]);
   });
-
-  it.each([['rollback'], ['traffic', '2=100']])(
-    '%s warns of a revision from before a volume',
-    async (command, ...words) => {
-      await deploy('--volume', 'db:data');
-      expect((await baton(command, 'hello', ...words)).err).toMatch(
-        /revision 2 does not mount volume db.* --to 4/,
-      );
-      expect((await baton('rollback', 'hello', '--to', '4')).err).toBe('');
-    },
-  );
 
   it('is split by numbers, tags and latest, and given back', async () => {
     expect((await baton('traffic', 'hello', '2=90', 'next=10')).out).toBe(
