@@ -154,6 +154,8 @@ export class WorkerNode implements Candidate {
   /** Its failure domains. They outlast its death. Empty: it has not reported in this term. */
   readonly host: string = '';
   readonly zone: string = '';
+  /** The name of the host with its volumes. Unlike `view`, it outlasts the worker. */
+  readonly volumeHost: string | undefined = undefined;
   /** Its offers, without those in conflict (VO2). */
   readonly volumes: readonly VolumeOffer[] | undefined = undefined;
   /** Since when it has reported without a break, and could take sandboxes. */

@@ -30,6 +30,7 @@ export function edit(
   | 'host'
   | 'zone'
   | 'volumes'
+  | 'volumeHost'
   | 'soundSinceMs'
   | 'infoMs'
   | 'drainTold'

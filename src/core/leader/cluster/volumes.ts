@@ -28,6 +28,7 @@ export function noteVolumes(s: LeaderState, node: WorkerNode, offers: readonly V
   const before = s.cluster.offers.get(node);
   if (before === undefined && offers.length === 0) return false;
   edit(s.cluster).offers.set(node, offers);
+  edit(node).volumeHost = node.view.info?.condition?.host ?? node.volumeHost;
   // The removal of a worker ends a conflict without any change in the reports.
   if (keyOf(before) === keyOf(offers) && s.cluster.conflictingVolumes.size === 0) return false;
   const known = allOffers(s).filter(({ id }) => id !== '');

@@ -34,7 +34,7 @@ export interface VolumesView {
 export const VOLUME_REPAIR =
   'baton volume list shows the directories; see docs/functions/volumes.md#problems';
 
-const hostOf = (worker: WorkerNode): string => worker.view.info?.condition?.host ?? worker.host;
+const hostOf = (worker: WorkerNode): string => worker.volumeHost ?? worker.host;
 
 function faultOf(s: LeaderState, { name, worker, fault }: WorkerOffer): string {
   if (worker.state !== 'alive') return 'its worker is not reporting';
