@@ -83,7 +83,7 @@ export class H1Connection implements Exchange {
   idleMs = 0;
   /** By the last answer, the sandbox keeps it open. */
   saysItStays = false;
-  /** The sandbox has had requests on reused connections, so only chance gave this one's first request a new connection. */
+  /** The sandbox has just had a request on a reused connection, so only chance gave this one's first request a new connection. */
   followsReuse = false;
   /** The sandbox closed it without having been asked to: in the middle of an exchange, or while it was idle. */
   closedWhile: 'busy' | 'idle' | undefined = undefined;

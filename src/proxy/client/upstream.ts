@@ -39,6 +39,8 @@ const SWEEP_MS = 50;
 const STAYS_MS = 25;
 /** Shorter than any idle timeout. Frequent requests with `avoidsIdle` share connections, or they would use up the ports. */
 const JUST_USED_MS = 50;
+/** A connection that is opened this soon after a reuse takes the place of a reused one. */
+const FOLLOWS_REUSE_MS = 2_000;
 
 interface Waiting {
   readonly request: UpstreamRequest;
@@ -58,7 +60,8 @@ interface Pool {
    * lost. So the first idle connection is watched for a moment, and requests wait for that.
    */
   keepsOpen: boolean;
-  hasReused: boolean;
+  /** When a request last got an idle connection. */
+  reusedMs: number;
   /** Half the shortest time after which it has closed an idle connection. Older ones are not used. */
   provenIdleMs: number;
   /** No request will come: connections close as they become idle. */
@@ -139,7 +142,7 @@ export class SocketUpstream implements Upstream {
         all: new Set(),
         waiting: [],
         keepsOpen: false,
-        hasReused: false,
+        reusedMs: Number.NEGATIVE_INFINITY,
         provenIdleMs: Number.POSITIVE_INFINITY,
         forgotten: false,
       };
@@ -165,7 +168,7 @@ export class SocketUpstream implements Upstream {
       const isAvoided =
         waiting.request.avoidsIdle === true && performance.now() - idle.idleSinceMs > JUST_USED_MS;
       if (!isAvoided) {
-        pool.hasReused = true;
+        pool.reusedMs = performance.now();
         return this.#begin(waiting, idle);
       }
       idle.destroy();
@@ -179,7 +182,7 @@ export class SocketUpstream implements Upstream {
       onIdle: (idle) => this.#onIdle(pool, idle),
       onClosed: (closed) => this.#onClosed(pool, closed),
     });
-    connection.followsReuse = pool.hasReused;
+    connection.followsReuse = performance.now() - pool.reusedMs < FOLLOWS_REUSE_MS;
     pool.all.add(connection);
     this.#begin(waiting, connection);
   }
