@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { cutPower } from '../../chaos/faults/hosts.ts';
 import { HostTestbed, obstacleToHosts } from '../../cluster/testbed/hosts/host-testbed.ts';
 import { TestHosts } from '../setup/hosts.ts';
@@ -134,3 +134,25 @@ describe.skipIf(obstacleToHosts() !== undefined)('a volume on one host', { timeo
     expect(await checksums()).toBe(before);
   });
 });
+
+it(
+  'a worker host adds a volume without a token, and its removal names the function',
+  { timeout: 300_000 },
+  async () => {
+    const hosts = new TestHosts();
+    onTestFinished(() => hosts.close());
+    const first = hosts.add();
+    const worker = hosts.add();
+    await worker.join(first, (await first.init()).workerToken);
+    const { path } = await worker.json<{ path: string }>('volume', 'add', 'files', '--for', 'hello');
+    writeFileSync(join(path, 'upload'), 'kept');
+    await expect.poll(() => first.json('volume', 'list'), PATIENCE).toHaveLength(1);
+    await first.json('deploy', 'examples/hello.ts', '--volume', 'files:files');
+    expect((await first.baton('host', 'remove', worker.address, '--force')).stderr).toContain(
+      'hello cannot start anywhere else',
+    );
+    // Without jails, this deletes a tree with a link to the volume.
+    await worker.json('host', 'leave', '--force');
+    expect(readFileSync(join(path, 'upload'), 'utf8')).toBe('kept');
+  },
+);
