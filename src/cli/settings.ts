@@ -204,7 +204,9 @@ export function changedSettings(
       continue;
     }
     if (key === 'volumes') {
-      const others = [settings[key] ?? []].flat().filter((one) => !String(one).startsWith(`${inner}:`));
+      const others = [settings[key] ?? []]
+        .flat()
+        .filter((one) => typeof one !== 'string' || !one.startsWith(`${inner}:`));
       settings[key] = [...others, value ?? []].flat();
       continue;
     }

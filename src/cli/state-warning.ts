@@ -47,7 +47,12 @@ export function stateWarning(signs: readonly SignOfState[], { name, document, ag
     .filter((one) => one === all.find(({ path }) => isWithin(one.path, path)))
     .slice(0, MAX_VOLUMES);
   const places: Place[] = found.length > 0 ? found : [{ text: '', path: 'DIRECTORY' }];
-  const taken = new Set([document['volumes'] ?? []].flat().map((text) => mountOf(String(text)).name));
+  const taken = new Set(
+    [document['volumes'] ?? []]
+      .flat()
+      .filter((text) => typeof text === 'string')
+      .map((text) => mountOf(text).name),
+  );
   const mounts = places.map(({ path, isFile }) => {
     const word = isFile === true ? 'db' : (/[a-z][a-z\d]{0,11}/.exec(basename(path))?.[0] ?? 'data');
     const stem = `${name.slice(0, 48)}-${word}`;

@@ -23,15 +23,13 @@ async function offer(
   await cluster.sleep(6_000);
 }
 
-function scenario(title: string, script: (cluster: CallCluster) => Promise<void>): void {
-  it(`${title}`, async () => {
-    const cluster = new CallCluster(1, { lyingDisks: false });
-    await cluster.run(async () => {
-      await offer(cluster, 'w2');
-      await script(cluster);
-    });
-    expect(cluster.world.violations).toEqual([]);
+async function withVolume(script: (cluster: CallCluster) => Promise<void>): Promise<void> {
+  const cluster = new CallCluster(1, { lyingDisks: false });
+  await cluster.run(async () => {
+    await offer(cluster, 'w2');
+    await script(cluster);
   });
+  expect(cluster.world.violations).toEqual([]);
 }
 
 const counts = ({ world }: CallCluster): number[] =>
@@ -45,69 +43,75 @@ async function problems(cluster: CallCluster): Promise<string[]> {
 const serves = (cluster: CallCluster): Promise<void> =>
   cluster.until('a response', async () => (await cluster.send('/function/shop')).status === 200);
 
-scenario('a function waits for the worker with its volume, also under a new leader', async (cluster) => {
-  await cluster.deploy('shop', { ...SHOP, min: 2, processes: { jobs: { command: 'work', count: 1 } } });
-  await cluster.until('all on one worker', () => counts(cluster).join() === '0,3');
-  cluster.world.workers[1]?.process?.kill();
-  await cluster.sleep(6_000);
-  expect(await problems(cluster)).toContain(
-    'shop cannot start: volume uploads on host-2 is unavailable: its worker is not reporting',
-  );
-  cluster.world.leader()?.process?.kill();
-  await cluster.sleep(10_000);
-  expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
-  expect(await problems(cluster)).toEqual([
-    'shop cannot start: volume uploads is not offered to shop by any running worker',
-  ]);
-  expect(counts(cluster)).toEqual([0]);
-  cluster.startAll();
-  await serves(cluster);
-  expect(await problems(cluster)).toEqual([]);
-});
+it('a function waits for the worker with its volume, also under a new leader', () =>
+  withVolume(async (cluster) => {
+    await cluster.deploy('shop', { ...SHOP, min: 2, processes: { jobs: { command: 'work', count: 1 } } });
+    await cluster.until('all on one worker', () => counts(cluster).join() === '0,3');
+    cluster.world.workers[1]?.process?.kill();
+    await cluster.sleep(6_000);
+    expect(await problems(cluster)).toContain(
+      'shop cannot start: volume uploads on host-2 is unavailable: its worker is not reporting',
+    );
+    cluster.world.leader()?.process?.kill();
+    await cluster.sleep(10_000);
+    expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
+    expect(await problems(cluster)).toEqual([
+      'shop cannot start: volume uploads is not offered to shop by any running worker',
+    ]);
+    expect(counts(cluster)).toEqual([0]);
+    cluster.startAll();
+    await serves(cluster);
+    expect(await problems(cluster)).toEqual([]);
+  }));
 
-scenario('two ids for one name start nothing new, and one shared id uses both hosts', async (cluster) => {
-  await cluster.deploy('shop', { ...SHOP, min: 1 });
-  await offer(cluster, 'w1', { id: 'different' });
-  await expect(cluster.deploy('shop', { ...SHOP, min: 2 }, true)).rejects.toThrow(
-    /volume uploads .* different id/,
-  );
-  await serves(cluster);
-  expect(counts(cluster)).toEqual([0, 1]);
-  await offer(cluster, 'w1');
-  await cluster.deploy('shop', { ...SHOP, min: 2 });
-  await cluster.until('one on each host', () => counts(cluster).join() === '1,1');
-});
+it('two ids for one name start nothing new, and one shared id uses both hosts', () =>
+  withVolume(async (cluster) => {
+    await cluster.deploy('shop', { ...SHOP, min: 1 });
+    await offer(cluster, 'w1', { id: 'different' });
+    await expect(cluster.deploy('shop', { ...SHOP, min: 2 }, true)).rejects.toThrow(
+      /volume uploads .* different id/,
+    );
+    await serves(cluster);
+    expect(counts(cluster)).toEqual([0, 1]);
+    await offer(cluster, 'w1');
+    await cluster.deploy('shop', { ...SHOP, min: 2 });
+    await cluster.until('one on each host', () => counts(cluster).join() === '1,1');
+  }));
 
-scenario('a new directory does not replace that of a dead worker', async (cluster) => {
-  await cluster.deploy('shop', { ...SHOP, min: 1 });
-  cluster.world.workers[1]?.process?.kill();
-  await offer(cluster, 'w1', { id: 'different' });
-  expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
-  expect(counts(cluster)).toEqual([0]);
-});
+it('a new directory does not replace that of a dead worker', () =>
+  withVolume(async (cluster) => {
+    await cluster.deploy('shop', { ...SHOP, min: 1 });
+    cluster.world.workers[1]?.process?.kill();
+    await offer(cluster, 'w1', { id: 'different' });
+    expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
+    expect(counts(cluster)).toEqual([0]);
+  }));
 
-scenario('a cordon that keeps a function from its volume is a problem', async (cluster) => {
-  await cluster.deploy('shop', SHOP);
-  await cluster.api('drainWorker', { worker: 'w2' });
-  expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
-  expect(await problems(cluster)).toEqual(['shop cannot start: volume uploads is only on cordoned workers']);
-});
+it('a cordon that keeps a function from its volume is a problem', () =>
+  withVolume(async (cluster) => {
+    await cluster.deploy('shop', SHOP);
+    await cluster.api('drainWorker', { worker: 'w2' });
+    expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
+    expect(await problems(cluster)).toEqual([
+      'shop cannot start: volume uploads is only on cordoned workers',
+    ]);
+  }));
 
-scenario('a deployment names the volume that it cannot have', async (cluster) => {
-  await expect(cluster.deploy('blog', SHOP, true)).rejects.toThrow('volume uploads is not offered to blog');
-  await offer(cluster, 'w1', { name: 'db' });
-  await expect(cluster.deploy('shop', { volumes: ['uploads:media', 'db:data'] }, true)).rejects.toThrow(
-    'not on the same worker',
-  );
-  await offer(cluster, 'w2', { fault: 'its disk does not respond' });
-  await expect(cluster.deploy('shop', SHOP, true)).rejects.toThrow(
-    'volume uploads on host-2 is unavailable: its disk does not respond',
-  );
-});
+it('a deployment names the volume that it cannot have', () =>
+  withVolume(async (cluster) => {
+    await expect(cluster.deploy('blog', SHOP, true)).rejects.toThrow('volume uploads is not offered to blog');
+    await offer(cluster, 'w1', { name: 'db' });
+    await expect(cluster.deploy('shop', { volumes: ['uploads:media', 'db:data'] }, true)).rejects.toThrow(
+      'not on the same worker',
+    );
+    await offer(cluster, 'w2', { fault: 'its disk does not respond' });
+    await expect(cluster.deploy('shop', SHOP, true)).rejects.toThrow(
+      'volume uploads on host-2 is unavailable: its disk does not respond',
+    );
+  }));
 
-scenario(
-  'a deployment without the key keeps the volumes, and an empty list unmounts them',
-  async (cluster) => {
+it('a deployment without the key keeps the volumes, and an empty list unmounts them', () =>
+  withVolume(async (cluster) => {
     const users = async () => (await cluster.api('getStatus', {})).volumes[0]?.functions;
     await cluster.deploy('shop', SHOP);
     await cluster.deploy('shop', { min: 1 });
@@ -115,5 +119,4 @@ scenario(
     await expect(cluster.deploy('shop', { clone: true })).rejects.toThrow('clones do not work with volumes');
     await cluster.deploy('shop', { volumes: [] });
     expect(await users()).toEqual([]);
-  },
-);
+  }));

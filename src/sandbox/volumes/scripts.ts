@@ -70,7 +70,7 @@ function run(
   variables: Variables,
   wrapper: readonly string[] = [],
 ): Promise<string> {
-  const [file = '', ...args] = [...wrapper, '/bin/sh', '-ec', steps.join('\n')];
+  const [file, ...args] = [...wrapper, '/bin/sh', '-ec', steps.join('\n')];
   const env = { PATH: SYSTEM_PATH, marker: VOLUME_MARKER, ...variables };
   return new Promise((resolve, reject) => {
     execFile(file, args, { cwd: '/', env }, (error, stdout, stderr) => {
