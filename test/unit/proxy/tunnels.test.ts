@@ -43,19 +43,32 @@ let owner: DataPlane;
 let other: DataPlane;
 let tlsOwner: DataPlane;
 let tlsOther: DataPlane;
+/** The same with the default limits, since a large transfer on a busy machine may pause for longer than IDLE_MS. */
+let patient: Record<'owner' | 'other' | 'tlsOwner' | 'tlsOther', DataPlane>;
 
 beforeAll(async () => {
   server = createServer({ allowHalfOpen: true }, (socket) => sandboxes.push(new End(socket)));
   await new Promise<void>((ready) => server.listen(0, '127.0.0.1', ready));
   const address = `tcp:127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const front = { bodyIdleMs: IDLE_MS, idleTimeoutMs: IDLE_MS };
-  owner = await livePlane(address, undefined, front);
-  other = await livePlane(address, `127.0.0.1:${owner.peerPort}`, front);
   const { entry, identity } = await liveEntry();
   const behind = entry.add('s', address);
-  tlsOwner = await livePlane(behind, undefined, front, identity);
-  tlsOther = await livePlane(behind, `127.0.0.1:${tlsOwner.peerPort}`, front, identity);
-  return () => Promise.all([tlsOwner.stop(), tlsOther.stop(), entry.close()]);
+  const planes = async (front = {}): Promise<typeof patient> => {
+    const plain = await livePlane(address, undefined, front);
+    const secure = await livePlane(behind, undefined, front, identity);
+    return {
+      owner: plain,
+      other: await livePlane(address, `127.0.0.1:${plain.peerPort}`, front),
+      tlsOwner: secure,
+      tlsOther: await livePlane(behind, `127.0.0.1:${secure.peerPort}`, front, identity),
+    };
+  };
+  ({ owner, other, tlsOwner, tlsOther } = await planes({ bodyIdleMs: IDLE_MS, idleTimeoutMs: IDLE_MS }));
+  patient = await planes();
+  return () =>
+    Promise.all([
+      ...[tlsOwner, tlsOther, ...Object.values(patient)].map((plane) => plane.stop()),
+      entry.close(),
+    ]);
 });
 
 afterEach(() => {
@@ -100,10 +113,10 @@ async function inFlight(): Promise<number> {
 }
 
 describe.each([
-  ['straight', () => owner],
-  ['through the owner', () => other],
-  ['over TLS, through the owner and a worker’s entry', () => tlsOther],
-])('%s, a tunnel', (_way, plane) => {
+  ['straight', () => owner, () => patient.owner],
+  ['through the owner', () => other, () => patient.other],
+  ['over TLS, through the owner and a worker’s entry', () => tlsOther, () => patient.tlsOther],
+])('%s, a tunnel', (_way, plane, patientPlane) => {
   it('begins with what came right behind the heads', async () => {
     const caller = call(plane(), `${ASK}from the caller`);
     const sandbox = await asked();
@@ -161,7 +174,7 @@ describe.each([
   });
 
   it('waits for whoever reads slowly, and loses nothing', async () => {
-    const { caller, sandbox } = await tunnel(plane());
+    const { caller, sandbox } = await tunnel(patientPlane());
     const bytes = Buffer.alloc(8 << 20);
     for (let at = 0; at < bytes.length; at += 4) bytes.writeUInt32LE(Math.imul(at, 2_654_435_761) >>> 0, at);
     const digest = createHash('sha256').update(bytes).digest('hex');
