@@ -51,8 +51,8 @@ export type UpstreamFailure =
   'refused' | 'unsent' | 'lost' | 'timeout' | 'protocol' | 'unsupported' | 'unreachable' | 'recalled';
 
 /**
- * The error of `lost` if a sound server may have caused it: before the first byte of the response, it closed a reused connection, or a
- * new one that follows reused ones. A worker process that exits closes both kinds.
+ * The error of `lost` if a sound server may have caused it: before the first byte of the response, it closed a reused connection. Or it
+ * left the request unread on a new one that follows reused ones. A worker process that exits does both.
  */
 export class ClosedByServer extends Error {
   readonly wasReused: boolean;

@@ -28,7 +28,7 @@ import { HeadParser, ProtocolError } from '../common/h1-head.ts';
 import { RequestWriter } from './h1-request.ts';
 import { Outbox } from '../common/outbox.ts';
 import { type Framing, parseResponseHead, type ResponseHead } from './h1-response-head.ts';
-import { connectFailure } from './sandbox-socket.ts';
+import { connectFailure, SandboxSocket } from './sandbox-socket.ts';
 
 export interface ConnectionOptions extends DialOptions {
   readonly connectTimeoutMs: number;
@@ -75,6 +75,7 @@ export class H1Connection implements Exchange {
   #isRetired = false;
   #wasReused = false;
   #hasResponseBegun = false;
+  #endedBeforeRequest = false;
   /** Handlers that get nothing but onDone any more. */
   #silenced: UpstreamHandlers | undefined = undefined;
   /** Monotonic, of the end of the last answer. */
@@ -382,6 +383,7 @@ export class H1Connection implements Exchange {
   }
 
   #onEnd(): void {
+    this.#endedBeforeRequest = this.#socket instanceof SandboxSocket && this.#socket.endedBeforeRequest();
     if (this.#phase === 'abandoned') this.#onReaction();
     else if (this.#phase === 'lingering') this.#finish(true);
     else if (this.#phase === 'body' && this.#framing.kind === 'close') this.#complete(0);
@@ -412,10 +414,7 @@ export class H1Connection implements Exchange {
     if (phase === 'connecting') this.#silence()?.onFailure(connectFailure(error), error);
     else if (phase === 'head') {
       const unsent = this.#writer?.nothingWritten(error) === true;
-      const isByServer =
-        (this.#wasReused || this.followsReuse) && (isReset(error) || this.#socket.readableEnded);
-      const cause =
-        isByServer && !this.#hasResponseBegun ? new ClosedByServer(error, this.#wasReused) : error;
+      const cause = this.#isClosedByServer(error) ? new ClosedByServer(error, this.#wasReused) : error;
       this.#silence()?.onFailure(unsent ? 'unsent' : 'lost', cause);
     } else if (phase === 'body') body?.fail(error);
     const isTheirs = this.#error !== undefined || this.#socket.readableEnded;
@@ -424,6 +423,12 @@ export class H1Connection implements Exchange {
       this.closedWhile = phase === 'idle' ? 'idle' : 'busy';
     // If the sandbox closed the connection, the exchange is over there. If we did, it may still be running.
     this.#finish(phase === 'connecting' || isTheirs);
+  }
+
+  #isClosedByServer(error: Error): boolean {
+    if (this.#hasResponseBegun) return false;
+    if (this.#wasReused) return isReset(error) || this.#socket.readableEnded;
+    return this.followsReuse && (isReset(error) || this.#endedBeforeRequest);
   }
 
   /** The kernel resets a connection that a program closes before it has read everything. The answer is whole nevertheless. */

@@ -45,6 +45,15 @@ export class SandboxSocket extends Socket {
     else this.destroy();
   }
 
+  /**
+   * Call it at the event `end`: whether the server has closed a new TCP connection before any request reached it. Either nothing was sent, or
+   * its kernel has refused the late bytes with a reset (RFC 1122, section 4.2.2.13). A reset socket has no peer's address.
+   */
+  endedBeforeRequest(): boolean {
+    if (!this.#isTcp || this.bytesRead > 0 || this.writableEnded) return false;
+    return this.bytesWritten === 0 || this.remoteAddress === undefined;
+  }
+
   override destroy(error?: Error): this {
     const isWriteFailure = error !== undefined && 'syscall' in error && error.syscall === 'write';
     if (!isWriteFailure || this.#hasFailed) return super.destroy(error);
