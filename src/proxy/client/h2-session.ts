@@ -8,7 +8,7 @@ import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { H2Windows } from '../common/h2-windows.ts';
-import { RETIRED, type EntrySocket } from './entry-socket.ts';
+import { EntrySocket, RETIRED } from './entry-socket.ts';
 import type { ConnectionOptions } from './h1-connection.ts';
 import type { Carrier, H2Exchange } from './h2-exchange.ts';
 import { connectFailure, socketAddress } from './sandbox-socket.ts';
@@ -98,6 +98,8 @@ export class H2Session implements Carrier {
       maxHeaderListPairs: limits.requestHeaderCount,
       settings: { enablePush: false, maxHeaderListSize: limits.requestHeaderBytes },
     });
+    // The stream closes itself at its end. If Node's wrapper shut it down too, a late write would fail an assertion (`JSStreamSocket.doWrite`).
+    if (socket instanceof EntrySocket) this.client.socket.allowHalfOpen = true;
     this.client.on('remoteSettings', () => this.#onSettings());
     this.client.on('goaway', (_code: number, lastStreamId: number) => {
       this.lastStreamId = lastStreamId;

@@ -2,10 +2,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect, constants, createServer as createHttp2Server, type IncomingHttpHeaders } from 'node:http2';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import { createServer as createSocketServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { Metadata, status } from '@grpc/grpc-js';
-import { afterAll, afterEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { eventually } from '../../fixtures/eventually.ts';
@@ -282,6 +284,40 @@ it('a function that does not support HTTP/2 is called by HTTP/1.1, and a gRPC ca
   expect((await fetch(`http://127.0.0.1:${port}/function/ant`, { headers })).status).toBe(200);
   expect(versions).toEqual(['1.1 text/plain', '1.1 application/grpc']);
   server.close();
+});
+
+it.each([
+  ['at once', (socket: Socket) => socket.destroy()],
+  [
+    'with its SETTINGS',
+    (socket: Socket) => socket.once('data', () => socket.end('000000040000000000', 'hex')),
+  ],
+])('a sandbox behind TLS that closes each connection %s fails only the call', async (_when, close) => {
+  const path = join(tmpdir(), `baton-grpc-${process.pid}.sock`);
+  const server = createSocketServer((socket) => close(socket.on('error', () => undefined)));
+  await once(server.listen(path), 'listening');
+  onTestFinished(() => void server.close());
+  const plane = await livePlane(entry.add('s', `unix:${path}`), undefined, {}, identity);
+  planes.push(plane);
+  expect((await ask(antClient(plane.callerPort), 'hi')).code).toBe(status.UNAVAILABLE);
+});
+
+it('a large reply arrives whole if its sandbox behind TLS then closes the connection', async () => {
+  const text = 'x'.repeat(500_000);
+  const server = createHttp2Server().on('stream', (stream) => {
+    const prefix = Buffer.alloc(5);
+    prefix.writeUInt32BE(text.length, 1);
+    stream.resume().respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
+    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 }));
+    stream.end(Buffer.concat([prefix, Buffer.from(text)]));
+    stream.session?.close();
+  });
+  onTestFinished(() => void server.close());
+  const client = antClient(await planeOf(await listen(server), undefined, true));
+  for (let call = 0; call < 5; call++) {
+    const { code, replies } = await ask(client, 'hi');
+    expect([code, replies[0]?.length]).toEqual([status.OK, text.length]);
+  }
 });
 
 it('a name that no function can have is unimplemented', async () => {
