@@ -73,6 +73,8 @@ export class Guest {
       ...this.#inNetwork,
       // With two processors, qemu before 8.1 can miss that the kernel has patched its own code (qemu commit deba78709a).
       ...'qemu-system-x86_64 -accel tcg,tb-size=1024 -cpu qemu64 -smp 1 -m 3072 -display none'.split(' '),
+      // The guest's clock counts a nanosecond for each instruction (qemu's manual, -icount). In real time, heartbeats alone can use all its CPU.
+      ...['-icount', 'shift=0'],
       ...['-serial', `file:${CONSOLE}`, '-kernel', `${this.#root}/boot/vmlinuz`],
       ...['-append', 'root=/dev/nvme0n1 rw console=ttyS0 quiet mitigations=off'],
       ...['-drive', `file=${DISK},format=raw,if=none,id=d,cache=unsafe`, '-device', 'nvme,drive=d,serial=1'],
