@@ -14,8 +14,8 @@ export function roleFlags(role: Role, memoryMiB: number = totalMemoryMiB()): str
   const isSmall = memoryMiB < SMALL_HOST_MIB;
   return [
     // With a young generation of 16 MiB, a new leader spends a sixth of its reconstruction on copying the records of sandboxes.
-    // A small worker leaves that memory to its functions: V8 then sizes the generation by the memory that there is.
-    ...(isSmall && role === 'worker' ? [] : ['--max-semi-space-size=32']),
+    // On a small host, the functions need that memory. A series of deployments grows the generation to its limit.
+    `--max-semi-space-size=${isSmall && role !== 'data-plane' ? 4 : 32}`,
     // V8's helper threads would otherwise take a small machine's cores from the main thread.
     `--v8-pool-size=${Math.max(1, Math.min(MOST_HELPER_THREADS, availableParallelism() - 1))}`,
     // The objects of a start live for seconds. V8 would take them for permanent, and allocate them in the old generation.

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 
 type Collect = (options: { readonly type: 'minor' }) => void;
 
-const COLLECT_EVERY_BYTES = 8 * 1_048_576;
+const COLLECT_EVERY_BYTES = 4 * 1_048_576;
 
 let collect: Collect | undefined;
 let uncollectedBytes = 0;
@@ -15,13 +15,14 @@ export function countGarbage(bytes: number): void {
   if (uncollectedBytes < COLLECT_EVERY_BYTES) return;
   uncollectedBytes = 0;
   collect ??= globalThis.gc ?? exposeCollector();
-  collect({ type: 'minor' });
+  collect?.({ type: 'minor' });
 }
 
-function exposeCollector(): Collect {
+/** Undefined: another thread has switched the flag off meanwhile. */
+function exposeCollector(): Collect | undefined {
   setFlagsFromString('--expose-gc');
   try {
-    return runInNewContext('gc') as Collect;
+    return runInNewContext('globalThis.gc') as Collect | undefined;
   } finally {
     // V8 rejects cached code that was compiled with other flags.
     setFlagsFromString('--no-expose-gc');

@@ -61,10 +61,11 @@ it('reads its configuration from an inherited descriptor', () => {
   expect(stderr).toContain('cluster: missing');
 });
 
-it('only a small worker keeps the default size of the young generation', () => {
-  expect(roleFlags('worker', 1_024).join()).not.toContain('semi-space');
-  expect(roleFlags('worker', 2_048).join()).toContain('semi-space');
-  expect(roleFlags('control-plane', 1_024).join()).toContain('semi-space');
+it('on a small host, the worker and the replica have a small young generation', () => {
+  expect(roleFlags('worker', 1_024)).toContain('--max-semi-space-size=4');
+  expect(roleFlags('worker', 2_048)).toContain('--max-semi-space-size=32');
+  expect(roleFlags('control-plane', 1_024)).toContain('--max-semi-space-size=4');
+  expect(roleFlags('data-plane', 1_024)).toContain('--max-semi-space-size=32');
 });
 
 it('only a small host or container returns memory at rest', () => {

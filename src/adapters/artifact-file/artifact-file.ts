@@ -168,6 +168,7 @@ async function writeDurably(
         });
       }
       hash.update(chunk);
+      countGarbage(chunk.length);
       if (chunk.length > 0) pending.push(chunk);
       if (bytes % PIECE_BYTES < chunk.length || pending.length >= MAX_PENDING) await flush();
       if (bytes % SYNC_EVERY_BYTES < chunk.length) await file.datasync();

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { countGarbage } from '../../os/young-garbage.ts';
 
 /** Each piece is one message to a thread. */
 const PIECE_BYTES = 262_144;
@@ -24,6 +25,7 @@ export class PartDownload {
         this.bytes += chunk.length;
         if (this.bytes > Math.max(limits.artifactBytes, limits.imageBytes)) break;
         hash.update(chunk);
+        countGarbage(chunk.length);
         yield chunk;
       }
       if (hash.digest('hex') !== part) throw new BatonError('damaged', 'it fails its checksum');

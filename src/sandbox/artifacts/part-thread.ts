@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { parentPort, type MessagePort } from 'node:worker_threads';
 import type { BatonError } from '../../lib/errors.ts';
+import { countGarbage } from '../../os/young-garbage.ts';
 import type { UnpackedLimits } from './extract.ts';
 import { checkPart, movePart, reusePart, unpackPart, type Listing, type Tree } from './part-files.ts';
 
@@ -32,6 +33,7 @@ async function* contentFrom(port: MessagePort): AsyncGenerator<Uint8Array> {
     const [piece] = await next;
     if (!(piece instanceof Uint8Array)) return;
     next = ask();
+    countGarbage(piece.length);
     yield piece;
   }
 }
