@@ -7,8 +7,10 @@ import { startReplica, type TestReplica } from './replica.ts';
 let replica: TestReplica;
 let document: OpenApi;
 
+/** On a busy machine, the validators can block this process for longer than the server keeps an idle connection. */
+const headers = { connection: 'close' };
 const get = async (path: string): Promise<object> =>
-  (await (await fetch(replica.http + path)).json()) as object;
+  (await (await fetch(replica.http + path, { headers })).json()) as object;
 
 beforeAll(async () => {
   replica = await startReplica();
