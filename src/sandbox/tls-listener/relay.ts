@@ -32,7 +32,7 @@ export function relayStream(stream: MuxStream, reach: Reach): void {
     onConnected(socket, isUnix) {
       isConnected = true;
       stream.accept();
-      // The data plane then gets a reset, as its request would from the sandbox's kernel.
+      // If the sandbox has closed before the request, the data plane gets a reset, as it would from the sandbox's kernel.
       socket.on('end', () => (socket.endedBeforeRequest() ? socket.destroy() : stream.end()));
       socket.once('close', () => {
         // A unix socket is reset only because a request was left unread.
