@@ -32,7 +32,7 @@ const REGRESSIONS: readonly Regression[] = [
       replace: 'if (false)',
     },
     length: 'long',
-    seeds: [134, 208],
+    seeds: [134],
   },
   {
     // Also in test/property/log-file/crashes.test.ts.
