@@ -178,7 +178,9 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
       ? BEHIND_A_SHELL
       : [...BEHIND_A_SHELL, 'timeout 1h node server.cjs; true', IN_A_PIPELINE];
   test.each(lines)('may finish its work at SIGTERM behind a shell: %s', async (line) => {
-    const orderly = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
+    // In gVisor, older defaults signal every child after a second, and a busy machine needs that long to pass the shells.
+    const defaults = runtime === 'runsc' ? { defaults: '0.6' } : {};
+    const orderly = await bench.start(SLOW_TO_STOP, { ...program('sh', '-c', line), ...defaults });
     bench.driver.drain(orderly.id, 60_000);
     expect(await exitOf(orderly)).toMatchObject({ reason: 'drained', log: 'finished' });
   });
