@@ -80,6 +80,7 @@ it.each([
   ['0.6.0', 10],
   ['0.7.0', 11],
   ['0.8.0', 12],
+  ['0.9.0', 13],
   ['10.0.0', CURRENT_VERSION],
 ])('a replica that reports %s has version %i', (text, version) => {
   expect(versionOfRelease(text)).toBe(version);
