@@ -58,11 +58,13 @@ export function wasStarted(directory: string): boolean {
 /**
  * Starts it in a session of its own, with its output in the directory's log.
  * @param register if given, the command runs only after this has returned, and never if the caller is killed before
+ * @param onExit gets the cause, such as `SIGSEGV` or `code 1`, if this process still runs by then
  */
 export function startDetached(
   directory: string,
   command: Command,
   register?: (started: StartedProcess) => void,
+  onExit?: (cause: string) => void,
 ): StartedProcess {
   mkdirSync(directory, { recursive: true });
   const log = openSync(join(directory, LOG_FILE), 'a', 0o600);
@@ -80,6 +82,7 @@ export function startDetached(
   });
   closeSync(log);
   child.on('error', () => undefined);
+  child.on('exit', (code, signal) => onExit?.(signal ?? `code ${code}`));
   child.unref();
   const startedAt = child.pid === undefined ? undefined : startTime(child.pid);
   if (child.pid === undefined || startedAt === undefined)

@@ -7,7 +7,6 @@
  */
 import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync, renameSync } from 'node:fs';
-import { connect } from 'node:net';
 import { basename, join } from 'node:path';
 import type { X509Certificate } from 'node:crypto';
 import { systemClock } from '../../src/adapters/system/clock.ts';
@@ -18,6 +17,7 @@ import { isBatonError, isTransient } from '../../src/lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../src/lib/waiting.ts';
 import { UNFINISHED } from '../../src/os/atomic-file.ts';
 import { syncTree } from '../../src/os/sync-tree.ts';
+import { connectTo } from '../../src/tls/connect.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { certifyHost } from '../../src/tls/host-certificates.ts';
 import { Identity } from '../../src/tls/identity.ts';
@@ -222,7 +222,7 @@ async function demandCurrentCertificates(
 }
 
 async function certificateAt(as: Identity, host: string, port: number): Promise<X509Certificate | undefined> {
-  const socket = as.secure(connect({ host, port }), host, { ALPNProtocols: ['h2', 'http/1.1'] });
+  const socket = as.secure(connectTo({ host, port }), host, { ALPNProtocols: ['h2', 'http/1.1'] });
   socket.on('error', () => undefined);
   return once(socket, 'secureConnect', { signal: AbortSignal.timeout(CALL_MS) })
     .then(

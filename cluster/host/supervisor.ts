@@ -54,6 +54,8 @@ interface Child {
   exits: number;
   /** The reason why its last start failed. */
   failure?: string | undefined;
+  /** The signal or code with which its last process ended. */
+  exitCause?: string | undefined;
   /** The operations on one service run one after the other. */
   last: Promise<unknown>;
 }
@@ -166,11 +168,14 @@ export class Supervisor {
     if (this.#closing.signal.aborted) throw new Error('the host is stopping');
     service.isWanted = true;
     if (service.process !== undefined) return;
+    service.exitCause = undefined;
     try {
-      startDetached(serviceDirectory(this.#paths, name), commandOf(this.#paths, name), (started) => {
+      const register = (started: StartedProcess): void => {
         service.process = started;
         this.#updateGuardian();
-      });
+      };
+      const onExit = (cause: string): void => void (service.exitCause = cause);
+      startDetached(serviceDirectory(this.#paths, name), commandOf(this.#paths, name), register, onExit);
       service.failure = undefined;
     } catch (error) {
       service.failure = explain(error);
@@ -186,16 +191,15 @@ export class Supervisor {
 
   #exited(): Exited[] {
     return [...this.#services]
-      .filter(
-        ([, { isWanted, process: started }]) => isWanted && (started === undefined || !isAlive(started)),
-      )
+      .filter(([, service]) => service.isWanted && hasExited(service))
       .map(([name, service]) => ({
         id: name,
         onExit: () => {
           this.#forget(service);
           service.exits++;
           const detail = service.failure ?? `see ${join(serviceDirectory(this.#paths, name), 'log')}`;
-          this.#log(`${name === 'host' ? 'the agent' : name} exited and is restarted: ${detail}`);
+          const cause = service.exitCause === undefined ? '' : ` with ${service.exitCause}`;
+          this.#log(`${name === 'host' ? 'the agent' : name} exited${cause} and is restarted: ${detail}`);
         },
         restart: () => this.#start(name, service),
       }));
@@ -222,6 +226,11 @@ export class Supervisor {
     const logs = ALL.map((name) => join(serviceDirectory(this.#paths, name), LOG_FILE));
     void rotateLogs(logs, this.#log);
   }
+}
+
+/** It waits for the cause, which arrives a moment after the process has ended. */
+function hasExited({ process: started, exitCause }: Child): boolean {
+  return started === undefined || (exitCause !== undefined && !isAlive(started));
 }
 
 function commandOf(paths: HostPaths, name: Service): Command {

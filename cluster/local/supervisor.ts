@@ -57,13 +57,18 @@ export function startSupervisor(directory: string, self: readonly string[]): voi
 export async function supervise(directory: string, signal: AbortSignal, progress: Progress): Promise<void> {
   const current = following(directory);
   const { path } = await provision('nats-server', progress);
+  /** Known only for the processes that this supervisor has started itself. */
+  const causes = new Map<string, string>();
   function* exited(): Generator<Exited> {
     for (const member of membersOf(directory, current())) {
       // A process that was stopped on purpose has no pid file.
       if (!wasStarted(member.directory) || processOf(member.directory) !== undefined) continue;
       const restart = (): void => {
-        progress(`${member.id} is down; restarting it`);
-        startDetached(member.directory, prepareMember(member, current(), path));
+        const cause = causes.has(member.id) ? ` (${causes.get(member.id)})` : '';
+        progress(`${member.id} is down${cause}; restarting it`);
+        causes.delete(member.id);
+        const onExit = (next: string): void => void causes.set(member.id, next);
+        startDetached(member.directory, prepareMember(member, current(), path), undefined, onExit);
       };
       yield { id: member.id, restart };
     }

@@ -1,18 +1,18 @@
 /** TLS on both ends of gRPC. The library's own would close a connection without a reason, and keep its first certificate. */
 import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
-import { connect } from 'node:net';
-import { connect as connectTls, createServer, type Server, type TLSSocket } from 'node:tls';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { ServerCredentials, type Server as Grpc } from '@grpc/grpc-js';
 import { BatonError } from '../lib/errors.ts';
 import { hostAndPort } from '../lib/host-port.ts';
+import { connectTo } from '../tls/connect.ts';
 import { CERTIFICATE_HINT, SERVER_OPTIONS, type Identity } from '../tls/identity.ts';
-import { explaining, isCertificateError, type ClientTls } from '../tls/trust.ts';
+import { beginTls, explaining, isCertificateError, type ClientTls } from '../tls/trust.ts';
 import { toGrpc } from './errors.ts';
 
 /** How long a client that is refused has for hearing why. */
 const REFUSED_MS = 5_000;
-const EXAMINE_MS = 500;
+const EXAMINE_MS = 1_000;
 const CERTS_HINT = 'pass --certs DIR or set BATON_CERTS; curl takes --cacert, --cert and --key';
 const LOGIN_HINT =
   'pass --certs DIR or set BATON_CERTS; if the cluster makes certificates optional, use baton login';
@@ -71,11 +71,10 @@ export async function tlsProblemAt(
   identity: ClientTls | undefined,
 ): Promise<BatonError | undefined> {
   const { host, port } = hostAndPort(address);
-  const plain = connect({ host, port });
+  const plain = connectTo({ host, port });
   const options = { ALPNProtocols: ['h2'] };
   const socket =
-    identity?.secure(plain, host, options) ??
-    explaining(connectTls({ ...options, socket: plain, host }), host);
+    identity?.secure(plain, host, options) ?? explaining(beginTls(plain, { ...options, host }), host);
   const failure: unknown = await once(socket, 'secureConnect', {
     signal: AbortSignal.timeout(EXAMINE_MS),
   }).then(

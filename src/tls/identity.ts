@@ -9,7 +9,6 @@
 import { constants, createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import {
-  connect,
   type ConnectionOptions,
   type SecureContext,
   type Server,
@@ -36,7 +35,7 @@ import {
   type TlsFiles,
 } from './files.ts';
 import { Peers } from './peers.ts';
-import { explaining, verifying, type ClientTls } from './trust.ts';
+import { beginTls, explaining, verifying, type ClientTls } from './trust.ts';
 
 /** TL3 */
 export const SERVER_OPTIONS: TlsOptions = {
@@ -170,7 +169,7 @@ export class Identity implements ClientTls {
   }
 
   secure(plain: Socket, host: string, options: ConnectionOptions = {}): TLSSocket {
-    return explaining(connect({ ...options, ...this.clientOptions(host), socket: plain }), host, (line) =>
+    return explaining(beginTls(plain, { ...options, ...this.clientOptions(host) }), host, (line) =>
       this.tell(line),
     );
   }

@@ -8,8 +8,10 @@ import {
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
+import { assert } from '../lib/assert.ts';
 import { BatonError } from '../lib/errors.ts';
 import { verificationProblem } from './certificate.ts';
+import { canCarryTls } from './connect.ts';
 import { certificatesIn } from './files.ts';
 
 export interface ClientTls {
@@ -37,8 +39,14 @@ export class Trust implements ClientTls {
   }
 
   secure(plain: Socket, host: string, options: ConnectionOptions = {}): TLSSocket {
-    return explaining(connect({ ...options, ...verifying(this.context, host), socket: plain }), host);
+    return explaining(beginTls(plain, { ...options, ...verifying(this.context, host) }), host);
   }
+}
+
+/** The only place that begins TLS on a client's socket. @param plain connected, or made by `connectTo` */
+export function beginTls(plain: Socket, options: ConnectionOptions): TLSSocket {
+  assert(canCarryTls(plain), 'a socket that is still connecting comes from connectTo');
+  return connect({ ...options, socket: plain });
 }
 
 /** An address is not sent as a name (RFC 6066, section 3). */

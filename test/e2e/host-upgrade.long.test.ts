@@ -66,6 +66,7 @@ it('a process that crashes is restarted', async () => {
     ![undefined, before[name]].includes(worker.pids()[name]);
   await until('new processes', () => isBack('host') && isBack('data-plane'));
   expect(worker.pids().worker).toBe(before.worker);
+  expect(worker.output).toContain('data-plane exited with SIGKILL and is restarted');
 });
 
 it('reload refuses a wrong setting, and restarts only the process whose settings changed', async () => {

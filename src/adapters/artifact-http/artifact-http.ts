@@ -4,13 +4,12 @@
  */
 import { Agent, request, type ClientRequest, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
-import { connect } from 'node:net';
 import { BatonError, type ErrorCode, type ErrorFields } from '../../lib/errors.ts';
 import type { HostPort } from '../../lib/host-port.ts';
 import type { Digest } from '../../lib/ids.ts';
-import { hostNames } from '../../os/host-names.ts';
 import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
+import { connectTo } from '../../tls/connect.ts';
 import type { Identity } from '../../tls/identity.ts';
 
 interface Timeouts {
@@ -129,11 +128,12 @@ async function jsonOf<Value>(body: AsyncIterable<Uint8Array>): Promise<Value> {
 
 /** An agent refuses URLs of the other scheme, so the token is never sent in the clear by a process with TLS. */
 function agentOf(identity: Identity | undefined, maxSockets: number): Agent {
-  const { lookup } = hostNames;
-  const options = { lookup, maxSockets, keepAlive: true, timeout: IDLE_MS };
-  if (identity === undefined) return new Agent(options);
-  return Object.assign(new TlsAgent(options), {
-    createConnection: ({ host, port }: HostPort) => identity.secure(connect({ host, port, lookup }), host),
+  const options = { maxSockets, keepAlive: true, timeout: IDLE_MS };
+  return Object.assign(identity === undefined ? new Agent(options) : new TlsAgent(options), {
+    createConnection: ({ host, port }: HostPort) => {
+      const plain = connectTo({ host, port, noDelay: true });
+      return identity?.secure(plain, host) ?? plain;
+    },
   });
 }
 

@@ -1,11 +1,12 @@
 /** One connection to one NATS server. It does not reconnect: link.ts chooses the next server. */
 import type { X509Certificate } from 'node:crypto';
 import { on, once } from 'node:events';
-import { connect as connectSocket, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { connect, type NatsConnection, type TlsOptions } from 'nats';
 import { explain } from '../../lib/errors.ts';
-import { withoutBrackets, type HostPort } from '../../lib/host-port.ts';
+import { joinHostPort, withoutBrackets, type HostPort } from '../../lib/host-port.ts';
 import { datedName } from '../../tls/certificate.ts';
+import { connectTo, workingAddress } from '../../tls/connect.ts';
 import type { Identity } from '../../tls/identity.ts';
 
 export interface Login {
@@ -42,8 +43,10 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
   const address = addressOf(server);
   const { host } = address;
   await probe(address, identity);
+  // The client would wait at each dead address of a name. With an identity, it verifies the name wherever it connects.
+  const working = identity && (await workingAddress(address, AbortSignal.timeout(GREETING_MS)));
   return connect({
-    servers: server,
+    servers: working === undefined ? server : joinHostPort(working.address, address.port),
     user,
     pass: password,
     name,
@@ -85,7 +88,7 @@ export async function probe(
 ): Promise<X509Certificate | undefined> {
   let signal = AbortSignal.timeout(GREETING_MS);
   let late = `no response in ${GREETING_MS} ms`;
-  let socket: Socket = connectSocket(address);
+  let socket: Socket = connectTo(address);
   try {
     socket.once('end', () => socket.destroy(new Error('the connection closed')));
     let greeting = '';

@@ -1,14 +1,13 @@
 /** Fetches a cluster's certificate authority from a replica that is not trusted yet. Nothing is sent but the TLS handshake. */
 import type { X509Certificate } from 'node:crypto';
 import { on, once } from 'node:events';
-import { connect as connectPlain } from 'node:net';
-import { connect } from 'node:tls';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
 import { fingerprintOf } from '../../tls/certificate.ts';
+import { connectTo } from '../../tls/connect.ts';
 import { certificatesIn } from '../../tls/files.ts';
-import { isCertificateError, serverNameOf, Trust } from '../../tls/trust.ts';
+import { beginTls, isCertificateError, serverNameOf, Trust } from '../../tls/trust.ts';
 import { AUTHORITY_PROTOCOL, certificateRefused, isPlainServer } from '../grpc-tls.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -53,9 +52,8 @@ export async function fetchAuthority(server: string, fingerprint: string | undef
 async function offeredBy(server: string): Promise<X509Certificate[]> {
   const { host, port } = hostAndPort(server);
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const socket = connect({
+  const socket = beginTls(connectTo({ host, port }), {
     host,
-    port,
     servername: serverNameOf(host),
     rejectUnauthorized: false,
     ALPNProtocols: [AUTHORITY_PROTOCOL, 'h2'],
@@ -80,7 +78,7 @@ async function offeredBy(server: string): Promise<X509Certificate[]> {
 
 async function verify(server: string, authority: string): Promise<void> {
   const { host, port } = hostAndPort(server);
-  const socket = new Trust(authority).secure(connectPlain({ host, port }), host, {
+  const socket = new Trust(authority).secure(connectTo({ host, port }), host, {
     ALPNProtocols: [AUTHORITY_PROTOCOL],
   });
   try {

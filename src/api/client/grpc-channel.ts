@@ -1,6 +1,6 @@
 /** gRPC calls to one replica, used by the client and between replicas. Errors are rebuilt as BatonErrors. */
 import { once } from 'node:events';
-import { connect, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { promisify } from 'node:util';
 import {
@@ -16,10 +16,12 @@ import {
 import { BatonError } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
+import { connectTo } from '../../tls/connect.ts';
 import type { ClientTls } from '../../tls/trust.ts';
 import { BatonClient, type Artifact } from '../../wire/gen/baton/api/v1/api.ts';
 import { fromGrpc } from '../errors.ts';
 import type { ReplyOf, RequestOf, StreamMethod, UnaryMethod } from '../methods.ts';
+import { grpcTarget } from './grpc-resolver.ts';
 
 /** Set by a replica that forwards a call: the receiver must not forward it again. */
 export const FORWARDED = 'x-baton-forwarded';
@@ -85,7 +87,7 @@ export class GrpcChannel {
     this.#connectMs = connectMs;
     const { host } = hostAndPort(address);
     this.#open = (options) =>
-      new BatonClient(address, credentialsFor(host, identity), {
+      new BatonClient(grpcTarget(address), credentialsFor(host, identity), {
         // The library would send an address as the server's name, which Node warns of (DEP0123).
         ...(identity && isIP(host) !== 0 && { 'grpc.ssl_target_name_override': 'baton' }),
         // Reconnect soon after a replica is back.
@@ -233,7 +235,7 @@ export class GrpcChannel {
 async function knock(address: string, identity: ClientTls | undefined, timeoutMs: number): Promise<void> {
   const { host, port } = hostAndPort(address);
   const signal = AbortSignal.timeout(Math.max(1, Math.ceil(timeoutMs)));
-  let socket = connect({ host, port });
+  let socket = connectTo({ host, port });
   try {
     await once(socket, 'connect', { signal });
     if (identity === undefined) return;

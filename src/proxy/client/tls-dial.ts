@@ -3,11 +3,12 @@
  * (sandbox/tls-listener/entry.ts). The entry is sent the sandbox's id in a line. It answers an empty line once it is connected, or one with a reason.
  * Requests reach an entry this way only if it has no multiplexing (entries.ts).
  */
-import { connect, Socket, type LookupFunction } from 'node:net';
+import { Socket, type LookupFunction } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import { readUptime } from '../../lib/uptime.ts';
+import { connectTo } from '../../tls/connect.ts';
 import type { Identity } from '../../tls/identity.ts';
 
 const LINE_BYTES = 512;
@@ -49,7 +50,7 @@ export function connectTls(
   protocol: string,
 ): TLSSocket {
   const { host, port } = hostAndPort(listener);
-  const plain = connect({
+  const plain = connectTo({
     host,
     port,
     lookup,

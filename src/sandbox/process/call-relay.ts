@@ -9,7 +9,6 @@
  */
 import { once } from 'node:events';
 import { createServer, isIP, type AddressInfo, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
 import { RecentMap } from '../../core/access/recent-map.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { withoutBrackets } from '../../lib/host-port.ts';
@@ -23,6 +22,7 @@ import { SocketUpstream } from '../../proxy/client/upstream.ts';
 import { reset } from '../../proxy/common/reset.ts';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { refusalOf } from '../../proxy/server/refusal.ts';
+import { beginTls, serverNameOf } from '../../tls/trust.ts';
 
 /** The data plane enforces its own timeouts, which are at most this. */
 const IDLE_MS = 600_000;
@@ -43,8 +43,7 @@ export const NO_DATA_PLANE = { status: 502, reason: 'no-data-plane' } as const;
 
 /** For an `https://` URL: trusts the authorities that Node does. */
 const PUBLIC_TLS: TlsClient = {
-  secure: (socket, host, options) =>
-    connectTls({ ...options, socket, host, servername: isIP(host) === 0 ? host : '' }),
+  secure: (socket, host, options) => beginTls(socket, { ...options, host, servername: serverNameOf(host) }),
   tell: () => undefined,
 };
 

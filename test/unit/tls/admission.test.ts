@@ -3,7 +3,6 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, get, type RequestOptions } from 'node:https';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -15,6 +14,7 @@ import { NO_REQUEST } from '../../../src/core/metadata/table.ts';
 import { hostAndPort } from '../../../src/lib/host-port.ts';
 import { fingerprintOf, keyHashOf } from '../../../src/tls/certificate.ts';
 import type { IdentityFiles, TlsFiles } from '../../../src/tls/files.ts';
+import { connectTo } from '../../../src/tls/connect.ts';
 import { Identity } from '../../../src/tls/identity.ts';
 import { Trust, type ClientTls } from '../../../src/tls/trust.ts';
 import { holder, LONG_AGO_MS, testAuthority } from '../../fixtures/certificates.ts';
@@ -128,7 +128,7 @@ it('admits a new key at once, and closes only the connections of a removed key',
   const ask = overGrpc(replica, new Identity(leaves), TOKENS.api);
   expect(await ask()).toBe('root');
   const open = async (of: TlsFiles) => {
-    const socket = new Identity(of).secure(connect(hostAndPort(replica.grpc)), '127.0.0.1', {
+    const socket = new Identity(of).secure(connectTo(hostAndPort(replica.grpc)), '127.0.0.1', {
       ALPNProtocols: ['h2'],
     });
     onTestFinished(() => void socket.destroy());

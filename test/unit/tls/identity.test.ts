@@ -1,7 +1,7 @@
 /** Certificates as files: what is wrong with them is named, and new ones are taken up. */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect, type AddressInfo } from 'node:net';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -11,6 +11,7 @@ import { issue } from '../../../src/tls/authority.ts';
 import { issueInto } from '../../../cluster/tls/directories.ts';
 import { Certificates } from '../../../src/proxy/server/tls.ts';
 import { identityOf } from '../../../src/bin/processes/tls.ts';
+import { connectTo } from '../../../src/tls/connect.ts';
 import { Identity, SERVER_OPTIONS } from '../../../src/tls/identity.ts';
 import {
   EXPIRED_ON,
@@ -46,7 +47,8 @@ const serving = (identity: Identity) =>
       createServer(SERVER_OPTIONS, (socket) => socket.end(identity.refusalOf(socket) ?? 'served')),
     ),
   );
-const ask = (client: Identity, port: number) => text(client.secure(connect(port, '127.0.0.1'), '127.0.0.1'));
+const ask = (client: Identity, port: number) =>
+  text(client.secure(connectTo({ host: '127.0.0.1', port }), '127.0.0.1'));
 
 describe('a process does not start with', async () => {
   const good = await ours.files(R1);
