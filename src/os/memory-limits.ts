@@ -34,18 +34,35 @@ export interface MemoryLimit {
 /** Of the own cgroup and those above it. @param read the text of a file; empty if there is none */
 export function memoryLimits(read: (file: string) => string = textOf): MemoryLimit[] {
   const cgroups = read('/proc/self/cgroup');
-  return VERSIONS.flatMap(({ own, mount, limit, usage, cache }) =>
-    pathsUpFrom(own.exec(cgroups)?.[1]).flatMap((path) => {
-      const limitMiB = Number.parseInt(read(join(mount, path, limit)), 10) / MIB;
-      const usedMiB = (): number => {
-        let usedBytes = Number(read(join(mount, path, usage)));
-        for (const [, bytes] of read(join(mount, path, 'memory.stat')).matchAll(cache))
-          usedBytes -= Number(bytes);
-        return usedBytes / MIB;
-      };
-      return Number.isNaN(limitMiB) ? [] : [{ path, limitMiB, usedMiB }];
+  return VERSIONS.flatMap((version) =>
+    pathsUpFrom(version.own.exec(cgroups)?.[1]).flatMap((path) => {
+      const limit = limitIn(join(version.mount, path), version, read);
+      return limit === undefined ? [] : [{ path, ...limit }];
     }),
   );
+}
+
+/** The MiB below the limit of the cgroup in this folder. Undefined: it has no limit. */
+export function memoryLeftIn(folder: string): number | undefined {
+  for (const version of VERSIONS) {
+    const limit = limitIn(folder, version, textOf);
+    if (limit !== undefined) return limit.limitMiB - limit.usedMiB();
+  }
+  return undefined;
+}
+
+function limitIn(
+  folder: string,
+  { limit, usage, cache }: (typeof VERSIONS)[number],
+  read: (file: string) => string,
+): Omit<MemoryLimit, 'path'> | undefined {
+  const limitMiB = Number.parseInt(read(join(folder, limit)), 10) / MIB;
+  const usedMiB = (): number => {
+    let usedBytes = Number(read(join(folder, usage)));
+    for (const [, bytes] of read(join(folder, 'memory.stat')).matchAll(cache)) usedBytes -= Number(bytes);
+    return usedBytes / MIB;
+  };
+  return Number.isNaN(limitMiB) ? undefined : { limitMiB, usedMiB };
 }
 
 /** The machine's memory, or the lowest limit. */

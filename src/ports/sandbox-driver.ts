@@ -17,7 +17,7 @@ export interface GrantedVolume extends VolumeMount {
 export interface StartRequest
   extends
     Pick<CreateSandbox, 'sandbox' | 'name' | 'number' | 'generation' | 'spec' | 'isLimited'>,
-    Partial<Pick<CreateSandbox, 'trial' | 'task' | 'isOptional' | 'uid' | 'revision'>> {
+    Partial<Pick<CreateSandbox, 'trial' | 'task' | 'isOptional' | 'sizeMiB' | 'uid' | 'revision'>> {
   /** The unpacked artifact, shared with others; empty for drivers that need none. */
   readonly artifactDir: string;
   /** The sandbox's `BATON_URL`. The driver adds it. */
@@ -30,6 +30,8 @@ export interface StartRequest
   readonly onQueued?: (() => void) | undefined;
   /** Called when the start lacks CPU, with the number of the worker's cores, and with undefined when that ends. */
   readonly onBusyCores?: ((cores: number | undefined) => void) | undefined;
+  /** Called when the start is held because its host lacks the memory, and with false if it begins after all. */
+  readonly onLacksMemory?: ((isLacking: boolean) => void) | undefined;
 }
 
 export type ResumeRequest = Pick<StartRequest, 'sandbox' | 'name' | 'spec'>;
@@ -122,7 +124,7 @@ export interface SandboxDriver {
   onLog(handler: (line: LogLine) => void): void;
   /** Called about once a second for each sandbox, if the driver measures memory. */
   onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void;
-  /** Called about once a second while a sandbox is paused, if the driver can measure the host's memory. */
+  /** Called at least once a second, if the driver can measure the host's memory. On a nearly full host, also before a start or an exit is reported. */
   onHostMemory?(handler: (memory: HostMemory) => void): void;
   /** Ends everything that this driver started, children of arbitrary programs included. */
   close(): Promise<void>;

@@ -12,7 +12,7 @@ import {
   type EnvVar,
   type FunctionSpec,
 } from '../../core/model/function.ts';
-import { DEFAULT_CPU_MILLIS } from '../../core/model/resources.ts';
+import { DEFAULT_CPU_MILLIS, DEFAULT_MEMORY_MIB } from '../../core/model/resources.ts';
 import { asDeployed, type FunctionSettings } from '../../core/model/settings.ts';
 import { secretKeyProblem } from '../../core/model/secret.ts';
 import { boundMessage } from '../../lib/bounds.ts';
@@ -91,7 +91,7 @@ const sandbox = {
   resources: z
     .strictObject({
       cpuMillis: whole(0, 1_000_000).default(DEFAULT_CPU_MILLIS),
-      memoryMiB: whole(1, 1_048_576).default(64),
+      memoryMiB: whole(1, 1_048_576).default(DEFAULT_MEMORY_MIB),
     })
     .prefault({}),
   memoryLimitMiB: whole(16, 1_048_576).optional(),

@@ -37,6 +37,8 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly isExtra?: true | undefined;
   /** Only the load asks for it, so the worker may hold it back (SQ6 of worker/start-queue.ts). */
   readonly isOptional?: true | undefined;
+  /** The measured size of its revision's sandboxes. Undefined: the leader knows none. */
+  readonly sizeMiB?: number | undefined;
   /** It has no port, and runs `spec.command`, whatever its runtime. */
   readonly task?: Task | undefined;
 }

@@ -13,3 +13,6 @@ export interface Label {
 
 /** The sandboxes of a function with this `cpu` share one weight on each worker (worker/cpu-weights.ts). */
 export const DEFAULT_CPU_MILLIS = 50;
+
+/** The reservation of a function that declares no `memory`. */
+export const DEFAULT_MEMORY_MIB = 64;

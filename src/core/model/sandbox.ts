@@ -59,6 +59,8 @@ export interface SandboxStatus extends Cloning {
   readonly startStages: readonly StartStage[];
   /** Its start is held, or has timed out, because all of the worker's cores are busy: their number. */
   readonly busyCores?: number | undefined;
+  /** Its start is held, because its host lacks the memory. */
+  readonly lacksMemory?: boolean | undefined;
   /** The paused sandbox whose processes it continues. Undefined: it has its own. */
   readonly resumes?: SandboxId | undefined;
   /** It is a template, which is `paused` all its life and never resumed. */

@@ -5,6 +5,7 @@
  */
 import type { Digest, RevisionId } from '../../lib/ids.ts';
 import type { Fence, Incarnation } from './fence.ts';
+import type { MemoryRoom } from './memory.ts';
 import type { Label } from './resources.ts';
 import type { SandboxStatus } from './sandbox.ts';
 import type { ProcessInfo } from './process-info.ts';
@@ -19,6 +20,10 @@ export interface WorkerCapacity {
 export interface MemoryUsage {
   readonly revisions: readonly RevisionId[];
   readonly mebibytes: readonly number[];
+  /** The use of its largest sandbox. Missing: the worker is older than release 0.9. */
+  readonly largest?: readonly number[];
+  /** The lowest use of a ready sandbox, with its template: a start needs at least this. 0: none is ready. */
+  readonly least?: readonly number[];
 }
 
 /** Sent periodically, and at once on a change. */
@@ -48,8 +53,10 @@ export interface WorkerHeartbeat {
   readonly specVersion?: number;
   /** The public key for which the leader seals secrets. Undefined: the worker is older. */
   readonly sealingKey?: string | undefined;
-  /** Sent every few seconds, while it has measured sandboxes. */
+  /** Sent every few seconds while it has measured sandboxes, in a hello, and when a sandbox has grown. */
   readonly memory?: MemoryUsage | undefined;
+  /** Undefined: the worker cannot measure its host, or is older than release 0.9. */
+  readonly room?: MemoryRoom | undefined;
   /** Sent in a hello, and every few seconds. Earlier releases do not send it. */
   readonly info?: ProcessInfo | undefined;
   /** Functions select workers by these. Sorted by name. */

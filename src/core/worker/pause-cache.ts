@@ -4,14 +4,16 @@
  *   PC1  a create resumes only a sandbox that was started for the same revision, with the same specification (R7);
  *   PC2  paused sandboxes use only the memory and the sandbox slots that running ones leave;
  *   PC3  the least valuable one is evicted first: boot time saved, times uses, per MiB and per time since the last use;
- *   PC4  paused sandboxes leave a reserve of the host's memory, which other workers and programs use too;
+ *   PC4  paused sandboxes leave a reserve of the host's memory, which other workers and programs use too, and room for the starts;
  *   PC5  a template counts as a paused sandbox that each clone uses, and no create resumes.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { canonicalSpec } from '../metadata/canonical.ts';
 import type { CreateSandbox } from '../model/command.ts';
+import { unmeasuredMiB, type MemoryRoom } from '../model/memory.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
+import { roomOf } from './host-room.ts';
 import type { HostMemory, StartedTemplate } from './types.ts';
 
 /** PC3: after this long a paused sandbox has half its value. */
@@ -43,8 +45,12 @@ export interface Eviction {
 const NONE: readonly Eviction[] = [];
 
 export class PauseCache {
+  /** The last reading. Undefined: the driver does not measure the host. */
+  host: HostMemory | undefined;
   readonly #capacity: WorkerCapacity;
   readonly #running = new Map<SandboxId, Processes>();
+  /** The expected MiB of those that are booting. */
+  readonly #booting = new Map<SandboxId, number>();
   /** In the order of their pauses. */
   readonly #paused = new Map<SandboxId, Paused>();
   /** The MiB of evicted sandboxes that have not exited yet. */
@@ -61,6 +67,15 @@ export class PauseCache {
     return this.#nextExpiryMs;
   }
 
+  /** For the leader. A template does not count as free, because its clones use its pages. */
+  get room(): MemoryRoom | undefined {
+    if (this.host === undefined) return undefined;
+    let pausedMiB = sum(this.#evicted.values());
+    for (const paused of this.#paused.values()) if (!paused.isTemplate) pausedMiB += sizeMiBOf(paused);
+    const room = roomOf(this.host);
+    return { ...room, freeMiB: room.freeMiB + pausedMiB, lastMiB: room.lastMiB + pausedMiB };
+  }
+
   /** @returns the paused sandbox that it resumes: the latest, so that surplus ones expire. Undefined: there is none */
   create(create: CreateSandbox): SandboxId | undefined {
     let found: SandboxId | undefined;
@@ -68,14 +83,17 @@ export class PauseCache {
       if (!paused.isTemplate && create.task === undefined && isSameRevision(paused, create)) found = id;
     const { bootMs = 0, uses = 0, usedMiB } = (found && this.#paused.get(found)) ?? {};
     if (found !== undefined) this.#paused.delete(found);
+    else this.#booting.set(create.sandbox, create.sizeMiB ?? unmeasuredMiB(create.spec));
     this.#running.set(create.sandbox, { create, bootMs, uses: uses + 1, usedMiB });
     this.#mayBeOverfull = true;
     return found;
   }
 
-  booted(id: SandboxId, bootMs: number): void {
+  /** @param bootMs undefined: it was resumed */
+  started(id: SandboxId, bootMs: number | undefined): void {
     const running = this.#running.get(id);
-    if (running !== undefined) running.bootMs = bootMs;
+    this.#booting.delete(id);
+    if (running !== undefined && bootMs !== undefined) running.bootMs = bootMs;
   }
 
   measured(id: SandboxId, usedMiB: number): void {
@@ -117,6 +135,7 @@ export class PauseCache {
 
   delete(id: SandboxId): void {
     this.#running.delete(id);
+    this.#booting.delete(id);
     this.#paused.delete(id);
   }
 
@@ -153,9 +172,13 @@ export class PauseCache {
   }
 
   /** PC4. The memory of evicted sandboxes counts as available, so that a slow shutdown does not evict the others too. */
-  takeForHost({ totalMiB, availableMiB }: HostMemory, nowMs: number): readonly Eviction[] {
-    let freeMiB = availableMiB - Math.max(limits.pauseReserveMiB, totalMiB * RESERVE_SHARE);
-    for (const sizeMiB of this.#evicted.values()) freeMiB += sizeMiB;
+  takeForHost(nowMs: number): readonly Eviction[] {
+    if (this.host === undefined || this.#paused.size === 0) return NONE;
+    const { totalMiB, availableMiB } = this.host;
+    const besideReserveMiB = availableMiB - Math.max(limits.pauseReserveMiB, totalMiB * RESERVE_SHARE);
+    // The queue runs only a few starts at a time, so the largest one needs room, and not all.
+    const besideStartMiB = roomOf(this.host).freeMiB - Math.max(0, ...this.#booting.values());
+    const freeMiB = Math.min(besideReserveMiB, besideStartMiB) + sum(this.#evicted.values());
     return this.#takeUntilFree(0, freeMiB, nowMs);
   }
 
@@ -190,6 +213,8 @@ function isSameRevision({ revision, create: first }: Paused, create: CreateSandb
     canonicalSpec(first.spec) === canonicalSpec(create.spec)
   );
 }
+
+const sum = (sizes: Iterable<number>): number => [...sizes].reduce((total, size) => total + size, 0);
 
 const expiryOf = ({ sinceMs, create, isTemplate }: Paused): number =>
   sinceMs + Math.max(create.spec.keepPausedMs ?? 0, isTemplate ? limits.templateIdleMs : 0);

@@ -2,6 +2,7 @@
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { Fence } from '../model/fence.ts';
 import { CURRENT_VERSION } from '../model/capabilities.ts';
+import type { MemoryRoom } from '../model/memory.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { RevisionCounts, WorkerHeartbeat, WorkerReport } from '../model/worker-report.ts';
 import { NO_ARTIFACT_CHANGES, type ArtifactChanges, type HeldArtifacts } from './held-artifacts.ts';
@@ -18,6 +19,7 @@ interface Reported {
   readonly isDraining: boolean;
   readonly isLeaving: boolean;
   readonly lastCommand: number;
+  readonly room: MemoryRoom | undefined;
   readonly sandboxes: ReadonlyMap<SandboxId, SandboxStatus>;
 }
 
@@ -31,6 +33,8 @@ interface ReporterOptions {
 
 /** Most sandboxes are ready sooner: one report then carries the acknowledgement too. */
 const ACK_DELAY_MS = 10;
+/** While a host is in its reserve, a further loss of this much is reported at once. */
+const NOTABLE_LOSS_MIB = 16;
 
 export class Reporter {
   natsServer = '';
@@ -44,6 +48,7 @@ export class Reporter {
   #unsent = new Map<SandboxId, SandboxStatus>();
   /** The last command that a complete report acknowledged. */
   #sentCommand = 0;
+  #sentFreeMiB = Number.POSITIVE_INFINITY;
   #version: number;
   #sentVersion = 0;
   #seq = 0;
@@ -94,6 +99,13 @@ export class Reporter {
     this.#isDirty = true;
   }
 
+  /** The host was measured. The leader stops idle sandboxes once it is in its reserve. */
+  onRoom(): void {
+    const freeMiB = this.#worker.room?.freeMiB ?? 0;
+    if (freeMiB < 0 && (this.#sentFreeMiB >= 0 || freeMiB < this.#sentFreeMiB - NOTABLE_LOSS_MIB))
+      this.hurry();
+  }
+
   tick(nowMs: number): void {
     if (this.#isAnnounced && (this.#isDirty || nowMs >= this.#dueMs)) this.#heartbeats(nowMs);
   }
@@ -101,7 +113,11 @@ export class Reporter {
   /** The hello has counts only: a leader that is behind asks for the inventory. */
   hello(nowMs: number): void {
     this.#sentCommand = this.#worker.lastCommand;
-    const heartbeat = this.#heartbeat(this.#version, this.#version, [], NO_ARTIFACT_CHANGES);
+    this.memory.reportSoon();
+    const heartbeat = this.#withUsage(
+      this.#heartbeat(this.#version, this.#version, [], NO_ARTIFACT_CHANGES),
+      nowMs,
+    );
     const counts = countByRevision(this.#worker.sandboxes.values());
     this.#send({ kind: 'hello', heartbeat, counts, artifacts: this.#artifacts.list });
     this.#artifacts.takeChanges();
@@ -146,11 +162,15 @@ export class Reporter {
       // An earlier part must not acknowledge commands whose results are in a later one.
       if (isLast) this.#sentCommand = this.#worker.lastCommand;
       const heartbeat = this.#heartbeat(this.#sentVersion, version, part, artifacts);
-      const memory = isLast ? this.memory.takeUsage(this.#worker.sandboxes, nowMs) : undefined;
-      this.#send(memory === undefined ? heartbeat : { memory, ...heartbeat });
+      this.#send(isLast ? this.#withUsage(heartbeat, nowMs) : heartbeat);
       this.#sentVersion = version;
     }
     this.#sent(nowMs);
+  }
+
+  #withUsage(heartbeat: WorkerHeartbeat, nowMs: number): WorkerHeartbeat {
+    const memory = this.memory.takeUsage(this.#worker.sandboxes, nowMs);
+    return memory === undefined ? heartbeat : { memory, ...heartbeat };
   }
 
   #sent(nowMs: number): void {
@@ -167,6 +187,8 @@ export class Reporter {
   ): WorkerHeartbeat {
     const { incarnation, capacity, driver, isolation, isolates, hostPorts, hostId, sealingKey, labels } =
       this.#options;
+    const { room } = this.#worker;
+    this.#sentFreeMiB = room?.freeMiB ?? 0;
     return {
       kind: 'heartbeat',
       incarnation,
@@ -188,6 +210,7 @@ export class Reporter {
       artifactsAdded,
       artifactsRemoved,
       // Last, because keys after a spread are added one by one.
+      ...(room && { room }),
       ...(hostPorts === undefined ? {} : { hostPorts }),
       ...(hostId === undefined ? {} : { hostId }),
       ...(sealingKey === undefined ? {} : { sealingKey }),

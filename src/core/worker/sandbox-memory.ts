@@ -1,40 +1,88 @@
-/** The memory that a worker's driver has last measured for each sandbox. */
+/** The memory that a worker's driver has last measured for each sandbox, and its summary for the leader. */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { MemoryUsage } from '../model/worker-report.ts';
 
 const REPORT_EVERY_MS = 3_000;
+/** A sandbox that has grown by this factor is reported at once. */
+const NOTABLE_GROWTH = 1.25;
+
+interface Measured {
+  usedMiB: number;
+  /** The lowest measurement from its readiness on. */
+  leastMiB: number;
+}
+
+interface Sizes {
+  sumMiB: number;
+  largestMiB: number;
+  leastMiB: number;
+}
+
+/** The leader counts these towards their revision. */
+const isOfRevision = ({ trial, task, state }: SandboxStatus): boolean =>
+  !trial && task === undefined && state !== 'paused';
 
 export class SandboxMemory {
-  readonly #usedMiB = new Map<SandboxId, number>();
+  readonly #measured = new Map<SandboxId, Measured>();
+  #reported: ReadonlyMap<RevisionId, Sizes> = new Map();
   #reportedMs = Number.NEGATIVE_INFINITY;
 
   get totalMiB(): number {
     let total = 0;
-    for (const usedMiB of this.#usedMiB.values()) total += usedMiB;
+    for (const { usedMiB } of this.#measured.values()) total += usedMiB;
     return total;
   }
 
-  measured(id: SandboxId, usedMiB: number): void {
-    this.#usedMiB.set(id, usedMiB);
+  /** @returns whether the leader should get it at once */
+  measured(status: SandboxStatus, usedMiB: number): boolean {
+    const before = status.state === 'starting' ? undefined : this.#measured.get(status.id);
+    this.#measured.set(status.id, { usedMiB, leastMiB: Math.min(usedMiB, before?.leastMiB ?? usedMiB) });
+    const reportedMiB = this.#reported.get(status.revision)?.largestMiB ?? 0;
+    const isNews = isOfRevision(status) && usedMiB > reportedMiB * NOTABLE_GROWTH;
+    if (isNews) this.reportSoon();
+    return isNews;
   }
 
   forget(id: SandboxId): void {
-    this.#usedMiB.delete(id);
+    this.#measured.delete(id);
+  }
+
+  /** The next report has the usage. */
+  reportSoon(): void {
+    this.#reportedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Undefined: it was reported recently, or nothing is measured. */
   takeUsage(sandboxes: ReadonlyMap<SandboxId, SandboxStatus>, nowMs: number): MemoryUsage | undefined {
-    if (this.#usedMiB.size === 0 || nowMs - this.#reportedMs < REPORT_EVERY_MS) return undefined;
+    if (this.#measured.size === 0 || nowMs - this.#reportedMs < REPORT_EVERY_MS) return undefined;
     this.#reportedMs = nowMs;
-    const sums = new Map<RevisionId, number>();
-    for (const [id, usedMiB] of this.#usedMiB) {
+    this.#reported = this.#byRevision(sandboxes);
+    const sizes = [...this.#reported.values()];
+    return {
+      revisions: [...this.#reported.keys()],
+      mebibytes: sizes.map(({ sumMiB }) => Math.ceil(sumMiB)),
+      largest: sizes.map(({ largestMiB }) => Math.ceil(largestMiB)),
+      least: sizes.map(({ leastMiB }) => (Number.isFinite(leastMiB) ? Math.ceil(leastMiB) : 0)),
+    };
+  }
+
+  #byRevision(sandboxes: ReadonlyMap<SandboxId, SandboxStatus>): Map<RevisionId, Sizes> {
+    const byRevision = new Map<RevisionId, Sizes>();
+    for (const [id, { usedMiB, leastMiB }] of this.#measured) {
       const status = sandboxes.get(id);
       // A resumed sandbox has a new id.
-      if (status === undefined) this.#usedMiB.delete(id);
-      else if (!status.trial && status.task === undefined && status.state !== 'paused')
-        sums.set(status.revision, (sums.get(status.revision) ?? 0) + usedMiB);
+      if (status === undefined) this.#measured.delete(id);
+      if (status === undefined || !isOfRevision(status)) continue;
+      const sizes = byRevision.get(status.revision) ?? { sumMiB: 0, largestMiB: 0, leastMiB: Infinity };
+      byRevision.set(status.revision, sizes);
+      sizes.sumMiB += usedMiB;
+      sizes.largestMiB = Math.max(sizes.largestMiB, usedMiB);
+      if (status.state === 'starting' || status.resumes !== undefined) continue;
+      // The kernel charges the pages that clones share to their template, which a first clone has to load too.
+      const templateMiB = (status.clonedFrom && this.#measured.get(status.clonedFrom)?.usedMiB) || 0;
+      sizes.leastMiB = Math.min(sizes.leastMiB, leastMiB + templateMiB);
     }
-    return { revisions: [...sums.keys()], mebibytes: Array.from(sums.values(), Math.ceil) };
+    return byRevision;
   }
 }

@@ -6,11 +6,13 @@
  *   SQ3  a start that only waits, as for a database, gives up its slot, and counts again when it computes;
  *   SQ4  a start that computes for long, or for ever, counts for less as it ages, and one revision never holds all slots;
  *   SQ5  work that no request waits for may begin only while no start is queued;
- *   SQ6  an optional start is held while the sandboxes of its revision use all the CPU that they can get: it would only take theirs.
+ *   SQ6  an optional start is held while the sandboxes of its revision use all the CPU that they can get: it would only take theirs;
+ *   SQ7  a start is held while its host lacks the memory for it (start-memory.ts).
  */
 import type { SandboxId } from '../../lib/ids.ts';
 import type { CreateSandbox } from '../model/command.ts';
 import { RevisionCpu } from './revision-cpu.ts';
+import { StartMemory, type MemoryProbe, type SizedStart } from './start-memory.ts';
 
 /** SQ1: a start also waits briefly for the kernel and for its worker. One more slot keeps the cores busy meanwhile. */
 const SPARE_SLOTS = 1;
@@ -26,7 +28,9 @@ const REVISIONS_SAMPLED = 4;
 /** SQ6: a shorter hold is not worth a report. Each new sandbox computes for a moment at its first request. */
 const LASTING_HOLD_MS = 500;
 
-type Start = Pick<CreateSandbox, 'sandbox' | 'name' | 'number' | 'isOptional'>;
+const UNMEASURED: MemoryProbe = { freeMiB: () => undefined, usedMiB: () => undefined };
+
+export type Start = SizedStart & Pick<CreateSandbox, 'name' | 'number'>;
 
 /** A trial has no revision id yet, but it has its number. */
 const revisionOf = ({ name, number }: Start): string => `${name}/${number}`;
@@ -41,6 +45,7 @@ export class StartQueue {
   readonly #cores: number;
   readonly #slots: number;
   readonly #threadsOf: (sandbox: SandboxId) => number;
+  readonly #memory: StartMemory;
   /** In the order of their turns. No revision is without starts. */
   readonly #queued = new Map<string, Map<SandboxId, Start>>();
   readonly #running = new Map<SandboxId, RunningStart>();
@@ -52,7 +57,8 @@ export class StartQueue {
   readonly #sampled = new Map<string, RevisionCpu>();
 
   /** @param threadsOf counts the threads of a serving sandbox that use a core or wait for one */
-  constructor(cores: number, threadsOf: (sandbox: SandboxId) => number) {
+  constructor(cores: number, threadsOf: (sandbox: SandboxId) => number, memory: MemoryProbe = UNMEASURED) {
+    this.#memory = new StartMemory(memory);
     this.#cores = cores;
     this.#threadsOf = threadsOf;
     this.#slots = cores + SPARE_SLOTS;
@@ -76,8 +82,9 @@ export class StartQueue {
   }
 
   /** Its start has ended, or was canceled. */
-  remove(start: Start): void {
+  remove(start: Start, nowMs = 0): void {
     const revision = revisionOf(start);
+    this.#memory.end(revision, start.sandbox, nowMs);
     this.#running.delete(start.sandbox);
     this.#waiting.delete(start.sandbox);
     const queued = this.#queued.get(revision);
@@ -92,15 +99,27 @@ export class StartQueue {
     const cpu = this.#serving.get(revision) ?? new RevisionCpu(this.#cores);
     cpu.sandboxes.add(start.sandbox);
     this.#serving.set(revision, cpu);
+    this.#memory.addServing(revision, start.sandbox);
   }
 
   removeServing(start: Start): void {
     const revision = revisionOf(start);
+    this.#memory.removeServing(revision, start.sandbox);
     const sandboxes = this.#serving.get(revision)?.sandboxes;
     if (sandboxes?.delete(start.sandbox) === true && sandboxes.size === 0) {
       this.#serving.delete(revision);
       this.#endSampling(revision);
     }
+  }
+
+  /** Whether an older sandbox of its revision serves. */
+  isFurther(start: Start): boolean {
+    return this.#memory.oldestOf(revisionOf(start)) !== start.sandbox;
+  }
+
+  /** SQ7: the starts whose hold has lasted. */
+  lackingMemory(nowMs: number): SandboxId[] {
+    return this.#memory.lacking(this.#queued, nowMs);
   }
 
   /** SQ6. */
@@ -137,8 +156,10 @@ export class StartQueue {
     // A revision that is moved to the end of the map is visited again.
     for (const [revision, queued] of this.#queued) {
       if (!this.#hasSlot(nowMs)) break;
-      const sandbox = this.#nextOf(revision, queued, nowMs);
-      if (sandbox === undefined || this.#hasItsShare(revision)) continue;
+      const start = this.#nextOf(revision, queued, nowMs);
+      if (start === undefined || this.#hasItsShare(revision)) continue;
+      const { sandbox } = start;
+      this.#memory.begin(revision, start, nowMs);
       queued.delete(sandbox);
       this.#queued.delete(revision);
       if (queued.size > 0) this.#queued.set(revision, queued);
@@ -155,9 +176,13 @@ export class StartQueue {
   }
 
   /** Undefined: all its starts are held. */
-  #nextOf(revision: string, queued: ReadonlyMap<SandboxId, Start>, nowMs: number): SandboxId | undefined {
-    for (const { sandbox, isOptional } of queued.values())
-      if (isOptional !== true || !this.#isSaturated(revision, nowMs)) return sandbox;
+  #nextOf(revision: string, queued: ReadonlyMap<SandboxId, Start>, nowMs: number): Start | undefined {
+    let areOptionalHeld = false;
+    for (const start of queued.values()) {
+      if (start.isOptional !== true) return this.#memory.allows(revision, start, nowMs) ? start : undefined;
+      areOptionalHeld ||= this.#isSaturated(revision, nowMs) || !this.#memory.allows(revision, start, nowMs);
+      if (!areOptionalHeld) return start;
+    }
     return undefined;
   }
 

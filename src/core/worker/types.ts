@@ -32,6 +32,12 @@ export interface HostMemory {
   readonly totalMiB: number;
   /** Includes caches that the kernel can reclaim. */
   readonly availableMiB: number;
+  /** In use by this worker's sandboxes. */
+  readonly sandboxesMiB: number;
+  /** Free swap space. Undefined: a cgroup's limit applies. */
+  readonly swapMiB?: number | undefined;
+  /** The room below the limit of all jails. Undefined: the worker has no jails. */
+  readonly jailsLeftMiB?: number | undefined;
 }
 
 export type WorkerEffect =

@@ -12,6 +12,7 @@ import { limits } from '../../lib/limits.ts';
 import type { CommandEnvelope, CreateSandbox, WorkerCommand, WorkerNotice } from '../model/command.ts';
 import { compareFence, orderIncarnation, type Fence } from '../model/fence.ts';
 import { LowerBeacons } from '../model/lower-beacons.ts';
+import type { MemoryRoom } from '../model/memory.ts';
 import { bootMsOf, type SandboxStatus } from '../model/sandbox.ts';
 import { WithdrawnPorts } from './withdrawn-ports.ts';
 import { HeldArtifacts } from './held-artifacts.ts';
@@ -95,6 +96,11 @@ export class WorkerCore {
   /** Of all sandboxes, as last measured. */
   get usedMiB(): number {
     return this.#reporter.memory.totalMiB;
+  }
+
+  /** Undefined: the driver does not measure the host. */
+  get room(): MemoryRoom | undefined {
+    return this.#cache.room;
   }
 
   /** No sandbox is left, and the evicted ones have exited. */
@@ -228,7 +234,7 @@ export class WorkerCore {
     const status = this.#sandboxes.get(id);
     if (status?.state !== 'starting') return;
     const { address, pid, stages, template, notCloned, isClonable } = started;
-    if (status.resumes === undefined) this.#cache.booted(id, bootMsOf(stages));
+    this.#cache.started(id, status.resumes === undefined ? bootMsOf(stages) : undefined);
     const ready: SandboxStatus = { ...status, state: 'ready', address, pid, reason: '', startStages: stages };
     if (template !== undefined) this.#change({ clonedFrom: template.id, ...ready });
     else if (notCloned !== undefined) this.#change({ notCloned, ...ready });
@@ -277,11 +283,14 @@ export class WorkerCore {
 
   onMemory(id: SandboxId, usedMiB: number): void {
     this.#cache.measured(id, usedMiB);
-    if (this.#sandboxes.has(id)) this.#reporter.memory.measured(id, usedMiB);
+    const status = this.#sandboxes.get(id);
+    if (status !== undefined && this.#reporter.memory.measured(status, usedMiB)) this.#reporter.hurry();
   }
 
   onHostMemory(memory: HostMemory, nowMs: number): void {
-    this.#evict(this.#cache.takeForHost(memory, nowMs));
+    this.#cache.host = memory;
+    this.#evict(this.#cache.takeForHost(nowMs));
+    this.#reporter.onRoom();
   }
 
   /** What a start waits for: a trial has its whole lifetime again. */
@@ -296,6 +305,11 @@ export class WorkerCore {
   onBusyCores(id: SandboxId, busyCores: number | undefined): void {
     const status = this.#sandboxes.get(id);
     if (status?.state === 'starting') this.#change({ ...status, busyCores });
+  }
+
+  onLacksMemory(id: SandboxId, lacksMemory: boolean): void {
+    const status = this.#sandboxes.get(id);
+    if (status?.state === 'starting') this.#change({ ...status, lacksMemory });
   }
 
   /** A start failed, or the sandbox ended; a second report about the same sandbox is ignored. */
@@ -432,6 +446,7 @@ export class WorkerCore {
     const paused = this.#cache.create(create);
     if (paused !== undefined) this.#forgetPaused(paused, '');
     this.#evict(this.#cache.takeSurplus(nowMs));
+    this.#evict(this.#cache.takeForHost(nowMs));
     const slots = this.#options.capacity.sandboxes + (create.isExtra ? limits.chainSandboxes : 0);
     if (paused === undefined && this.#sandboxes.size >= slots) {
       this.#cache.delete(sandbox);

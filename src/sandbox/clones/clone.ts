@@ -3,10 +3,11 @@ import { EventEmitter } from 'node:events';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants as system } from 'node:os';
+import { FULL_HOST } from '../../core/model/memory.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Reopened } from '../../runtime/protocol-clones.ts';
 import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
-import type { Enclosure, SandboxProcess } from '../process/place.ts';
+import type { Enclosure, OomKiller, SandboxProcess } from '../process/place.ts';
 import { textOf } from '../../os/kernel-files.ts';
 import { stopGroup } from '../process/stopping.ts';
 import type { CloneAddress, CloneGroup } from './site.ts';
@@ -110,10 +111,16 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     return this.#parts.group.usedMiB();
   }
 
+  get oomKiller(): OomKiller {
+    return this.#parts.group.oomKiller;
+  }
+
   explain(code: number | null, signal: NodeJS.Signals | null): string {
     const { group, memoryLimitMiB } = this.#parts;
     if (!this.#wasKilled && !Number.isFinite(group.usedMiB()))
-      return `SIGKILL, probably out of memory: memoryLimitMiB is ${memoryLimitMiB}`;
+      return group.oomKiller.hasKilledForHost()
+        ? FULL_HOST
+        : `SIGKILL, probably out of memory: memoryLimitMiB is ${memoryLimitMiB}`;
     return signal ?? `exit ${code === null || code < 0 ? '?' : code}`;
   }
 

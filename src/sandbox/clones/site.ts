@@ -1,4 +1,5 @@
 /** The jail of a template, as its clones use it (../jail/clone-site.ts). They share its namespaces. */
+import type { OomKiller } from '../process/place.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { BeginClone } from '../../runtime/protocol-clones.ts';
 
@@ -32,6 +33,7 @@ export interface CloneGroup {
   add(pid: number): Promise<void>;
   /** As in a place. */
   usedMiB(): number;
+  readonly oomKiller: OomKiller;
   freeze(): void;
   thaw(): void;
   kill(): void;

@@ -8,6 +8,7 @@
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
+import { KILLED_LAST } from '../../core/worker/kill-score.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -83,6 +84,11 @@ export class Template {
 
   usedMiB(): number {
     return this.#place?.usedMiB?.() ?? 0;
+  }
+
+  /** On a full host, the kernel then kills other sandboxes first: its end would end its clones. */
+  protect(): void {
+    this.#place?.oomKiller?.setScore(KILLED_LAST);
   }
 
   /** The lines that it has written while it loaded. */

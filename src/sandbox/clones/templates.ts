@@ -150,7 +150,8 @@ export class Templates {
       if (waiting.size > 0) this.#remember(key, obstacle);
       return obstacle;
     }
-    // Like a paused sandbox, it is measured once, and makes the worker watch the host's memory.
+    template.protect();
+    // Like a paused sandbox, it is measured once.
     const unwatch = memory.add({
       pid: template.pid,
       limitMiB: Number.POSITIVE_INFINITY,

@@ -5,10 +5,8 @@ import type { TerminalSize } from '../../core/model/task.ts';
 import { limits } from '../../lib/limits.ts';
 import { CGROUPS } from './cgroup-home.ts';
 import { seccomp } from './seccomp.ts';
+import { KILLED_FIRST } from '../../core/worker/kill-score.ts';
 import { JAIL_USERS } from './jail-users.ts';
-
-/** Where memory runs out, the kernel kills sandboxes before anything else (proc_pid_oom_score_adj(5)). */
-const KILLED_FIRST = 1_000;
 
 export interface JailedProcess {
   readonly args: readonly string[];

@@ -15,6 +15,7 @@ import { scratchMiBOf } from './jail-folder.ts';
 import type { Keeper } from './keeper.ts';
 import { jailAccepts } from './kernel/probe.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
+import { CgroupOomKiller } from './oom-killer.ts';
 
 /** A clone's page tables, and the pages that the template has changed since its fork. */
 const TEMPLATE_MIB_PER_CLONE = 4;
@@ -90,6 +91,7 @@ export class JailCloneSite implements CloneSite {
     return {
       add: async (pid) => void (await Promise.all(folders.map((folder) => moveToCgroup(pid, folder)))),
       usedMiB: () => cgroups.usedMiB(name),
+      oomKiller: new CgroupOomKiller(folders[0] ?? ''),
       freeze: () => freezer.freeze(undefined),
       thaw: () => freezer.thaw(),
       kill,

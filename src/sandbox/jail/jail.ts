@@ -6,6 +6,8 @@ import { assert } from '../../lib/assert.ts';
 import { hasDefault } from '../../lib/defaults.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
+import { FULL_HOST } from '../../core/model/memory.ts';
+import { KILLED_FIRST } from '../../core/worker/kill-score.ts';
 import type { TerminalSize } from '../../core/model/task.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { CloneSite } from '../clones/site.ts';
@@ -30,6 +32,7 @@ import type { RuntimeProcess } from './kernel/runtime-process.ts';
 import { INIT } from './init.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 import type { OciRuntime } from './oci-runtime.ts';
+import { CgroupOomKiller } from './oom-killer.ts';
 import { JAIL_USERS } from './jail-users.ts';
 import { startRuntime } from './runtime-start.ts';
 import { writeJailSecrets } from './secret-files.ts';
@@ -38,7 +41,6 @@ import { writtenFiles } from './written-files.ts';
 import type { ChildSignals } from '../process/child-signals.ts';
 import { bringVolumes, type JailVolumes } from './jail-volumes.ts';
 
-/** Where the function's files are, inside. */
 /** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
 export const SECRETS = '/run/secrets';
 /** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
@@ -68,6 +70,7 @@ export interface JailSite {
 
 export class Jail implements Place {
   discarded: readonly string[] = [];
+  readonly oomKiller: CgroupOomKiller;
   readonly #id: string;
   readonly #site: JailSite;
   readonly #network: SandboxNetwork;
@@ -101,6 +104,7 @@ export class Jail implements Place {
     this.#network = network;
     this.#folder = join(site.mounts, id);
     this.#bundle = new JailFolder(site.keeper, this.#folder);
+    this.oomKiller = new CgroupOomKiller(site.cgroups.foldersOf(id)[0] ?? '', KILLED_FIRST);
   }
 
   /** Makes a cgroup and an empty file system. gVisor needs no sysfs. */
@@ -388,10 +392,14 @@ export class Jail implements Place {
   explain(code: number | null, signal: NodeJS.Signals | null): string {
     const number = (code ?? 0) - ENDED_BY_SIGNAL;
     const inside = Object.entries(system.signals).find(([, value]) => value === number)?.[0];
-    // A runtime that manages the cgroup has removed it, with the kernel's count.
-    const mayBeMemory = !this.#site.runtime.inheritsCgroup || !Number.isFinite(this.usedMiB());
-    if (inside === 'SIGKILL' && !this.#wasKilled && mayBeMemory)
-      return `SIGKILL, probably out of memory: memoryLimitMiB is ${this.#memoryLimitMiB}`;
+    if (!this.#wasKilled && this.oomKiller.hasKilledForHost()) return FULL_HOST;
+    const limit = `memoryLimitMiB is ${this.#memoryLimitMiB}`;
+    if (inside === 'SIGKILL' && !this.#wasKilled) {
+      // A runtime that manages the cgroup has removed it, with the kernel's counts.
+      if (!this.#site.runtime.inheritsCgroup)
+        return `SIGKILL, probably out of memory, on a full host or at its own limit: ${limit}`;
+      if (!Number.isFinite(this.usedMiB())) return `SIGKILL, probably out of memory: ${limit}`;
+    }
     return signal ?? inside ?? `exit ${code ?? '?'}`;
   }
 

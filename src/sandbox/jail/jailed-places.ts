@@ -17,6 +17,7 @@ import { linkOwnNode } from '../process/own-node.ts';
 import type { Place, PlaceOptions, Places } from '../process/place.ts';
 import { PortCursor } from '../process/ports.ts';
 import { SHIM } from '../process/stem-cells.ts';
+import { memoryLeftIn } from '../../os/memory-limits.ts';
 import { findHome } from './cgroup-home.ts';
 import { JailCgroups } from './cgroups.ts';
 import { directoryInside } from './jail-folder.ts';
@@ -96,6 +97,10 @@ export class JailedPlaces implements Places, JailSite {
       keep: options.stemCells + SPARE_NETWORKS,
       ports: this.ports,
     });
+  }
+
+  leftMiB(): number | undefined {
+    return memoryLeftIn(this.cgroups.foldersOf('.')[0] ?? '');
   }
 
   async callerUrlFor(): Promise<string | undefined> {

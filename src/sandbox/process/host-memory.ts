@@ -6,13 +6,17 @@ import { memoryLimits } from '../../os/memory-limits.ts';
 const KIB_PER_MIB = 1_024;
 
 /** @param read the text of a file; empty if there is none @returns undefined without Linux' /proc */
-export function hostMemory(read: (file: string) => string = textOf): HostMemory | undefined {
+export function hostMemory(
+  read: (file: string) => string = textOf,
+): Pick<HostMemory, 'totalMiB' | 'availableMiB' | 'swapMiB'> | undefined {
   const meminfo = read('/proc/meminfo');
   const machineMiB = Number(/^MemTotal: +(\d+)/m.exec(meminfo)?.[1]) / KIB_PER_MIB;
   const availableMiB = Number(/^MemAvailable: +(\d+)/m.exec(meminfo)?.[1]) / KIB_PER_MIB;
   if (Number.isNaN(machineMiB + availableMiB)) return undefined;
   const limits = memoryLimits(read).filter(({ limitMiB }) => limitMiB < machineMiB);
+  const swapKiB = limits.length > 0 ? undefined : /^SwapFree: +(\d+)/m.exec(meminfo)?.[1];
   return {
+    swapMiB: swapKiB === undefined ? undefined : Number(swapKiB) / KIB_PER_MIB,
     totalMiB: Math.min(machineMiB, ...limits.map(({ limitMiB }) => limitMiB)),
     availableMiB: Math.min(availableMiB, ...limits.map(({ limitMiB, usedMiB }) => limitMiB - usedMiB())),
   };

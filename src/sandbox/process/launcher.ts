@@ -1,7 +1,7 @@
 /** Starts the processes of one sandbox, within its start timeout: a module in a shim, a program, a task or a clone. */
 import { BatonError } from '../../lib/errors.ts';
-import type { SandboxId } from '../../lib/ids.ts';
 import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
+import { FULL_HOST } from '../../core/model/memory.ts';
 import type { SandboxAddress, StartStage } from '../../core/model/sandbox.ts';
 import type { Task } from '../../core/model/task.ts';
 import { limits } from '../../lib/limits.ts';
@@ -11,7 +11,7 @@ import { looksClonable } from '../clones/obstacles.ts';
 import type { Templates } from '../clones/templates.ts';
 import type { CompileCaches } from './compile-caches.ts';
 import { needsFreshProcess } from './environment.ts';
-import type { MemoryWatch } from './memory-watch.ts';
+import type { MemoryWatch, Watched } from './memory-watch.ts';
 import type { Enclosure, Place, PlaceOptions, Places, SandboxProcess } from './place.ts';
 import { freshShimOf, moduleOf, programOf } from './program-command.ts';
 import { untilListening, untilReady } from './program-start.ts';
@@ -35,6 +35,10 @@ export interface Running extends StartingClone {
   started?: StartedSandbox;
   /** Its identity in the queue of starts, which a resume does not change. Undefined: it is starting, or is a task. */
   server?: GatedRequest;
+  /** Since when it has served, or its task has run. Undefined: it is starting, is paused or stops. */
+  activeSinceMs?: number | undefined;
+  /** Undefined: it has no process yet. */
+  watched?: Watched;
   isPaused?: boolean;
   childRule?: ChildRule;
   /** The check of readiness has ended it, so its start begins again, and no exit is reported. */
@@ -48,7 +52,7 @@ interface LauncherOptions extends Pick<PlaceOptions, 'clock' | 'host'> {
   readonly startTimeoutMs: number;
   readonly memory: MemoryWatch;
   readonly compileCaches: CompileCaches;
-  readonly onMemory: (sandbox: SandboxId, usedMiB: number) => void;
+  readonly onMeasured: (running: Running, usedMiB: number) => void;
 }
 
 export class Launcher {
@@ -242,15 +246,15 @@ export class Launcher {
     if (pid === undefined) return;
     const limitMiB = spec.memoryLimitMiB ?? MEMORY_LIMIT_MIB;
     const onOver = (usedMiB: number): void => {
+      if (place?.oomKiller?.hasKilledForHost() === true) return lifecycle.punish(FULL_HOST);
       const amount = Number.isFinite(usedMiB) ? `${Math.ceil(usedMiB)} MiB of` : 'too much';
       lifecycle.punish(`it used ${amount} memory; memoryLimitMiB is ${limitMiB}`);
     };
     const count = place?.usedMiB?.bind(place);
-    const onMeasured = (usedMiB: number): void => this.#options.onMemory(lifecycle.id, usedMiB);
+    const onMeasured = (usedMiB: number): void => this.#options.onMeasured(running, usedMiB);
     const isPaused = (): boolean => running.isPaused === true;
-    void lifecycle.over.then(
-      this.#options.memory.add({ pid, limitMiB, count, onOver, onMeasured, isPaused }),
-    );
+    running.watched = { pid, limitMiB, count, onOver, onMeasured, isPaused };
+    void lifecycle.over.then(this.#options.memory.add(running.watched));
     if (!this.#places.isolates) this.#sharedLimit.add(pid, lifecycle);
   }
 }

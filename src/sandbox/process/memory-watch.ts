@@ -1,4 +1,6 @@
-/** Ends sandboxes that use more memory than they may, before their host runs out of it. Many of them fit on a host because most use little. */
+/** Measures the memory of sandboxes and of their host, and ends sandboxes that use more than their limit. */
+import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
+import { roomOf } from '../../core/worker/host-room.ts';
 import type { HostMemory } from '../../core/worker/types.ts';
 import { hostMemory } from './host-memory.ts';
 import { sharedOnce, usageOf } from './memory.ts';
@@ -6,6 +8,10 @@ import { sharedOnce, usageOf } from './memory.ts';
 const LOOK_EVERY_MS = 1_000;
 /** Sandboxes looked at before other work gets its turn. */
 const SLICE = 16;
+/** With this much free memory, a reading of the host serves until the next look. */
+const AMPLE_MIB = 2 * MEMORY_LIMIT_MIB;
+/** With less, running sandboxes can fill the host between two looks, so it is read more often. */
+const SCARCE = { freeMiB: 512, everyMs: 200 } as const;
 
 export interface Watched {
   /** Its first process. */
@@ -20,18 +26,59 @@ export interface Watched {
 }
 
 export class MemoryWatch {
-  /** Called after each look while a sandbox is paused. */
+  /** Called with each new reading. */
   onHostMemory: (memory: HostMemory) => void = () => undefined;
-  readonly #watched = new Set<Watched>();
+  readonly #jailsLeftMiB: () => number | undefined;
+  /** With the last measurement of each; undefined: there is none yet. */
+  readonly #watched = new Map<Watched, number | undefined>();
   /** Those that were paused at the last look. */
   readonly #paused = new WeakSet<Watched>();
+  #freeMiB: number | undefined;
   #isPlanned = false;
+  #nextReading: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  /** @param jailsLeftMiB the room below the limit of all jails; undefined: there is no such limit */
+  constructor(jailsLeftMiB: () => number | undefined = () => undefined) {
+    this.#jailsLeftMiB = jailsLeftMiB;
+  }
 
   /** @returns ends the watch */
   add(watched: Watched): () => void {
-    this.#watched.add(watched);
+    this.#watched.set(watched, undefined);
     this.#plan();
     return () => void this.#watched.delete(watched);
+  }
+
+  /** Its present use if the kernel counts it, and otherwise that of the last look. */
+  measure(watched: Watched): number | undefined {
+    if (watched.count !== undefined && this.#watched.has(watched)) this.#note(watched, watched.count());
+    return this.#watched.get(watched);
+  }
+
+  /** The host's free memory beyond the reserve, read anew unless there is plenty. Undefined: it cannot be measured. */
+  refresh(): number | undefined {
+    if ((this.#freeMiB ?? Infinity) < AMPLE_MIB) this.readHost();
+    return this.#freeMiB;
+  }
+
+  /** The first call begins the periodic readings. */
+  readHost(): void {
+    const host = this.#isClosed ? undefined : hostMemory();
+    if (host === undefined) return;
+    let sandboxesMiB = 0;
+    for (const usedMiB of this.#watched.values()) sandboxesMiB += usedMiB ?? 0;
+    const memory = { sandboxesMiB, jailsLeftMiB: this.#jailsLeftMiB(), ...host };
+    this.#freeMiB = roomOf(memory).freeMiB;
+    const isScarce = this.#freeMiB < SCARCE.freeMiB && this.#watched.size > 0;
+    clearTimeout(this.#nextReading);
+    this.#nextReading = setTimeout(() => this.readHost(), isScarce ? SCARCE.everyMs : LOOK_EVERY_MS).unref();
+    this.onHostMemory(memory);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#nextReading);
   }
 
   #plan(): void {
@@ -41,26 +88,30 @@ export class MemoryWatch {
   }
 
   async #look(): Promise<void> {
-    const due = [...this.#watched].filter((watched) => !(this.#paused.has(watched) && watched.isPaused()));
+    const due = [...this.#watched.keys()].filter((one) => !(this.#paused.has(one) && one.isPaused()));
     const uncounted = due.filter(({ count }) => count === undefined);
     // It fails while the worker has no descriptor left, and is tried again.
     const usage = await usageOf(new Set(uncounted.map(({ pid }) => pid))).catch(() => undefined);
     let looked = 0;
     for (const watched of due) {
       if (!this.#watched.has(watched)) continue;
-      const { pid, limitMiB, count, onOver, onMeasured, isPaused } = watched;
+      const { pid, limitMiB, count, isPaused } = watched;
       if (isPaused()) this.#paused.add(watched);
       else this.#paused.delete(watched);
       const found = usage?.get(pid);
       const usedMiB =
         count?.() ?? (found && found.residentMiB > limitMiB ? sharedOnce(found) : (found?.residentMiB ?? 0));
-      if (usedMiB > limitMiB) onOver(usedMiB);
-      else if (usedMiB > 0) onMeasured(usedMiB);
+      this.#note(watched, usedMiB);
       if (++looked % SLICE === 0) await new Promise<void>((next) => setImmediate(next));
     }
-    const host = [...this.#watched].some(({ isPaused }) => isPaused()) ? hostMemory() : undefined;
-    if (host !== undefined) this.onHostMemory(host);
     this.#isPlanned = false;
     if (this.#watched.size > 0) this.#plan();
+  }
+
+  #note(watched: Watched, usedMiB: number): void {
+    if (usedMiB > watched.limitMiB) return watched.onOver(usedMiB);
+    if (usedMiB === 0 || !Number.isFinite(usedMiB)) return;
+    this.#watched.set(watched, usedMiB);
+    watched.onMeasured(usedMiB);
   }
 }

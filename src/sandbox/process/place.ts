@@ -56,6 +56,8 @@ export interface Places {
   readonly ports: PortCursor;
   /** Idempotent. */
   prepare(): Promise<void>;
+  /** The memory that is left below the limit of all places together. Undefined: there is no such limit. */
+  leftMiB?(): number | undefined;
   /** A place for one sandbox. */
   open(): Promise<Place>;
   /** The `BATON_URL` of one sandbox of this function, valid until `over` resolves. */
@@ -139,6 +141,14 @@ export interface Place extends Enclosure {
   cloneSite?(spec: SandboxSpec): CloneSite;
 }
 
+/** The kernel's out-of-memory killer, for the processes of one sandbox. */
+export interface OomKiller {
+  /** It has killed one of them because the host was full, and not at the sandbox's own limit. */
+  hasKilledForHost(): boolean;
+  /** @param score of core/worker/kill-score.ts */
+  setScore(score: number): void;
+}
+
 /** The part of a place that a running sandbox needs. A clone has only this, inside the place of its template. */
 export interface Enclosure {
   /** The one of the worker's ports that its TCP address is derived from. */
@@ -159,6 +169,7 @@ export interface Enclosure {
   watch?(onHint: (text: string) => void): Hints;
   /** Its memory, if the kernel counts it. Infinite once the kernel has killed a process in it for want of memory. */
   usedMiB?(): number;
+  readonly oomKiller?: OomKiller;
   /** Why the process ended. */
   explain(code: number | null, signal: NodeJS.Signals | null): string;
   /** After {@link close}: a few of the files that it wrote, and that are gone. */

@@ -12,6 +12,7 @@ import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { QUEUE_STAGE, type StartStage } from '../../core/model/sandbox.ts';
+import { KILLED_FIRST, killScoreOf } from '../../core/worker/kill-score.ts';
 import type { HostMemory } from '../../core/worker/types.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import { hostCores } from '../../os/host-cores.ts';
@@ -77,7 +78,7 @@ export class ProcessDriver implements SandboxDriver {
   readonly #templates: Templates;
   readonly #launcher: Launcher;
   readonly #gate: StartGate;
-  readonly #memory = new MemoryWatch();
+  readonly #memory = new MemoryWatch(() => this.#places.leftMiB?.());
   readonly #checkHistory = new CheckHistory();
   readonly #running = new Map<SandboxId, Running>();
   #isClosed = false;
@@ -92,7 +93,10 @@ export class ProcessDriver implements SandboxDriver {
     this.#places = places;
     this.isolation = places.isolation;
     this.isolates = places.isolates;
-    this.#gate = new StartGate(options.clock, hostCores());
+    this.#gate = new StartGate(options.clock, hostCores(), {
+      freeMiB: () => this.#memory.refresh(),
+      usedMiB: (sandbox) => this.#measure(sandbox),
+    });
     this.#cells = new StemCells({
       keep: options.lacksLateMounts === true ? 0 : options.stemCells,
       clock: options.clock,
@@ -105,11 +109,12 @@ export class ProcessDriver implements SandboxDriver {
       clock: options.clock,
       memory: this.#memory,
       startTimeoutMs: options.startTimeoutMs ?? START_TIMEOUT_MS,
-      onMemory: (sandbox: SandboxId, usedMiB: number): void => this.#onMemory(sandbox, usedMiB),
     };
-    this.#templates = new Templates({ places, onExit: (exit) => this.#onExit(exit), ...shared });
+    const onMemory = (template: SandboxId, usedMiB: number): void => this.#onMemory(template, usedMiB);
+    const onMeasured = (running: Running, usedMiB: number): void => this.#onMeasured(running, usedMiB);
+    this.#templates = new Templates({ places, onExit: (exit) => this.#onExit(exit), onMemory, ...shared });
     this.#launcher = new Launcher(
-      { ...options, ...shared, compileCaches: this.compileCaches },
+      { ...options, ...shared, onMeasured, compileCaches: this.compileCaches },
       places,
       this.#cells,
       this.#templates,
@@ -146,6 +151,24 @@ export class ProcessDriver implements SandboxDriver {
 
   onHostMemory(handler: (memory: HostMemory) => void): void {
     this.#memory.onHostMemory = handler;
+    this.#memory.readHost();
+  }
+
+  /** @param sandbox the id under which it was started */
+  #measure(sandbox: SandboxId): number | undefined {
+    const { watched } =
+      this.#running.get(sandbox) ??
+      [...this.#running.values()].find(({ server }) => server?.sandbox === sandbox) ??
+      {};
+    return watched && this.#memory.measure(watched);
+  }
+
+  #onMeasured({ lifecycle, place, server, activeSinceMs }: Running, usedMiB: number): void {
+    this.#onMemory(lifecycle.id, usedMiB);
+    if (activeSinceMs === undefined) return place?.oomKiller?.setScore(KILLED_FIRST);
+    const isFurther = server !== undefined && this.#gate.isFurther(server);
+    const ageMs = this.#options.clock.now() - activeSinceMs;
+    place?.oomKiller?.setScore(killScoreOf({ isFurther, isOptional: server?.isOptional === true, ageMs }));
   }
 
   /** If the start fails, its exit is reported before the rejection, with the same reason. */
@@ -174,8 +197,8 @@ export class ProcessDriver implements SandboxDriver {
       const queuedMs = await Promise.race([this.#gate.enter(request, isWorking), ended]);
       const started = await Promise.race([this.#launcher.launch(request, running), ended]);
       running.started = { address: started.address, pid: started.pid, stages: [] };
-      const { sandbox, name, number, task } = request;
-      if (task === undefined) running.server = { sandbox, name, number };
+      const { sandbox, name, number, task, isOptional } = request;
+      if (task === undefined) running.server = { sandbox, name, number, isOptional };
       this.#setServing(running, true);
       this.#announce(running);
       if (request.secrets) running.ownPlace?.eraseVariables?.();
@@ -190,7 +213,9 @@ export class ProcessDriver implements SandboxDriver {
       const message = error instanceof Error ? error.message : String(error);
       throw new BatonError(code, lifecycle.masked(message), { fields: { log } });
     } finally {
+      // The gate measures the sandbox. The leader must get its size and the host's memory together with its readiness.
       this.#gate.leave(request);
+      this.#memory.refresh();
       this.#cells.refill();
     }
   }
@@ -223,6 +248,7 @@ export class ProcessDriver implements SandboxDriver {
     this.#running.delete(exit.sandbox);
     this.#setServing(running, false);
     this.compileCaches.onExit(exit.sandbox);
+    this.#memory.refresh();
     running.isRepeated = running.hasDroppedCheck === true && running.started === undefined && !this.#isClosed;
     if (!running.isRepeated) this.#onExit(exit);
   }
@@ -296,8 +322,10 @@ export class ProcessDriver implements SandboxDriver {
     };
   }
 
-  #setServing({ server, lifecycle }: Running, isServing: boolean): void {
+  #setServing(running: Running, isServing: boolean): void {
+    const { server, lifecycle } = running;
     const { pid } = lifecycle;
+    running.activeSinceMs = isServing && lifecycle.isStaying ? this.#options.clock.now() : undefined;
     if (server === undefined || pid === undefined) return;
     if (isServing && lifecycle.isStaying)
       this.#gate.addServing(server, (most) => countComputing(threadsBelow(pid), most));
@@ -324,6 +352,7 @@ export class ProcessDriver implements SandboxDriver {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cells.close();
+    this.#memory.close();
     const lifecycles = [...this.#running.values()].map(({ lifecycle }) => lifecycle);
     for (const lifecycle of lifecycles) lifecycle.end('the worker stopped');
     await Promise.all([this.#compiling, this.#templates.close(), ...lifecycles.map(({ over }) => over)]);

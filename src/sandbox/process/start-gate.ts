@@ -1,5 +1,6 @@
 /** Holds starts back until the worker's queue (core/worker/start-queue.ts) admits them, and samples the sandboxes for it. */
-import { StartQueue } from '../../core/worker/start-queue.ts';
+import type { MemoryProbe } from '../../core/worker/start-memory.ts';
+import { StartQueue, type Start as QueuedStart } from '../../core/worker/start-queue.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
@@ -9,10 +10,7 @@ const SAMPLE_EVERY_MS = { queued: 50, held: 250 } as const;
 /** Well below the 30 s for which a leader waits for a trial's next report. */
 const REPORT_EVERY_MS = 5_000;
 
-export type GatedRequest = Pick<
-  StartRequest,
-  'sandbox' | 'name' | 'number' | 'isOptional' | 'onQueued' | 'onBusyCores'
->;
+export type GatedRequest = QueuedStart & Pick<StartRequest, 'onQueued' | 'onBusyCores' | 'onLacksMemory'>;
 
 interface Start {
   readonly request: GatedRequest;
@@ -29,16 +27,24 @@ export class StartGate {
   readonly #threadCounts = new Map<SandboxId, (most: number) => number>();
   /** The starts that were last reported as held. */
   #held = new Set<SandboxId>();
+  /** Those that were reported as held for memory. */
+  readonly #lackingMemory = new Set<SandboxId>();
   #isSamplePlanned = false;
 
-  constructor(clock: Clock, cores: number) {
+  /** @param memory undefined: no start is held for memory */
+  constructor(clock: Clock, cores: number, memory?: MemoryProbe) {
     this.#clock = clock;
     this.#cores = cores;
-    this.#queue = new StartQueue(cores, (sandbox) => this.#threadCounts.get(sandbox)?.(cores) ?? 0);
+    this.#queue = new StartQueue(cores, (sandbox) => this.#threadCounts.get(sandbox)?.(cores) ?? 0, memory);
   }
 
   hasSpareCore(): boolean {
     return this.#queue.hasSpareCore();
+  }
+
+  /** Whether an older sandbox of its revision serves. */
+  isFurther(request: GatedRequest): boolean {
+    return this.#queue.isFurther(request);
   }
 
   /**
@@ -57,6 +63,7 @@ export class StartGate {
     await admitted;
     start?.report?.cancel();
     if (this.#held.delete(sandbox)) request.onBusyCores?.(undefined);
+    if (this.#lackingMemory.delete(sandbox)) request.onLacksMemory?.(false);
     onQueued?.();
     return this.#clock.now() - queuedMs;
   }
@@ -66,7 +73,8 @@ export class StartGate {
     const { sandbox } = request;
     this.#starts.get(sandbox)?.report?.cancel();
     this.#starts.delete(sandbox);
-    this.#queue.remove(request);
+    this.#lackingMemory.delete(sandbox);
+    this.#queue.remove(request, this.#clock.now());
     this.#admit();
   }
 
@@ -103,7 +111,15 @@ export class StartGate {
       this.#queue.onSample(sandbox, this.#starts.get(sandbox)?.isRunnable() ?? true);
     this.#queue.sampleServing(this.#clock.now());
     this.#reportHeld();
+    this.#reportLackingMemory();
     this.#admit();
+  }
+
+  #reportLackingMemory(): void {
+    for (const sandbox of this.#queue.lackingMemory(this.#clock.now())) {
+      if (!this.#lackingMemory.has(sandbox)) this.#starts.get(sandbox)?.request.onLacksMemory?.(true);
+      this.#lackingMemory.add(sandbox);
+    }
   }
 
   #reportHeld(): void {

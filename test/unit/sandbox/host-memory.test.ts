@@ -29,30 +29,37 @@ test.each([
   },
 );
 
+test('free swap space is reported', () => {
+  const files = { '/proc/meminfo': `${HOST['/proc/meminfo']}SwapFree:  2048000 kB\n` };
+  expect(memoryOf(files)?.swapMiB).toBe(2_000);
+});
+
 test('without /proc, the memory is unknown', () => {
   expect(memoryOf({})).toBeUndefined();
 });
 
-test.runIf(process.platform === 'linux')(
-  'it is reported each second, only while a sandbox is paused',
-  async ({ onTestFinished }) => {
+test.runIf(process.platform === 'linux').for([
+  [10_000, 1],
+  [100, 5],
+])(
+  'with %i MiB left for the jails, it is read %i times a second',
+  async ([leftMiB, times], { onTestFinished }) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const watch = new MemoryWatch();
-    const reported: number[] = [];
-    watch.onHostMemory = ({ availableMiB }) => void reported.push(availableMiB);
-    let isPaused = false;
+    const watch = new MemoryWatch(() => leftMiB);
+    const ignore = (): void => undefined;
     watch.add({
       pid: 0,
       limitMiB: 2,
       count: () => 1,
-      onOver: () => undefined,
-      onMeasured: () => undefined,
-      isPaused: () => isPaused,
+      onOver: ignore,
+      onMeasured: ignore,
+      isPaused: () => false,
     });
-    await vi.advanceTimersByTimeAsync(2_000);
-    isPaused = true;
-    await vi.advanceTimersByTimeAsync(2_000);
-    expect(reported.map(Math.sign)).toEqual([1, 1]);
+    watch.readHost();
+    const reported: unknown[] = [];
+    watch.onHostMemory = ({ jailsLeftMiB }) => void reported.push(jailsLeftMiB);
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(reported).toEqual(Array.from({ length: times ?? 0 }, () => leftMiB));
   },
 );

@@ -224,7 +224,7 @@ describe('a paused sandbox is drained', () => {
   it('when the host has less than a tenth of its memory available, and no other while it shuts down', () => {
     const holder = new Holder().use('a', 1).use('b', 2, 100);
     const at = (availableMiB: number): string[] => {
-      holder.core.onHostMemory({ totalMiB: 10_000, availableMiB }, holder.nowMs);
+      holder.core.onHostMemory({ totalMiB: 10_000, availableMiB, sandboxesMiB: 128 }, holder.nowMs);
       return holder.effects();
     };
     expect([at(1_000), at(950), at(950)]).toEqual([[], ['drain b'], []]);

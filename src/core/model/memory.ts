@@ -1,0 +1,31 @@
+/** The memory that sandboxes really use, as workers and the leader count it (docs/internals/adr/0079-measured-memory.md). */
+import { MEMORY_LIMIT_MIB, type SandboxSpec } from './function.ts';
+import { DEFAULT_MEMORY_MIB } from './resources.ts';
+
+/** The memory that a worker's host has left. Paused sandboxes count as free, because the worker evicts them. */
+export interface MemoryRoom {
+  /** Of the host, or of the worker's cgroup if that has less. */
+  readonly totalMiB: number;
+  /** By all programs, without cached files. */
+  readonly usedMiB: number;
+  /** Free beyond the reserve. Negative: running sandboxes have grown into the reserve. */
+  readonly freeMiB: number;
+  /** Free including the reserve and swap space. Only a function's essential sandboxes may use it. */
+  readonly lastMiB: number;
+}
+
+/** The reason of a sandbox's end if the kernel killed it below its own limit. */
+export const FULL_HOST = 'SIGKILL: its host ran out of memory';
+
+export const isFullHost = (reason: string | undefined): boolean => reason?.startsWith(FULL_HOST) === true;
+
+/** Most applications use less. */
+const LARGE_APPLICATION_MIB = 400;
+
+export type MemoryKeys = Pick<SandboxSpec, 'resources' | 'memoryLimitMiB'>;
+
+/** The size to expect of a sandbox whose function has never been measured: its declared `memory`, or a cautious guess. */
+export function unmeasuredMiB({ resources, memoryLimitMiB = MEMORY_LIMIT_MIB }: MemoryKeys): number {
+  const isDeclared = resources.memoryMiB !== DEFAULT_MEMORY_MIB;
+  return Math.min(memoryLimitMiB, isDeclared ? resources.memoryMiB : LARGE_APPLICATION_MIB);
+}

@@ -1,0 +1,28 @@
+/**
+ * The order in which the kernel kills jails on a full host. It kills the process with the highest sum of its `oom_score_adj` and
+ * its share of the memory in thousandths (proc_pid_oom_score_adj(5)). Every jail has a score far above that of other programs.
+ */
+
+/** A sandbox that starts, is paused or stops, or one that only the load has asked for. */
+export const KILLED_FIRST = 1_000;
+/** A further sandbox that `min` or a deployment has asked for. */
+const FURTHER = 850;
+/** A function that has just arrived, as from a lost host, goes before those that were here. */
+const NEWCOMER = 750;
+const NEWCOMER_MS = 60_000;
+/** The only sandbox of a revision, a task, or a template, whose end would end its clones. */
+export const KILLED_LAST = 600;
+
+export interface Standing {
+  /** An older sandbox of its revision serves on this worker. */
+  readonly isFurther: boolean;
+  readonly isOptional: boolean;
+  /** Since it became ready. */
+  readonly ageMs: number;
+}
+
+/** For a sandbox that serves, or a task that runs. */
+export function killScoreOf({ isFurther, isOptional, ageMs }: Standing): number {
+  if (isFurther) return isOptional ? KILLED_FIRST : FURTHER;
+  return ageMs < NEWCOMER_MS ? NEWCOMER : KILLED_LAST;
+}
