@@ -3,63 +3,45 @@ import { Sequencer } from './test/setup/sequencer.ts';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
-const e2e = (...names: readonly string[]): string[] => names.map((name) => `test/e2e/${name}.test.ts`);
+const withSuffix = (suffix: string, folders: string): string => `test/${folders}/**/*.${suffix}.test.ts`;
 
 /** Long runs, and the tests of the test tools. */
 const LONG = [
-  'test/{unit,property,sim}/**/*.long.test.ts',
+  withSuffix('long', '{unit,property,sim}'),
   'test/mutants/**/*.test.ts',
   'test/unit/{bench,chaos,mutants,sim}/**/*.test.ts',
-  'test/unit/house/{commit,flags,layers,parts,result-file}.test.ts',
+];
+/** These need more than about a second, for simulated clusters, real sockets, timers or disks, or many random runs. */
+const SLOW = [
+  withSuffix('slow', '{unit,golden,property}'),
+  'test/unit/{cli,deploy,docs,log-file,proxy,tls}/**/*.test.ts',
+  'test/property/!(recovery)/**/*.test.ts',
 ];
 /** These change globals for good. The other logic tests share processes, so each module is loaded and optimized once. */
 const ISOLATED = ['test/unit/runtime/**/*.test.ts'];
 /** These package projects or start programs, but need no cluster. */
 const PROGRAMS = [
+  withSuffix('system', 'unit'),
   'test/{unit/packaging,golden/projects,property/sites}/**/*.test.ts',
-  'test/unit/cli/{completion,default-name,project,revisions,ticker}.test.ts',
-  'test/unit/docs/types.test.ts',
-  'test/unit/local/processes.test.ts',
-  'test/unit/system/{clock,logger}.test.ts',
 ];
-/** These start programs too, and replace modules, which needs Vite's module runner. */
-const MOCKING = ['test/unit/{cli,local}/up.test.ts'];
-const LONG_SYSTEM = ['test/{integration,e2e}/**/*.long.test.ts'];
-const FAILOVER = e2e('leader-kill');
+/** These replace modules with `vi.mock`, which needs Vite's module runner. */
+const MOCKING = [withSuffix('mocks', 'unit')];
 /** These only deploy and call functions of their own, so one cluster serves them all. */
-const SHARED = e2e(
-  'async',
-  'broken-releases',
-  'builds',
-  'call-access',
-  'database',
-  'formats',
-  'grpc',
-  'habits',
-  'hanging',
-  'metrics',
-  'previews',
-  'remembered',
-  'routes',
-  'runs',
-  'shop',
-  'volumes',
-);
-/** These count on a stable leader under load, or inspect the whole host. */
-const EXCLUSIVE = [
-  // Chromium aborts its connects with ERR_NETWORK_CHANGED whenever a jail of another test gets an address.
-  ...e2e('dashboard'),
-  ...e2e('host-commands', 'hosts', 'isolation', 'partitions'),
-  'test/integration/jail/doctor.test.ts',
-  'test/integration/nats-moves.test.ts',
-];
+const SHARED = [withSuffix('shared', 'e2e')];
+/** These count on a stable leader under load, inspect the whole host, or fail when another test changes its network. */
+const EXCLUSIVE = [withSuffix('alone', '{integration,e2e}')];
+const LONG_SYSTEM = [withSuffix('long', '{integration,e2e}')];
+/** The only simulation and the only real cluster of `npm test`. */
+const SHORT_SIMULATION = 'test/sim/short.test.ts';
+const FAILOVER = 'test/e2e/leader-kill.test.ts';
 
 /** Every start of Node would read these certificates, which only downloads need. */
 const NO_AUTHORITIES = { NODE_EXTRA_CA_CERTS: '' };
 const BUILD = 'test/setup/build.ts';
 const SERVERS = 'test/setup/servers.ts';
 
-const SETUP = ['patience', 'port-range', 'restore', 'user-files'].map((name) => `test/setup/${name}.ts`);
+/** Vitest loads these again for each test file. The modules that they import are loaded once in a process. */
+const SETUP = ['test/setup/each-file.ts'];
 
 /** For processes that run many files. The cores are busy, so helper threads only add work. */
 const V8_FLAGS = [
@@ -101,15 +83,20 @@ const clients: Options = { ...system, maxWorkers: 3, isolate: false };
  */
 const GROUPS: readonly Readonly<Record<string, Options>>[] = [
   {
+    // On a busy machine, `baton up` alone may wait for five minutes.
+    failover: { ...processes, maxWorkers: 2, include: [FAILOVER], hookTimeout: 360_000 },
     logic: {
       ...sharing,
-      include: ['test/{unit,golden,property,sim}/**/*.test.ts'],
-      exclude: [...LONG, ...ISOLATED, ...PROGRAMS, ...MOCKING],
+      include: ['test/{unit,golden,property}/**/*.test.ts', SHORT_SIMULATION],
+      exclude: [...LONG, ...SLOW, ...ISOLATED, ...PROGRAMS, ...MOCKING],
     },
-    'logic-isolated': { ...native, include: ISOLATED },
+    'logic-isolated': { ...native, include: ISOLATED, exclude: LONG },
+    'logic-slow': {
+      ...sharing,
+      include: ['test/sim/**/*.test.ts', ...SLOW],
+      exclude: [...LONG, ...ISOLATED, ...PROGRAMS, ...MOCKING, SHORT_SIMULATION],
+    },
   },
-  // On a busy machine, `baton up` alone may wait for five minutes.
-  { failover: { ...processes, include: FAILOVER, hookTimeout: 360_000 } },
   { 'system-exclusive': { ...system, maxWorkers: 1, include: EXCLUSIVE } },
   {
     'system-integration': {
@@ -121,7 +108,7 @@ const GROUPS: readonly Readonly<Record<string, Options>>[] = [
     'system-parallel': {
       ...clients,
       include: ['test/e2e/**/*.test.ts'],
-      exclude: [...LONG_SYSTEM, ...FAILOVER, ...SHARED, ...EXCLUSIVE],
+      exclude: [...LONG_SYSTEM, FAILOVER, ...SHARED, ...EXCLUSIVE],
     },
     'system-shared': {
       ...clients,

@@ -2,7 +2,7 @@
 import { vi } from 'vitest';
 
 const TIMEOUT_MS = 30_000;
-/** Each file loads this module anew. */
+/** Vite's module runner may load this module again. */
 const PATIENT = Symbol.for('baton.test.patient');
 
 if (!(PATIENT in vi)) {

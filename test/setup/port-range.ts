@@ -4,7 +4,9 @@
  */
 const RANGES = 4;
 
-const [first, last] = (process.env['BATON_TEST_PORTS'] || '10000-19999').split('-').map(Number);
-const size = Math.floor((last! - first! + 1) / RANGES);
-const from = first! + size * (Number(process.env['VITEST_POOL_ID'] ?? 0) % RANGES);
-process.env['BATON_PORT_RANGE'] = `${from}-${from + size - 1}`;
+export function portRange(): string {
+  const [first, last] = (process.env['BATON_TEST_PORTS'] || '10000-19999').split('-').map(Number);
+  const size = Math.floor((last! - first! + 1) / RANGES);
+  const from = first! + size * (Number(process.env['VITEST_POOL_ID'] ?? 0) % RANGES);
+  return `${from}-${from + size - 1}`;
+}

@@ -19,13 +19,17 @@ function rankOf({ project, moduleId }: TestSpecification): number {
   return rank === -1 ? FIRST.length : rank;
 }
 
-const isLogic = ({ project }: TestSpecification): boolean => project.name === 'logic';
+const SHARING = ['logic', 'logic-slow'];
 
 export class Sequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const logic = files
-      .filter(isLogic)
-      .sort((a, b) => rankOf(a) - rankOf(b) || a.moduleId.localeCompare(b.moduleId));
-    return [...logic, ...(await super.sort(files.filter((file) => !isLogic(file))))];
+    const sorted = await super.sort(files);
+    const projects = new Set(sorted.map(({ project }) => project));
+    return [...projects].flatMap((project) => {
+      const own = sorted.filter((file) => file.project === project);
+      return SHARING.includes(project.name)
+        ? own.sort((a, b) => rankOf(a) - rankOf(b) || a.moduleId.localeCompare(b.moduleId))
+        : own;
+    });
   }
 }

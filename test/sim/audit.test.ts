@@ -11,7 +11,7 @@ const ALL = { object: '', token: '', sinceMs: 0, limit: 0 };
 it('records every call with a request id', () => {
   const mutations = METHODS.filter((method) => 'requestId' in emptyRequest(method));
   expect(mutations).toContain('putFunction');
-  // It is repeated while it waits, so the command that it starts adds the row (e2e/runs.test.ts).
+  // It is repeated while it waits, so the command that it starts adds the row (e2e/runs.shared.test.ts).
   expect(mutations.filter((method) => !isAudited(method as UnaryMethod))).toEqual(['startRelease']);
 });
 

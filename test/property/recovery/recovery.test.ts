@@ -1,7 +1,7 @@
 /**
  * Lazy reconstruction and withdrawal, as promised: random histories of
  * registrations, calls, crashes, partitions, delays and failovers over the production cores. R2–R5 and R7 are checked at
- * every step (promises.ts), R1, R2, R5 and R6 after faults have stopped (rest.ts). The roles play them in roles.test.ts.
+ * every step (promises.ts), R1, R2, R5 and R6 after faults have stopped (rest.ts). The roles play them in roles.slow.test.ts.
  */
 import { describe, expect, test } from 'vitest';
 import { controlPlaneDefaults } from '../../../src/control-plane/config.ts';

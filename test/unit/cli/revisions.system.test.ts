@@ -45,7 +45,7 @@ async function baton(...argv: string[]): Promise<{ code: number; out: string; er
   };
   const options = { terminal, version: '0', self: [], addProcessCommands: () => undefined };
   const code = await run(options, [...argv, '--server', replica.grpc]);
-  // contexts.test.ts specifies the line that names the cluster, and e2e/builds.test.ts the last line.
+  // contexts.test.ts specifies the line that names the cluster, and e2e/builds.shared.test.ts the last line.
   return { code, out: said.out, err: said.err.replace(/^(?:cluster test \(.*\)|deployed in .*)\n/gm, '') };
 }
 
