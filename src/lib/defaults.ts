@@ -101,7 +101,9 @@ export interface DeploymentDefaults {
   readonly before?: string | undefined;
 }
 
-/** @param release undefined: the revision stores none, so it has no default of 0.6 or later */
+export const NEW_FUNCTION: DeploymentDefaults = { release: LATEST_DEFAULTS };
+
+/** @param release undefined: the revision stores none, like those from before 0.6, so it has no default of 0.6 or later */
 export function hasDefault(release: string | undefined, name: DefaultName): boolean {
   return release !== undefined && orderOf(release) >= orderOf(DEFAULTS[name].release);
 }

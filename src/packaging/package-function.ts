@@ -17,7 +17,7 @@ import { MODULE_EXTENSIONS } from './node/manifest.ts';
 import type { Code, Plan } from './artifact/plan.ts';
 import { pythonStart } from './python/python.ts';
 import { pythonSources } from './python/sources.ts';
-import type { DeploymentDefaults } from '../lib/defaults.ts';
+import { NEW_FUNCTION, type DeploymentDefaults } from '../lib/defaults.ts';
 import { fileCommand, isModuleFile } from './programs/start-command.ts';
 import { invalidPath, locate, statOf } from './files/source.ts';
 import { setupEntries, withProject } from './tasks/files.ts';
@@ -31,7 +31,8 @@ export interface PackageOptions {
   readonly settingFiles?: Code['settingFiles'];
   readonly variables?: Code['variables'];
   readonly formatKeys?: FormatKeys | undefined;
-  readonly defaults?: DeploymentDefaults | undefined;
+  /** Default: those of a new function. */
+  readonly defaults?: DeploymentDefaults;
   /** Gets the complete plan, and returns the one to archive. */
   readonly finish?: (plan: Plan) => Promise<Plan>;
   /** The result of a directory's plan. Default: that of the directory as it is, without a build. */
@@ -68,11 +69,11 @@ export async function planFunction(
     variables = [],
     chosen,
     formatKeys,
-    defaults,
+    defaults = NEW_FUNCTION,
     finish,
   }: PackageOptions = {},
 ): Promise<Plan> {
-  const start = chosen?.start ?? (await startAsItIs(path, command, formatKeys, defaults?.release));
+  const start = chosen?.start ?? (await startAsItIs(path, command, formatKeys, defaults));
   const source = locate(
     chosen?.directory ?? (start.kind === 'program' ? start.directory : undefined) ?? path,
   );
@@ -89,7 +90,7 @@ export async function planFunction(
     isBuilt: chosen?.isBuilt,
   };
   const { project, taskLines = [] } = chosen ?? {};
-  const options = { ...formatKeys, isInPlace, release: defaults?.release };
+  const options = { ...formatKeys, isInPlace, release: defaults.release };
   const ofStart = await planStart(path, start, project ? code : { ...code, taskLines }, options);
   const planned = project
     ? withProject(path, ofStart, { ...code, ...project, taskLines }, isInPlace)
@@ -111,13 +112,13 @@ export async function planFunction(
 async function startAsItIs(
   shown: string,
   command: readonly string[],
-  formatKeys?: FormatKeys,
-  release?: string,
+  formatKeys: FormatKeys | undefined,
+  defaults: DeploymentDefaults,
 ): Promise<Start> {
   const { path, stat } = locate(shown);
-  if (!stat.isDirectory()) return fileStart(shown, command, formatKeys, release);
+  if (!stat.isDirectory()) return fileStart(shown, command, formatKeys, defaults.release);
   const surroundings = (): Promise<never> => Promise.reject(new Error('only a build has surroundings'));
-  const project = new Project(shown, path, { command, formatKeys, build: false, surroundings });
+  const project = new Project(shown, path, { command, formatKeys, defaults, build: false, surroundings });
   const { start: output } = await resultOf(await projectPlan(project), project, undefined);
   assert(output.kind !== 'image', 'only a build makes an image');
   return output;
@@ -127,8 +128,8 @@ async function startAsItIs(
 export function fileStart(
   shown: string,
   command: readonly string[],
-  formatKeys?: FormatKeys,
-  release?: string,
+  formatKeys: FormatKeys | undefined,
+  release: string,
 ): Start {
   const { path, stat } = locate(shown);
   if (command.length > 0) return program(command);

@@ -1,7 +1,6 @@
 /** Turns a file or directory into deployable code: makes a directory's plan, runs its steps, and packages the result. */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { LATEST_DEFAULTS } from '../lib/defaults.ts';
 import { withTimes } from './artifact/archive.ts';
 import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
 import { packArtifact, type PackOptions } from './artifact/parts.ts';
@@ -51,7 +50,7 @@ const WHOLE_DIRECTORY: ReadonlySet<Output['type']> = new Set([
 ]);
 
 export interface PathRequest
-  extends ProjectRequest, PackOptions, Omit<PackageOptions, 'variables' | 'chosen'> {
+  extends ProjectRequest, PackOptions, Omit<PackageOptions, 'variables' | 'chosen' | 'defaults'> {
   readonly path: string;
   readonly origin: string;
   /** The `env` of the function's document, which may not be checked yet. */
@@ -180,7 +179,7 @@ export async function planOf(request: PathRequest): Promise<ShownPlan> {
       ...(warning !== undefined && { warning }),
     };
   }
-  const start = fileStart(request.path, request.command, request.formatKeys);
+  const start = fileStart(request.path, request.command, request.formatKeys, request.defaults.release);
   return {
     kind: start.kind,
     reasons: ['it is a single file'],
@@ -353,7 +352,7 @@ async function packageCode(
   ofProject: Partial<Finish> = {},
 ): Promise<Packaged> {
   const { path, command, env, origin } = request;
-  const release = request.defaults?.release ?? LATEST_DEFAULTS;
+  const release = request.defaults.release;
   const finish = (plan: Plan): Promise<Plan> =>
     finishPlan(plan, {
       shown: path,

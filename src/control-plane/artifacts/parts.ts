@@ -34,8 +34,7 @@ export class Parts implements PartBackend {
     const { leader } = this.#replica.leading();
     const leftMs = WORKERS_KNOWN_MS - leader.reconstruction().ageMs;
     if (leftMs > 0) await this.#replica.until(leftMs, () => leader.isReconciled);
-    const raft = this.#replica.driver();
-    const replicas = Math.max(raft.state.clusterVersion, raft.status().minCommandVersion);
+    const replicas = this.#replica.driver().sharedVersion;
     return (
       replicas >= CAPABILITIES.parts.replica && leader.oldestWorkerVersion() >= CAPABILITIES.parts.worker
     );

@@ -411,6 +411,11 @@ export class RaftDriver {
     return this.#raft.status();
   }
 
+  /** The version that all replicas are known to have reached: the stored one, or a later one that each has announced. */
+  get sharedVersion(): number {
+    return Math.max(this.#state.clusterVersion, this.#raft.status().minCommandVersion);
+  }
+
   get isRemoved(): boolean {
     return this.#raft.isRemoved;
   }

@@ -1,5 +1,5 @@
 /** Proxies and trusted authorities belong to a machine. A function's describe its workers, and a build runs on the deploying machine. */
-import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
+import { hasDefault } from '../../lib/defaults.ts';
 
 /** They would redirect the installer, or replace the system's authorities, also if the shell sets none. */
 const OF_MACHINE =
@@ -16,7 +16,7 @@ export function isNetworkVariable(name: string): boolean {
 export function overShell(
   shell: NodeJS.ProcessEnv,
   ofFunction: NodeJS.ProcessEnv,
-  release: string = LATEST_DEFAULTS,
+  release: string,
 ): NodeJS.ProcessEnv {
   const inShell = new Set(Object.keys(shell).map((name) => name.toLowerCase()));
   const isWithheld = (name: string): boolean =>

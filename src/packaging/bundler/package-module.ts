@@ -5,7 +5,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { Plugin } from 'esbuild';
-import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
+import { hasDefault } from '../../lib/defaults.ts';
 import { isWebFile } from '../artifact/archive.ts';
 import { filesBeside } from './beside.ts';
 import { bundle, type Bundle } from './bundle.ts';
@@ -50,7 +50,7 @@ export async function planModule(
   entry: string,
   source: Code,
   plugins: readonly Plugin[],
-  release: string = LATEST_DEFAULTS,
+  release: string,
 ): Promise<Plan> {
   // If the entry does not exist, the bundler reports that.
   const start = dirname(existsSync(entry) ? realpathSync(entry) : entry);

@@ -26,15 +26,14 @@ export interface BytecodeOptions {
   readonly taskLines: readonly string[];
   /** Only their Python matters, so the workers may have several platforms. */
   readonly pythonSurroundings: () => Promise<Surroundings>;
+  /** Of the function's defaults. */
+  readonly release: string;
   readonly onLine: (line: string) => void;
 }
 
 /** @param origin the absolute path of the function's code, which selects the cache */
-export async function withBytecode(
-  plan: Plan,
-  origin: string,
-  { taskLines, pythonSurroundings, onLine }: BytecodeOptions,
-): Promise<Plan> {
+export async function withBytecode(plan: Plan, origin: string, options: BytecodeOptions): Promise<Plan> {
+  const { taskLines, pythonSurroundings, onLine } = options;
   const found = plan.entries.filter(
     (entry): entry is Module =>
       entry.kind === 'file' && entry.path.endsWith('.py') && !entry.path.includes('node_modules/'),
@@ -55,7 +54,7 @@ export async function withBytecode(
       `Python’s bytecode is not packaged, which slows each start, because ${reason}`,
     ],
   });
-  const compiler = compilerFor(plan.entries, await pythonSurroundings(), onLine);
+  const compiler = compilerFor(plan.entries, await pythonSurroundings(), options);
   if (compiler === undefined) return { ...plan, entries: sources };
   const compiled = await compileModules(modules, compiler, origin, plan.command).catch((error: unknown) => {
     if (isBatonError(error, 'io') || isBatonError(error, 'unavailable')) return error;
@@ -99,7 +98,7 @@ function isPython({ command, entries }: Plan, taskLines: readonly string[]): boo
 function compilerFor(
   entries: readonly Entry[],
   surroundings: Surroundings,
-  onLine: BytecodeOptions['onLine'],
+  options: BytecodeOptions,
 ): Compiler | undefined {
   const settings = entries.find(({ path }) => basename(path) === 'pyvenv.cfg' && !path.includes('.tox/'));
   const library = settings && join(dirname(settings.path), 'lib');
@@ -113,19 +112,19 @@ function compilerFor(
   return {
     version,
     programs: [...homes.map((at) => join(at, 'bin/python3')), `python${version}`, 'python3'],
-    download: () => downloadPython(version, surroundings, onLine),
+    download: () => downloadPython(version, surroundings, options),
   };
 }
 
 async function downloadPython(
   version: string,
   surroundings: Surroundings,
-  onLine: BytecodeOptions['onLine'],
+  { release, onLine }: BytecodeOptions,
 ): Promise<string | undefined> {
   // The build's download has failed already, or the failure has another cause, such as a full disk.
   if (surroundings.fallbackPython !== undefined || (await hasPython(version))) return undefined;
   try {
-    const { home } = await pythonBuild([version], OWN_PLATFORM, toolShell(surroundings, { onLine }));
+    const { home } = await pythonBuild([version], OWN_PLATFORM, toolShell(surroundings, release, { onLine }));
     return join(home, 'bin/python3');
   } catch (error) {
     if (!isBatonError(error, 'unavailable') && !isBatonError(error, 'damaged')) throw error;

@@ -30,8 +30,8 @@ export interface SiteContext {
   readonly settingFiles: readonly string[];
   /** The sources of the handler beside the site. Undefined: there is no handler. */
   readonly handlerFiles?: readonly string[];
-  /** The release of the function's defaults. Default: the latest. */
-  readonly release?: string | undefined;
+  /** The release of the function's defaults. */
+  readonly release: string;
 }
 
 export interface SiteFiles {

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { join } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
-import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
+import { hasDefault } from '../../lib/defaults.ts';
 import type { HeaderRule, RedirectRule, RuleSource, SiteRules } from '../../lib/formats.ts';
 import { wranglerFile } from './wrangler.ts';
 import { isMap } from '../../lib/objects.ts';
@@ -33,7 +33,7 @@ class NotApplied extends Error {}
 export function readSiteRules(
   directory: string,
   home: string,
-  release: string = LATEST_DEFAULTS,
+  release: string,
 ): { readonly rules: SiteRules | undefined; readonly notices: readonly string[] } {
   const warnings: string[] = [];
   const apply = (lines: readonly Line[], take: (line: Line) => void): void => {

@@ -98,8 +98,8 @@ export async function planWithInterpreters(project: Project): Promise<Planned> {
 
 /** A function from before the default switches when its wish changes. A revision of 0.4 stores no kind. */
 function keepsWorkersOwn({ deployed, defaults }: ProjectRequest, wish: string): boolean {
-  if (defaults !== undefined && gainsDefault(defaults, 'projectInterpreter')) return false;
-  const isNew = defaults !== undefined && defaults.before === undefined;
+  if (gainsDefault(defaults, 'projectInterpreter')) return false;
+  const isNew = defaults.before === undefined;
   if (deployed === undefined) return isNew;
   return (
     deployed.runtime !== 'image' &&

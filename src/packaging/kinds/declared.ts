@@ -11,7 +11,6 @@ import {
   type Wrappers,
 } from '../programs/shell-line.ts';
 import type { Project } from './project.ts';
-import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
 
 const names = (...lines: readonly string[]): ReadonlySet<string> => new Set(lines.join(' ').split(' '));
 
@@ -147,8 +146,8 @@ function mayServeFirst(
   return isPrecondition !== true && isOwn && project.has(join(directory, program));
 }
 
-export function followsAnyServer({ request }: Project): boolean {
-  return hasDefault(request.defaults?.release ?? LATEST_DEFAULTS, 'declaredServers');
+export function followsAnyServer(project: Project): boolean {
+  return project.hasDefault('declaredServers');
 }
 
 function isFileServer(call: Call): boolean {

@@ -51,7 +51,7 @@ export function buildAtStartHint(project: Project, { output }: ProjectPlan): str
 export function socketServerHint({ python, request }: Project): string | undefined {
   const { entry } = python;
   if (entry?.type !== 'wsgi' || entry.sockets === undefined) return undefined;
-  if (servedSockets(entry, request.defaults?.release) !== undefined) return undefined;
+  if (servedSockets(entry, request.defaults.release) !== undefined) return undefined;
   return `warning: one ${entry.sockets.protocol} client blocks gunicorn, unless you have given it threads; --defaults latest chooses a suitable server`;
 }
 

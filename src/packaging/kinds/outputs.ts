@@ -95,7 +95,7 @@ function startOf(
       return {
         ...program(django ?? []),
         ...(django === undefined &&
-          pythonStart(directory, built.python, { release: built.request.defaults?.release })),
+          pythonStart(directory, built.python, { release: built.request.defaults.release })),
       };
     }
     case 'functions-framework':

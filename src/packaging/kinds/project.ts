@@ -1,12 +1,7 @@
 /** A directory that is to be deployed, and what the user has asked for. The kinds of projects read it. */
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  hasDefault,
-  LATEST_DEFAULTS,
-  type DefaultName,
-  type DeploymentDefaults,
-} from '../../lib/defaults.ts';
+import { hasDefault, type DefaultName, type DeploymentDefaults } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
 import { thisMachine } from '../../os/machine.ts';
@@ -37,8 +32,6 @@ export interface Surroundings {
   readonly isJailed?: boolean;
   /** The workers are not those of a local cluster. */
   readonly isRemote?: boolean;
-  /** The release of the function's defaults. Undefined: the latest. */
-  readonly defaults?: string | undefined;
   /** The function's plain variables, which a build gets. */
   readonly variables: Readonly<Record<string, string>>;
   /** The names of the function's secrets, and baton's token. A build gets neither. */
@@ -67,8 +60,7 @@ export interface Deployed {
 export interface ProjectRequest extends BuildKeys {
   /** Undefined: the function is new, or any kind may replace it. */
   readonly deployed?: Deployed | undefined;
-  /** Undefined: the latest. */
-  readonly defaults?: DeploymentDefaults | undefined;
+  readonly defaults: DeploymentDefaults;
   /** argv from the command line or the key `command`; empty: none. */
   readonly command: readonly string[];
   readonly formatKeys?: FormatKeys | undefined;
@@ -148,7 +140,7 @@ export class Project {
   }
 
   hasDefault(name: DefaultName): boolean {
-    return hasDefault(this.request.defaults?.release ?? LATEST_DEFAULTS, name);
+    return hasDefault(this.request.defaults.release, name);
   }
 
   /** Whether the kind that is asked for, if any, agrees with it. */
@@ -171,8 +163,7 @@ export class Project {
   }
 
   surroundings(): Promise<Surroundings> {
-    const defaults = this.request.defaults?.release;
-    return (this.#surroundings ??= this.request.surroundings().then((found) => ({ defaults, ...found })));
+    return (this.#surroundings ??= this.request.surroundings());
   }
 }
 

@@ -19,7 +19,7 @@ export const pythonApplication: Row<Finding & { readonly entry: PythonEntry }> =
     return { kind: 'python', reason: `${entry.file} has the application`, entry: bare ?? entry };
   },
   async plan(project, { entry }) {
-    const release = project.request.defaults?.release;
+    const release = project.request.defaults.release;
     // As it would run with gunicorn, which a build installs.
     const { server, line, flags } = pythonRun(project.directory, entry, () => true, { release });
     const isDjango = project.has('manage.py') && server === 'gunicorn';

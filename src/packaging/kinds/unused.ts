@@ -2,7 +2,6 @@
 import { basename, join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
-import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
 import { isProcessName } from '../../lib/ids.ts';
 import { isMap } from '../../lib/objects.ts';
 import { commandsOf, serverlessFunctionsIn } from '../formats/foreign-files.ts';
@@ -214,8 +213,8 @@ function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
     });
 }
 
-function netlifyHint({ request }: Project): string {
-  return hasDefault(request.defaults?.release ?? LATEST_DEFAULTS, 'netlifyRules')
+function netlifyHint(project: Project): string {
+  return project.hasDefault('netlifyRules')
     ? 'only its redirects and headers apply'
     : 'only its redirects up to the last forced one apply; --defaults latest applies all, and its headers';
 }

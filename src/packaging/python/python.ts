@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
-import { hasDefault, LATEST_DEFAULTS } from '../../lib/defaults.ts';
+import { hasDefault } from '../../lib/defaults.ts';
 import { ADAPTER_DIRECTORY } from '../../lib/formats.ts';
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { configuresWorkers, GUNICORN, withDefaultFlags } from './gunicorn.ts';
@@ -35,14 +35,14 @@ interface PythonOptions {
   /** A script that is deployed alone, without what lies beside it. */
   readonly only?: string | undefined;
   /** Of the function's defaults. */
-  readonly release?: string | undefined;
+  readonly release: string;
 }
 
 /** @returns undefined if there is no Python application in the directory */
 export function pythonStart(
   directory: string,
   { bare, entry: found, isExamined }: PythonSources,
-  { only, release }: PythonOptions = {},
+  { only, release }: PythonOptions,
 ): PythonStart | undefined {
   const entry = bare ?? found;
   if (entry === undefined) return undefined;
@@ -70,7 +70,7 @@ export function pythonStart(
 }
 
 /** Undefined also if the function's defaults ignore them. */
-export function servedSockets(entry: PythonEntry, release: string = LATEST_DEFAULTS): Sockets | undefined {
+export function servedSockets(entry: PythonEntry, release: string): Sockets | undefined {
   return 'module' in entry && hasDefault(release, 'socketServers') ? entry.sockets : undefined;
 }
 
@@ -101,7 +101,7 @@ export function pythonRun(
   directory: string,
   entry: PythonEntry,
   isInstalled: (name: string) => boolean,
-  { only, release }: PythonOptions = {},
+  { only, release }: PythonOptions,
 ): PythonRun {
   const development = { line: 'manage.py runserver --noreload "$HOST:$PORT"', needs: ['django'] };
   if (entry.type === 'django') return development;

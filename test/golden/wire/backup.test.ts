@@ -9,7 +9,7 @@ import { commandVersionOf } from '../../../src/core/metadata/command-version.ts'
 import { versionOfRelease } from '../../../src/core/model/capabilities.ts';
 import type { BackupEntry } from '../../../src/core/model/metadata.ts';
 import { decodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
-import { functionSpec } from '../../fixtures/functions.ts';
+import { oldFunctionSpec } from '../../fixtures/functions.ts';
 import { artifactOf, put } from '../../unit/metadata/commands.ts';
 
 const FILE = new URL('format-1.backup', import.meta.url);
@@ -45,7 +45,7 @@ it.each([{ defaults: '0.6' }, { parts: [artifactOf(1), artifactOf(2)] }])(
   'stores %o in fields that 0.5 knows',
   async (sandbox) => {
     const newer = new MetadataState();
-    newer.apply(1, { ...put('shop'), spec: functionSpec({ sandbox }) });
+    newer.apply(1, { ...put('shop'), spec: oldFunctionSpec({ sandbox }) });
     const [entry] = newer.backup();
     const bytes = await bytesOf(entry);
     const plain = decodeMetadataCommand(bytes) as BackupEntry;

@@ -145,11 +145,10 @@ it('continues if it was deployed while all clocks were ahead, also behind a call
   });
 });
 
-it('keeps its interval when the clocks are set back over ticks that have run, with the defaults of 0.8', async () => {
+it('keeps its interval when the clocks are set back over ticks that have run', async () => {
   const cluster = new Scheduled(4);
   const trigger = { every: '5s' };
   await cluster.play(trigger, async () => {
-    await cluster.deploy('job', { min: 1, triggers: [trigger], defaults: '0.8' });
     await cluster.nextTicks(4);
     cluster.setClocks(-23_000);
     await cluster.nextTicks(2, 10_000);
@@ -157,9 +156,11 @@ it('keeps its interval when the clocks are set back over ticks that have run, wi
   expect(cluster.steps.slice(-2)).toEqual([-20, 5]);
 });
 
-it('is a problem while the clocks are behind ticks that have run', async () => {
+it('is a problem while the clocks are behind ticks that have run, with the defaults of 0.7', async () => {
   const cluster = new Scheduled(4);
-  await cluster.play({ every: '10s' }, async () => {
+  const trigger = { every: '10s' };
+  await cluster.play(trigger, async () => {
+    await cluster.deploy('job', { min: 1, triggers: [trigger], defaults: '0.7' });
     await cluster.nextTicks(7, 80_000);
     cluster.setClocks(-70_000);
     const failing = async (): Promise<number> => (await cluster.api('getStatus', {})).failingTriggers.length;

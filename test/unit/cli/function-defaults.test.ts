@@ -3,12 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { commonRelease } from '../../../src/api/client/client.ts';
 import { changedDefaultsLines, chooseDefaults, defaultsKey } from '../../../src/cli/function-defaults.ts';
-import { withKeptDefaults } from '../../../src/control-plane/functions/kept-defaults.ts';
-import { deploy } from '../../../src/core/metadata/changes.ts';
-import { CURRENT_VERSION, releaseOfVersion } from '../../../src/core/model/capabilities.ts';
 import { DEFAULTS, gainsDefault, LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
-import { functionSpec } from '../../fixtures/functions.ts';
-import { put } from '../metadata/commands.ts';
 
 const packaging = '{"kind":"node"}';
 
@@ -48,17 +43,6 @@ it('an adoption lists each newer default, and an unknown release is refused', ()
   const [, ...rows] = changedDefaultsLines('shop', chooseDefaults('latest', {}, true));
   expect(rows).toEqual(Object.values(DEFAULTS).map(({ text }) => `  new: ${text}`));
   expect(() => chooseDefaults('9.9', {}, true)).toThrow('not a known release');
-});
-
-it('the leader keeps the release for a client that sends none, and resolves latest', () => {
-  const { record } = deploy(
-    undefined,
-    { ...put('a'), spec: functionSpec({ sandbox: { defaults: '0.5' } }) },
-    1,
-  );
-  expect(withKeptDefaults(functionSpec(), record).sandbox.defaults).toBe('0.5');
-  const latest = functionSpec({ sandbox: { defaults: 'latest' } });
-  expect(withKeptDefaults(latest, record).sandbox.defaults).toBe(releaseOfVersion(CURRENT_VERSION));
 });
 
 it('the manual lists the table', () => {

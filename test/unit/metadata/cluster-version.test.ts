@@ -12,7 +12,7 @@ import {
   encodeMetadataCommand,
   encodeMetadataSnapshot,
 } from '../../../src/wire/metadata-codec.ts';
-import { functionSpec } from '../../fixtures/functions.ts';
+import { oldFunctionSpec } from '../../fixtures/functions.ts';
 import { artifactOf, put, remove, route } from './commands.ts';
 
 const member = (version: number, isReachable = true): MemberVersion => ({
@@ -40,7 +40,7 @@ const AUDIT = {
 };
 const withPort = (name: string): PutFunction => ({
   ...put(name),
-  spec: functionSpec({ sandbox: { port: 80 } }),
+  spec: oldFunctionSpec({ sandbox: { port: 80 } }),
 });
 
 function after(members: readonly MemberVersion[], ...commands: readonly ProposedCommand[]): MetadataState {
@@ -100,7 +100,7 @@ describe('the version', () => {
   it('makes a key of 0.5 wait for a replica of 0.4, and no other deployment', () => {
     const state = after(UPGRADED, put('a'));
     const members = [member(9), member(9), member(8)];
-    const later = { ...put('b'), spec: functionSpec({ sandbox: { allowSharedRandomness: true } }) };
+    const later = { ...put('b'), spec: oldFunctionSpec({ sandbox: { allowSharedRandomness: true } }) };
     expect(planProposal(later, state, members)).toEqual({ entry: later, version: 9 });
     expect(planProposal(put('b'), state, members)).toMatchObject({ version: 0 });
   });

@@ -10,7 +10,7 @@ import type {
   RouteFunction,
 } from '../../../src/core/model/metadata.ts';
 import { digest, functionName } from '../../../src/lib/ids.ts';
-import { functionSpec } from '../../fixtures/functions.ts';
+import { oldFunctionSpec } from '../../fixtures/functions.ts';
 
 export type Mutation = Exclude<MetadataCommand, { kind: 'no-op' }>;
 
@@ -51,7 +51,7 @@ export function put(name: string, options: PutOptions = {}): PutFunction {
     kind: 'put-function',
     ...commonOf(options),
     name: functionName(name),
-    spec: functionSpec({ sandbox: { artifact: artifactOf(version) } }),
+    spec: oldFunctionSpec({ sandbox: { artifact: artifactOf(version) } }),
     origin: '',
     percent,
     tag,

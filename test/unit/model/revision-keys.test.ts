@@ -10,7 +10,7 @@ import { OPTIONAL_KEYS, type RevisionKey } from '../../../src/core/model/revisio
 import { functionName } from '../../../src/lib/ids.ts';
 import { FunctionDocument } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
-import { functionSpec } from '../../fixtures/functions.ts';
+import { oldFunctionSpec } from '../../fixtures/functions.ts';
 import { Stage, SUSPICION_MS } from '../leader/stage.ts';
 import { put } from '../metadata/commands.ts';
 
@@ -41,7 +41,7 @@ const NEEDED_BY: Readonly<Record<string, object>> = {
 };
 
 const specWith = (key: RevisionKey): FunctionSpec =>
-  functionSpec({ [key.part]: { ...NEEDED_BY[key.name], [key.name]: sampleOf(key) } });
+  oldFunctionSpec({ [key.part]: { ...NEEDED_BY[key.name], [key.name]: sampleOf(key) } });
 
 describe.each(OPTIONAL_KEYS.map((key) => [key.name, key] as const))('the key %s', (name, key) => {
   const command = { ...put('a'), spec: specWith(key) };

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it, vi } from 'vitest';
+import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { trimCache } from '../../../src/packaging/builds/cache-space.ts';
 import { CacheEntry } from '../../../src/packaging/builds/cache.ts';
@@ -36,7 +37,16 @@ const names = (): readonly string[] => readdirSync(cache).map((name) => name.rep
 function build(path: string, line: string): ReturnType<typeof packagePath> {
   const workers = { platform: OWN_PLATFORM, node: '20.19.0', pythons: [] };
   const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
-  return packagePath({ path, origin: '', env: {}, command: [], onLine: () => {}, surroundings, build: line });
+  return packagePath({
+    path,
+    origin: '',
+    defaults: NEW_FUNCTION,
+    env: {},
+    command: [],
+    onLine: () => {},
+    surroundings,
+    build: line,
+  });
 }
 
 it('keeps the most recent entries that fit, those in use, and files that are no entries', () => {

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { managerOf } from '../../../src/packaging/builds/package-manager.ts';
 import { shellWord } from '../../../src/packaging/files/source.ts';
@@ -21,7 +22,7 @@ const FILES = { 'index.html': '', 'bin/web': '#!/bin/sh\nexec node backend/api.j
 function projectAt(directory: string, request: Partial<ProjectRequest> = {}): Project {
   const workers = { platform: OWN_PLATFORM, node: '20.19.0', pythons: ['3.11'] };
   const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
-  return new Project('app', directory, { command: [], surroundings, ...request });
+  return new Project('app', directory, { command: [], defaults: NEW_FUNCTION, surroundings, ...request });
 }
 
 const projectOf = (files: Record<string, string>): Project => projectAt(directoryWith(files));

@@ -6,6 +6,7 @@ import { crc32 } from 'node:zlib';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import type { Uploaded } from '../../../src/api/client/client.ts';
 import { digest } from '../../../src/lib/ids.ts';
+import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import type { Destination } from '../../../src/packaging/artifact/parts.ts';
 import { packagePath, type PathRequest } from '../../../src/packaging/package-path.ts';
@@ -34,7 +35,15 @@ export class FakeCluster {
   ): Promise<Packaged & { readonly sentBytes: number }> {
     const workers = { platform: OWN_PLATFORM, node: '20.19.0', pythons: [] };
     const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
-    const request = { path, origin: '', env: {}, command: [], onLine: () => {}, surroundings };
+    const request = {
+      path,
+      origin: '',
+      defaults: NEW_FUNCTION,
+      env: {},
+      command: [],
+      onLine: () => {},
+      surroundings,
+    };
     const packaged = await packagePath({ ...request, destination: this.destination, ...more });
     let sentBytes = 0;
     const send = (name: string, content: Uploaded): void => {

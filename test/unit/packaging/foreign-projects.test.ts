@@ -2,6 +2,7 @@
 import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { planLines, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
@@ -17,7 +18,16 @@ async function planned(files: Files, request: Partial<PathRequest> = {}): Promis
   const path = request.path ?? project(files);
   const workers = { platform: OWN_PLATFORM, node: '20.19.0', pythons: ['3.11'] };
   const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
-  const plan = planOf({ path, origin: '', env: {}, command: [], onLine: () => {}, surroundings, ...request });
+  const plan = planOf({
+    path,
+    origin: '',
+    defaults: NEW_FUNCTION,
+    env: {},
+    command: [],
+    onLine: () => {},
+    surroundings,
+    ...request,
+  });
   return (await plan.then((one) => planLines(one).join('\n'), errorText)).replaceAll(path, 'app');
 }
 

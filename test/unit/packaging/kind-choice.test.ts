@@ -1,5 +1,6 @@
 /** Plans as data, unused declarations, the stop at a guessed change of kind, and the early count of files. */
 import { expect, it } from 'vitest';
+import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { demandFewFiles, skippedOfProgram } from '../../../src/packaging/artifact/file-count.ts';
 import { Project, type Deployed, type ProjectRequest } from '../../../src/packaging/kinds/project.ts';
@@ -16,7 +17,12 @@ const SERVER = { 'server.js': 'require("http").createServer().listen(process.env
 function projectOf(files: Files, request: Partial<ProjectRequest> = {}): Project {
   const workers = { platform: OWN_PLATFORM, node: '20.19.0', pythons: ['3.11'] };
   const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
-  return new Project('app', directoryWith(files), { command: [], surroundings, ...request });
+  return new Project('app', directoryWith(files), {
+    command: [],
+    defaults: NEW_FUNCTION,
+    surroundings,
+    ...request,
+  });
 }
 
 it.each<Files>([

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { commonMachine } from '../../../src/cli/surroundings.ts';
+import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { isOnPath, OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { packagePath, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
 import { referencesIn } from '../../../src/packaging/files/references.ts';
@@ -34,7 +35,14 @@ function requestFor(files: Files, more: Partial<PathRequest> = {}): PathRequest 
     token: 't0k3n',
   };
   return {
-    ...{ path: folder.at('app'), command: [], origin: '', env: undefined, onLine: () => undefined },
+    ...{
+      path: folder.at('app'),
+      command: [],
+      origin: '',
+      defaults: NEW_FUNCTION,
+      env: undefined,
+      onLine: () => undefined,
+    },
     ...{ surroundings: () => Promise.resolve(surroundings), ...more },
   };
 }

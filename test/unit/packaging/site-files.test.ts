@@ -2,6 +2,7 @@ import { cpSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { demandNoPlatformFunctions } from '../../../src/packaging/formats/server-code.ts';
+import { LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
 import { siteFiles } from '../../../src/packaging/formats/site-files.ts';
 import { folder, project } from './served.ts';
 
@@ -9,7 +10,12 @@ const SERVER = 'require("node:http").createServer(answer).listen(8080);';
 
 function chosen(files: Record<string, string>, place = '.'): { names: string[]; notices: string } {
   const home = project({ '.git/HEAD': '', ...files });
-  const site = siteFiles(join(home, place), { home, built: home, settingFiles: [] });
+  const site = siteFiles(join(home, place), {
+    home,
+    built: home,
+    settingFiles: [],
+    release: LATEST_DEFAULTS,
+  });
   return { names: [...site.files.keys()], notices: site.notices.join('\n') };
 }
 
@@ -40,7 +46,7 @@ describe('files that Git ignores', () => {
     const built = folder();
     cpSync(home, built, { recursive: true, preserveTimestamps: true });
     writeFileSync(join(built, 'theme.css'), '');
-    const { files } = siteFiles(built, { home, built, settingFiles: [] });
+    const { files } = siteFiles(built, { home, built, settingFiles: [], release: LATEST_DEFAULTS });
     expect([...files.keys()]).toEqual(['index.html', 'theme.css']);
   });
 
@@ -108,7 +114,12 @@ it('names the pages that only an earlier build wrote, unless the index page is w
   const built = project({});
   cpSync(home, built, { recursive: true, preserveTimestamps: true });
   const notices = (): string =>
-    siteFiles(join(built, 'dist'), { home, built, settingFiles: [] }).notices.join();
+    siteFiles(join(built, 'dist'), {
+      home,
+      built,
+      settingFiles: [],
+      release: LATEST_DEFAULTS,
+    }).notices.join();
   expect(notices()).toBe('');
   writeFileSync(join(built, 'dist/index.html'), 'new');
   expect(notices()).toContain(

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { withImplied } from '../../../src/cli/format-keys.ts';
+import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { triggerOf } from '../../../src/packaging/formats/wrangler.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
@@ -78,7 +79,15 @@ describe('wrangler’s file', () => {
         'wrangler.json': JSON.stringify({ main: 'out.js', build }),
         'tools/job.js': JOB,
       });
-      return packagePath({ path, origin: '', env: {}, command: [], onLine: () => {}, surroundings });
+      return packagePath({
+        path,
+        origin: '',
+        defaults: NEW_FUNCTION,
+        env: {},
+        command: [],
+        onLine: () => {},
+        surroundings,
+      });
     };
     vi.stubEnv('BATON_BUILD_CACHE', folder());
     expect((await packaged('tools')).keys.runtime).toBe('javascript');

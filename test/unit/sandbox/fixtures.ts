@@ -7,7 +7,7 @@ import type { SandboxSpec } from '../../../src/core/model/function.ts';
 import { functionName, sandboxId } from '../../../src/lib/ids.ts';
 import type { StartRequest } from '../../../src/ports/sandbox-driver.ts';
 import type { Clock } from '../../../src/ports/system.ts';
-import { functionSpec } from '../../fixtures/functions.ts';
+import { oldFunctionSpec } from '../../fixtures/functions.ts';
 
 export interface ManualClock extends Clock {
   /** Runs what falls due on the way, in order. */
@@ -48,7 +48,7 @@ export function temporaryDirectory(): string {
 
 /** Of `greeter`’s second revision, at generation 3. */
 export function startRequest(id: string, spec: Partial<SandboxSpec> = {}, artifactDir = ''): StartRequest {
-  const { sandbox } = functionSpec({ sandbox: { entry: 'main.mjs', ...spec } });
+  const { sandbox } = oldFunctionSpec({ sandbox: { entry: 'main.mjs', ...spec } });
   return {
     sandbox: sandboxId(id),
     name: functionName('greeter'),
