@@ -62,6 +62,21 @@ export function isSameCode(one: string, other: string, checkout: string = '.'): 
   return same;
 }
 
+/** Whether `commit` is `first`, HEAD or a commit between them. Uncommitted code is none of these. */
+export function isBetween(first: string, commit: string, checkout: string): boolean {
+  return isAncestor(first, commit, checkout) && isAncestor(commit, 'HEAD', checkout);
+}
+
+function isAncestor(earlier: string, later: string, checkout: string): boolean {
+  try {
+    git('-C', checkout, 'merge-base', '--is-ancestor', '--end-of-options', earlier, later);
+    return true;
+  } catch {
+    // It is not, or this checkout lacks one of them.
+    return false;
+  }
+}
+
 function hasSameFiles(one: string, other: string, checkout: string): boolean {
   try {
     git('-C', checkout, 'diff', '--quiet', '--end-of-options', one, other, '--', ':(top)', ...OTHERS);

@@ -1,5 +1,5 @@
 /**
- * `npm run test:deploy -- [--list] [--failed] [--only schemas,compose,systemd,ports,static,https,disaster,cgroup2] [--cache DIR]`: tries what is in deploy/. Exit code 1: a part failed.
+ * `npm run test:deploy -- [--cache DIR]`, with the flags of test:long: tests the files in deploy/. Exit code 1: a part failed.
  * `--cache` keeps the Debian systems for the next run.
  *
  * Parts with machines run in pid and mount namespaces of their own. However such a part ends, the kernel removes its processes, mounts and
@@ -12,27 +12,19 @@ import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { removeCgroupsScript } from '../../cluster/testbed/hosts/cgroup.ts';
 import { Flags } from '../setup/flags.ts';
-import { PART_FLAGS, Parts, resultsFile } from '../setup/parts.ts';
+import { PartResults, type Outcome } from '../setup/part-results.ts';
+import { PART_FLAGS, Parts } from '../setup/parts.ts';
+import { NEEDED_PROGRAMS } from './needed-programs.ts';
 import { changedSysctls, readSysctls } from './sysctls.ts';
 
-const FOR_MACHINES = ['debootstrap', 'flock', 'ip', 'nsenter', 'pgrep', 'setpriv', 'unshare'];
-const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
-  schemas: ['python3', 'kubectl'],
-  compose: [...FOR_MACHINES, 'micromamba'],
-  systemd: FOR_MACHINES,
-  ports: FOR_MACHINES,
-  static: FOR_MACHINES,
-  https: [...FOR_MACHINES, 'pebble', 'curl', 'go', 'chromium', 'certutil'],
-  disaster: FOR_MACHINES,
-  kubernetes: [...FOR_MACHINES, 'micromamba'],
-  cgroup2: [...FOR_MACHINES, 'mke2fs', 'qemu-system-x86_64', 'ssh'],
-};
 /** The shell takes in orphans. */
 const APART = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', '"$@"; exit', 'sh'];
 
 const flags = new Flags('test:deploy');
 const { cache, list, ...choice } = flags.parse({ ...PART_FLAGS, cache: { type: 'string' } });
-const parts = new Parts(Object.keys(PROGRAMS), resultsFile('deploy'), (text) => process.stdout.write(text));
+const parts = new Parts(Object.keys(NEEDED_PROGRAMS), new PartResults('deploy'), (text) =>
+  process.stdout.write(text),
+);
 const chosen = parts.choose(choice, flags);
 if (list === true) {
   parts.list(chosen);
@@ -40,7 +32,7 @@ if (list === true) {
 }
 const succeeds = (command: string): boolean => spawnSync('sh', ['-c', command]).status === 0;
 for (const part of chosen) {
-  const missing = PROGRAMS[part]?.find((program) => !succeeds(`command -v ${program}`));
+  const missing = NEEDED_PROGRAMS[part]?.find((program) => !succeeds(`command -v ${program}`));
   if (missing !== undefined)
     flags.refuse(`${part} needs ${missing} — install it, or choose parts with --only`);
   if (part === 'cgroup2' && process.arch !== 'x64')
@@ -55,13 +47,13 @@ process.stdout.on('error', () => interrupted.abort());
 // /tmp may be in memory, and refuse device files.
 const folder = mkdtempSync('/var/tmp/baton-deploy-');
 try {
-  if (!(await parts.run(chosen, passes, interrupted.signal))) process.exitCode = 1;
+  if (!(await parts.run(chosen, runPart, interrupted.signal))) process.exitCode = 1;
 } finally {
   if (process.platform === 'linux') succeeds(removeCgroupsScript(basename(folder)));
   rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
 }
 
-async function passes(part: string): Promise<boolean> {
+async function runPart(part: string): Promise<Outcome> {
   mkdirSync(join(folder, part));
   const script = fileURLToPath(new URL(`parts/${part}.ts`, import.meta.url));
   const node = [process.execPath, ...process.execArgv, script, join(folder, part), resolve(cache ?? folder)];
@@ -76,5 +68,5 @@ async function passes(part: string): Promise<boolean> {
   end();
   const changed = changedSysctls(sysctls);
   for (const line of changed) process.stderr.write(`${line}\n`);
-  return child.exitCode === 0 && changed.length === 0;
+  return { state: child.exitCode === 0 && changed.length === 0 ? 'passed' : 'FAILED' };
 }

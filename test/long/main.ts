@@ -1,38 +1,22 @@
-/** `npm run test:long -- [--list] [--only PART,…] [--failed]`: the long tier, part by part. Exit code 1: a part failed. */
+/**
+ * `npm run test:long -- [--list] [--only PART,…] [--shard I/N] [--failed | --missing [--since COMMIT]]`: the long tier, part by part.
+ * Exit code 1: a part failed.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { scenarios } from '../../chaos/scenarios/index.ts';
 import { packageRoot } from '../../cluster/package-root.ts';
-import { mutants } from '../mutants/catalogue.ts';
+import { assert } from '../../src/lib/assert.ts';
 import { Flags } from '../setup/flags.ts';
-import { PART_FLAGS, Parts, resultsFile } from '../setup/parts.ts';
+import { PartResults, type Outcome } from '../setup/part-results.ts';
+import { PART_FLAGS, Parts } from '../setup/parts.ts';
+import { longParts } from './catalogue.ts';
 
-const SUFFIX = '.long.test.ts';
-
-/** By part, in the order of a run: the arguments of npm. */
-const COMMANDS = new Map<string, readonly string[]>();
-const vitest = (project: string): string[] => ['exec', '--', 'vitest', 'run', '--project', project];
-
-for (const { group } of mutants)
-  COMMANDS.set(`mutants/${group}`, ['run', 'sim:mutants', '--', '--group', group]);
-COMMANDS.set('logic', vitest('long-logic'));
-for (const folder of ['integration', 'e2e'])
-  for (const file of readdirSync(join(packageRoot(), 'test', folder), {
-    recursive: true,
-    encoding: 'utf8',
-  }).sort())
-    if (file.endsWith(SUFFIX))
-      COMMANDS.set(`${folder}/${file.slice(0, -SUFFIX.length)}`, [
-        ...vitest('long-system'),
-        `test/${folder}/${file}`,
-      ]);
-COMMANDS.set('frameworks', ['run', 'test:frameworks']);
-// `--seeds` shortens a run, and the short flood of `neighbours` has no check `levels`.
-for (const { name } of scenarios) {
-  const seedFlag = name === 'neighbours' ? '--seed' : '--seeds';
-  COMMANDS.set(`chaos/${name}`, ['run', 'chaos', '--', '--scenario', name, seedFlag, '1']);
+interface VitestReport {
+  readonly numTotalTests: number;
+  readonly numPassedTests: number;
 }
 
 const interrupted = new AbortController();
@@ -41,14 +25,36 @@ process.stdout.on('error', () => interrupted.abort());
 
 const flags = new Flags('test:long');
 const choice = flags.parse(PART_FLAGS);
-const parts = new Parts([...COMMANDS.keys()], resultsFile('long'), (text) => process.stdout.write(text));
+const commands = longParts();
+const parts = new Parts([...commands.keys()], new PartResults('long'), (text) => process.stdout.write(text));
 const chosen = parts.choose(choice, flags);
 if (choice.list === true) parts.list(chosen);
-else if (!(await parts.run(chosen, passes, interrupted.signal))) process.exitCode = 1;
+else if (!(await parts.run(chosen, runPart, interrupted.signal))) process.exitCode = 1;
 
-async function passes(part: string): Promise<boolean> {
-  const args = ['--silent', ...(COMMANDS.get(part) ?? [])];
-  const child = spawn('npm', args, {
+async function runPart(part: string): Promise<Outcome> {
+  const command = commands.get(part);
+  assert(command !== undefined, 'only known parts are chosen');
+  if ('vitest' in command) return runVitest(command.vitest);
+  return { state: (await succeeds(['run', ...command.script])) ? 'passed' : 'FAILED' };
+}
+
+/** Vitest also succeeds if it skips every test, as it does on a machine that lacks their programs. */
+async function runVitest(args: readonly string[]): Promise<Outcome> {
+  const folder = mkdtempSync(join(tmpdir(), 'baton-long-'));
+  const report = join(folder, 'report.json');
+  try {
+    const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
+    if (!(await succeeds(['exec', '--', 'vitest', 'run', ...reporters, ...args]))) return { state: 'FAILED' };
+    const { numTotalTests, numPassedTests } = JSON.parse(readFileSync(report, 'utf8')) as VitestReport;
+    return { state: numPassedTests > 0 ? 'passed' : 'skipped', skippedTests: numTotalTests - numPassedTests };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** @param args of npm */
+async function succeeds(args: readonly string[]): Promise<boolean> {
+  const child = spawn('npm', ['--silent', ...args], {
     cwd: packageRoot(),
     stdio: ['ignore', 'inherit', 'inherit'],
     detached: true,

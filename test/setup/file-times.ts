@@ -1,8 +1,8 @@
 /** A reporter that stores the seconds of each test file in `.test-results/system-times.json`, and prints the slowest. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';
-import { resultsFile } from './parts.ts';
+import { packageRoot } from '../../cluster/package-root.ts';
 
 const PRINTED = 10;
 
@@ -15,7 +15,7 @@ export default class FileTimes implements Reporter {
         return { file: relative(process.cwd(), module.moduleId), project: module.project.name, seconds };
       })
       .sort((a, b) => b.seconds - a.seconds);
-    const path = resultsFile('system-times');
+    const path = join(packageRoot(), '.test-results', 'system-times.json');
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, `${JSON.stringify({ rows }, null, 2)}\n`);
     console.log(`The slowest files (all are in ${relative(process.cwd(), path)}):`);

@@ -1,102 +1,113 @@
-/** The parts of a long test command: `--list`, `--only` and `--failed`, and the file that keeps each part's last result. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { packageRoot } from '../../cluster/package-root.ts';
+/** Selects and runs the parts of a long test command. */
 import type { Flags } from './flags.ts';
+import type { Outcome, PartResults } from './part-results.ts';
 
 export const PART_FLAGS = {
   list: { type: 'boolean' },
   only: { type: 'string' },
+  shard: { type: 'string' },
   failed: { type: 'boolean' },
+  missing: { type: 'boolean' },
+  since: { type: 'string' },
 } as const;
 
 interface Choice {
   readonly only?: string | undefined;
+  readonly shard?: string | undefined;
   readonly failed?: boolean | undefined;
+  readonly missing?: boolean | undefined;
+  readonly since?: string | undefined;
 }
-
-/** `unfinished`: a run selected the part, and was interrupted before its result. */
-interface Result {
-  readonly state: 'passed' | 'FAILED' | 'unfinished';
-  readonly seconds?: number;
-}
-
-export const resultsFile = (name: string): string => join(packageRoot(), '.test-results', `${name}.json`);
 
 export class Parts {
   readonly #all: readonly string[];
-  readonly #file: string;
+  readonly #results: PartResults;
   readonly #print: (text: string) => void;
 
-  constructor(all: readonly string[], file: string, print: (text: string) => void) {
+  constructor(all: readonly string[], results: PartResults, print: (text: string) => void) {
     this.#all = all;
-    this.#file = file;
+    this.#results = results;
     this.#print = print;
   }
 
-  /** A name in `--only` also selects the parts below it: `chaos` selects `chaos/blackout`. */
-  choose({ only, failed }: Choice, flags: Flags): readonly string[] {
+  /** Shards are divided before results are read, so a resumed shard keeps its parts. */
+  choose({ only, shard, failed, missing, since }: Choice, flags: Flags): readonly string[] {
+    if (failed === true && missing === true)
+      flags.refuse(
+        '--failed: cannot be combined with --missing — use --missing, which includes failed parts',
+      );
+    if (since !== undefined && missing !== true) flags.refuse('--since: needs --missing — add that flag');
+    if (since !== undefined && !this.#results.isInHistory(since))
+      flags.refuse(
+        `--since: ${JSON.stringify(since)} is not in the history of HEAD — name an earlier commit`,
+      );
+    const named = only === undefined ? this.#all : this.#named(only.split(','), flags);
+    const own = shard === undefined ? named : shardOf(named, shard, flags);
+    if (missing === true) return this.#results.missing(own, since);
+    if (failed !== true) return own;
+    if (own.every((part) => this.#results.read(part) === undefined))
+      flags.refuse('--failed: these parts have not run in this checkout — omit the flag');
+    return own.filter((part) => this.#hasFailed(part));
+  }
+
+  /** A name also selects the parts below it: `chaos` selects `chaos/blackout`. */
+  #named(names: readonly string[], flags: Flags): readonly string[] {
     const isIn = (part: string, name: string): boolean => part === name || part.startsWith(`${name}/`);
-    const names = only?.split(',') ?? this.#all;
     const unknown = names.find((name) => !this.#all.some((part) => isIn(part, name)));
     if (unknown !== undefined)
       flags.refuse(`--only: no part ${JSON.stringify(unknown)} — --list names the parts`);
-    const named = this.#all.filter((part) => names.some((name) => isIn(part, name)));
-    if (failed !== true) return named;
-    const results = this.#read();
-    if (!named.some((part) => part in results))
-      flags.refuse('--failed: these parts have not run in this checkout — omit the flag');
-    return named.filter((part) => part in results && results[part]?.state !== 'passed');
+    return this.#all.filter((part) => names.some((name) => isIn(part, name)));
+  }
+
+  #hasFailed(part: string): boolean {
+    const state = this.#results.read(part)?.state;
+    return state === 'FAILED' || state === 'unfinished';
   }
 
   /** Prints each part with its last result. */
   list(parts: readonly string[]): void {
-    const results = this.#read();
-    const width = Math.max(0, ...parts.map((part) => part.length));
-    for (const part of parts) this.#print(`${part.padEnd(width)}  ${resultText(results[part])}\n`);
+    this.#print(this.#results.table(parts));
   }
 
-  /** Continues after a failed part. @returns whether all passed */
+  /** Continues after a failed part. @returns false if a part failed, or the run was interrupted */
   async run(
     parts: readonly string[],
-    passes: (part: string) => Promise<boolean>,
+    runPart: (part: string) => Promise<Outcome>,
     signal: AbortSignal,
   ): Promise<boolean> {
-    for (const part of parts) this.#record(part, { state: 'unfinished' });
+    const first = this.#results.commit();
+    // An interruption must not erase a pass, not even one of an earlier commit.
+    for (const part of parts)
+      if (this.#results.read(part)?.state !== 'passed')
+        this.#results.write(part, { state: 'unfinished' }, first);
+    const passed = new Set<string>();
     for (const [index, part] of parts.entries()) {
       if (signal.aborted) break;
       this.#print(`${part} (${index + 1} of ${parts.length})\n`);
+      const commit = this.#results.commit();
       const beganMs = performance.now();
-      const hasPassed = await passes(part);
+      const outcome = await runPart(part);
       if (signal.aborted) break;
       const seconds = Math.round((performance.now() - beganMs) / 1_000);
-      const result: Result = { state: hasPassed ? 'passed' : 'FAILED', seconds };
-      this.#record(part, result);
-      this.#print(`${part}: ${resultText(result)}\n`);
+      this.#results.write(part, { ...outcome, seconds }, commit);
+      if (outcome.state === 'passed') passed.add(part);
+      this.list([part]);
     }
-    const results = this.#read();
-    const left = parts.filter((part) => results[part]?.state !== 'passed');
+    const left = parts.filter((part) => !passed.has(part));
     this.#print(
-      `\n${parts.length - left.length} of ${parts.length} parts passed${left.length > 0 ? '; --failed repeats these:' : ''}\n`,
+      `\n${passed.size} of ${parts.length} parts passed${left.length > 0 ? '; the last results of the others:' : ''}\n`,
     );
     this.list(left);
-    return left.length === 0;
-  }
-
-  #read(): Readonly<Record<string, Result>> {
-    return existsSync(this.#file)
-      ? (JSON.parse(readFileSync(this.#file, 'utf8')) as Record<string, Result>)
-      : {};
-  }
-
-  /** Reads the file again, because another run may work on other parts. */
-  #record(part: string, result: Result): void {
-    mkdirSync(dirname(this.#file), { recursive: true });
-    writeFileSync(this.#file, `${JSON.stringify({ ...this.#read(), [part]: result }, undefined, 2)}\n`);
+    return !signal.aborted && !left.some((part) => this.#hasFailed(part));
   }
 }
 
-function resultText(result: Result | undefined): string {
-  if (result === undefined) return 'not run';
-  return result.seconds === undefined ? result.state : `${result.state} in ${result.seconds} s`;
+/** Deals the parts out in turn, because neighbours take similar times. */
+function shardOf(parts: readonly string[], text: string, flags: Flags): readonly string[] {
+  const [index = 0, count = 0] = /^(\d{1,4})\/(\d{1,4})$/.exec(text)?.slice(1).map(Number) ?? [];
+  if (index < 1 || index > count)
+    flags.refuse(
+      `--shard: ${JSON.stringify(text)} is not a shard — write I/N with I from 1 to N, such as 2/8`,
+    );
+  return parts.filter((_, at) => at % count === index - 1);
 }

@@ -1,38 +1,16 @@
 /** Which results can be gone on from. */
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeCommit, isSameCode } from '../../../cluster/commit.ts';
+import { repositoryIn } from './repository.ts';
 
 const checkout = mkdtempSync(join(tmpdir(), 'baton-commit-'));
-/** Of nobody's hooks and keys, and in no other repository that the environment may name. */
-const SETTINGS = [
-  'user.name=a',
-  'user.email=a@b.example',
-  'core.hooksPath=/dev/null',
-  'commit.gpgsign=false',
-];
-const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GIT_')));
-const git = (...args: string[]): string => {
-  const settings = SETTINGS.flatMap((setting) => ['-c', setting]);
-  return execFileSync('git', ['-C', checkout, ...settings, ...args], { encoding: 'utf8', env }).trim();
-};
-
-/** @returns the commit that has it */
-const commit = (file: string, text: string): string => {
-  const path = join(checkout, file);
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, text);
-  git('add', '-A');
-  git('commit', '-qm', file);
-  return git('rev-parse', '--short', 'HEAD');
-};
+const { git, commit } = repositoryIn(checkout);
 
 let first = '';
 beforeAll(() => {
-  git('init', '-q');
   first = commit('src/a.ts', '1');
 });
 afterAll(() => rmSync(checkout, { recursive: true, force: true }));

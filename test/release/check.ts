@@ -1,0 +1,26 @@
+/** `npm run release:check -- [--since COMMIT]`: lists the parts of test:long and test:deploy that have not passed on this code. Exit code 1: there is one. */
+import { NEEDED_PROGRAMS } from '../deploy/needed-programs.ts';
+import { longParts } from '../long/catalogue.ts';
+import { Flags } from '../setup/flags.ts';
+import { PartResults } from '../setup/part-results.ts';
+import { PART_FLAGS, Parts } from '../setup/parts.ts';
+
+const TIERS = { long: [...longParts().keys()], deploy: Object.keys(NEEDED_PROGRAMS) };
+
+const flags = new Flags('release:check');
+const { since } = flags.parse({ since: PART_FLAGS.since });
+const print = (text: string): void => void process.stdout.write(text);
+
+for (const [tier, all] of Object.entries(TIERS)) {
+  const results = new PartResults(tier);
+  const parts = new Parts(all, results, print);
+  const missing = parts.choose({ missing: true, since }, flags);
+  const code = since === undefined ? `on ${results.commit()}` : `since ${since}`;
+  print(`test:${tier}: ${all.length - missing.length} of ${all.length} parts have passed ${code}\n`);
+  if (missing.length === 0) continue;
+  parts.list(missing);
+  print(
+    `Run these with: npm run test:${tier} -- --missing${since === undefined ? '' : ` --since ${since}`}\n\n`,
+  );
+  process.exitCode = 1;
+}

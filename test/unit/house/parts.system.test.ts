@@ -1,0 +1,140 @@
+/** How test:long, test:deploy and release:check select parts, and which results count. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { Flags } from '../../setup/flags.ts';
+import { PartResults, type Outcome } from '../../setup/part-results.ts';
+import { Parts } from '../../setup/parts.ts';
+import { repositoryIn, type Repository } from './repository.ts';
+
+const ALL = ['logic', 'chaos/kill', 'chaos/kill-all', 'chaos/pause'];
+const NEVER = new AbortController().signal;
+
+class ThrowingFlags extends Flags {
+  override refuse(why: string): never {
+    throw new Error(why);
+  }
+}
+
+let checkout: string;
+let repository: Repository;
+let first: string;
+let printed: string;
+
+beforeEach(() => {
+  checkout = mkdtempSync(join(tmpdir(), 'baton-parts-'));
+  repository = repositoryIn(checkout);
+  first = repository.commit('src/a.ts', '1');
+});
+afterEach(() => rmSync(checkout, { recursive: true }));
+
+/** Starts the command again in the same checkout. */
+function start(): Parts {
+  printed = '';
+  return new Parts(ALL, new PartResults('it', checkout), (text) => (printed += text));
+}
+
+const chosen = (choice: Parameters<Parts['choose']>[0]): readonly string[] =>
+  start().choose(choice, new ThrowingFlags('test:it'));
+
+/** Parts without a state pass. */
+const run = (parts: readonly string[], states: Record<string, Outcome['state']> = {}): Promise<boolean> =>
+  start().run(parts, async (part) => ({ state: states[part] ?? 'passed' }), NEVER);
+
+/** Interrupts a run of all parts during the third. */
+function interruptedRun(): Promise<boolean> {
+  const interruption = new AbortController();
+  const runPart = async (part: string): Promise<Outcome> => {
+    if (part === 'chaos/kill-all') interruption.abort();
+    return { state: 'passed' };
+  };
+  return start().run(ALL, runPart, interruption.signal);
+}
+
+it('--only selects a part or a group', () => {
+  expect(chosen({})).toEqual(ALL);
+  expect(chosen({ only: 'chaos/kill,logic' })).toEqual(['logic', 'chaos/kill']);
+  expect(chosen({ only: 'chaos' })).toEqual(ALL.slice(1));
+});
+
+it('--shard gives each part to one shard, which keeps it when it resumes', async () => {
+  expect(['1/3', '2/3', '3/3'].map((shard) => chosen({ shard }))).toEqual([
+    ['logic', 'chaos/pause'],
+    ['chaos/kill'],
+    ['chaos/kill-all'],
+  ]);
+  await run(['logic']);
+  expect(chosen({ shard: '1/3', missing: true })).toEqual(['chaos/pause']);
+});
+
+it.each([
+  [{ only: 'cha' }, '--only: no part "cha"'],
+  [{ shard: '0/3' }, '--shard: "0/3" is not a shard'],
+  [{ shard: '4/3' }, '--shard: "4/3" is not a shard'],
+  [{ shard: '2' }, '--shard: "2" is not a shard'],
+  [{ failed: true }, '--failed: these parts have not run'],
+  [{ failed: true, missing: true }, '--failed: cannot be combined with --missing'],
+  [{ since: 'HEAD' }, '--since: needs --missing'],
+  [{ since: 'abcdef0', missing: true }, '--since: "abcdef0" is not in the history'],
+])('refuses %j', (choice, message) => {
+  expect(() => chosen(choice)).toThrow(message);
+});
+
+it('--failed selects a failed part until it passes', async () => {
+  expect(await run(ALL, { 'chaos/kill': 'FAILED' })).toBe(false);
+  expect(await run(['logic'])).toBe(true);
+  expect(chosen({ failed: true })).toEqual(['chaos/kill']);
+  await run(['chaos/kill']);
+  expect(chosen({ failed: true })).toEqual([]);
+});
+
+it('an interrupted run fails, and --failed or --missing continues it', async () => {
+  expect(await interruptedRun()).toBe(false);
+  expect(chosen({ failed: true })).toEqual(['chaos/kill-all', 'chaos/pause']);
+  expect(chosen({ missing: true })).toEqual(['chaos/kill-all', 'chaos/pause']);
+});
+
+it('an interrupted run keeps earlier passes', async () => {
+  await run(ALL);
+  expect(await interruptedRun()).toBe(false);
+  expect(chosen({ missing: true })).toEqual([]);
+});
+
+it('a part that skipped all its tests fails no run, but is missing', async () => {
+  expect(await run(ALL, { logic: 'skipped' })).toBe(true);
+  expect(chosen({ missing: true })).toEqual(['logic']);
+});
+
+it('a pass outlasts a change of the manual, but no change of the code', async () => {
+  await run(ALL);
+  repository.commit('docs/page.md', 'text');
+  expect(chosen({ missing: true })).toEqual([]);
+  writeFileSync(join(checkout, 'src/a.ts'), '2');
+  expect(chosen({ missing: true })).toEqual(ALL);
+  repository.commit('src/a.ts', '2');
+  expect(chosen({ missing: true })).toEqual(ALL);
+});
+
+it('--since accepts the passes from a commit on, but none of uncommitted code', async () => {
+  await run(['logic']);
+  const candidate = repository.commit('src/a.ts', '2');
+  await run(['chaos/kill']);
+  writeFileSync(join(checkout, 'src/a.ts'), 'experiment');
+  await run(['chaos/kill-all']);
+  repository.commit('src/a.ts', '3');
+  await run(['chaos/pause']);
+  expect(chosen({ missing: true, since: candidate })).toEqual(['logic', 'chaos/kill-all']);
+});
+
+it('--list prints the last result of each part, with its commit and Node', async () => {
+  await run(['logic', 'chaos/kill'], { 'chaos/kill': 'FAILED' });
+  start().list(ALL.slice(0, 3));
+  const where = `on ${first} with Node ${process.versions.node}`;
+  expect(printed.replaceAll(/\d+ s,/g, 'N s,').split('\n')).toEqual([
+    `logic           passed in N s, ${where}`,
+    `chaos/kill      FAILED in N s, ${where}`,
+    'chaos/kill-all  not run',
+    '',
+  ]);
+});
