@@ -1,19 +1,19 @@
-# The parts of .ci/run, side by side.
+# The parts of .ci/run, side by side, and each night the long tier.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
-  # New advisories appear without a commit.
   schedule:
-    - cron: '17 4 * * 1'
+    - cron: '17 1 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -25,7 +25,7 @@ jobs:
       fail-fast: false
       matrix:
         part: [verify, test, sim, system]
-        node: [20, 24]
+        node: [20, 24, 26]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -36,12 +36,48 @@ jobs:
           cache: npm
       - if: matrix.part != 'system'
         run: bash .ci/run ${{ matrix.part }}
+      - if: matrix.part == 'system'
+        uses: ./.github/actions/open-firewall
       # Jails need root, and sudo would replace the PATH that has the chosen Node.
       - if: matrix.part == 'system'
         run: sudo env "PATH=$PATH" CI=true bash .ci/run system
 
-  # The commands of the README.
+  long:
+    name: long tier, shard ${{ matrix.shard }}
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # The tests of upgrades build earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      # The tests of backups fetch their S3 servers with it.
+      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/open-firewall
+      # Git refuses a checkout of another user, and the results record its commit.
+      - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sudo env "PATH=$PATH" CI=true bash .ci/run long --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+      # Unpacked into .test-results, they count for npm run release:check.
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-results-${{ matrix.shard }}
+          path: .test-results
+          include-hidden-files: true
+
+  # The commands of the README. macOS is untested, so a failure blocks nothing.
   macos:
+    continue-on-error: true
     runs-on: macos-15
     timeout-minutes: 45
     steps:
