@@ -4,7 +4,9 @@ import { errors, type Dispatcher } from 'undici';
 import { isBatonError } from '../../lib/errors.ts';
 import { connectionCode } from '../../os/outbound.ts';
 
-/** A response is held in memory. It is a page of a list, or a range of an object. */
+/** For one request with its retries. It ends a transfer that only trickles. */
+export const REQUEST_MS = 300_000;
+/** The most of a response that is held in memory, such as a page of a list. */
 const MAX_RESPONSE_BYTES = 64 * 1_048_576;
 const PIECE_BYTES = 65_536;
 const OK = 200;
@@ -48,16 +50,24 @@ export class S3Transport {
         signal: abortSignal,
         headersTimeout: requestTimeout ?? null,
         bodyTimeout: requestTimeout ?? null,
+        // More than a range. undici fails an assertion if a store closes the connection while a full buffer has paused its parser.
         highWaterMark: MAX_RESPONSE_BYTES,
       });
       const length = Number(response.headers['content-length'] ?? Infinity);
       // A store, or a cache in front of it, may ignore the range and send an object of any size.
       if ('range' in headers && response.statusCode === OK && length > MAX_RESPONSE_BYTES)
         return { response };
-      const pieces = await bodyOf(response);
+      const { statusCode } = response;
+      const pieces = await (statusCode === PARTIAL_CONTENT
+        ? streamedRange(response.body)
+        : wholeBody(response.body));
       abortSignal.throwIfAborted();
       return {
-        response: { statusCode: response.statusCode, headers: response.headers, body: Readable.from(pieces) },
+        response: {
+          statusCode,
+          headers: response.headers,
+          body: Readable.from(pieces, { highWaterMark: 1 }),
+        },
       };
     } catch (error) {
       if (isBatonError(error)) throw error;
@@ -73,18 +83,39 @@ function* inPieces(bytes: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES);
 }
 
-/** An interrupted range counts as a shorter one, so the download continues after its last byte. */
-async function bodyOf({ statusCode, body }: Dispatcher.ResponseData): Promise<Buffer[]> {
+async function wholeBody(body: AsyncIterable<Buffer>): Promise<Buffer[]> {
   const pieces: Buffer[] = [];
   let bytes = 0;
-  try {
-    for await (const piece of body as AsyncIterable<Buffer>) {
-      bytes += piece.length;
-      if (bytes > MAX_RESPONSE_BYTES) throw new errors.ResponseExceededMaxSizeError();
-      pieces.push(piece);
-    }
-  } catch (error) {
-    if (statusCode !== PARTIAL_CONTENT || pieces.length === 0) throw error;
+  for await (const piece of body) {
+    bytes += piece.length;
+    if (bytes > MAX_RESPONSE_BYTES) throw new errors.ResponseExceededMaxSizeError();
+    pieces.push(piece);
   }
   return pieces;
+}
+
+/** Waits for the first piece, so that a range without any bytes fails as a request, and is repeated like one. */
+async function streamedRange(body: Readable): Promise<AsyncIterable<Buffer>> {
+  const rest: AsyncIterator<Buffer> = body[Symbol.asyncIterator]();
+  return untilInterrupted(await rest.next(), rest);
+}
+
+/** An interrupted range counts as a shorter one, so the download continues after its last byte. */
+async function* untilInterrupted(
+  first: IteratorResult<Buffer>,
+  rest: AsyncIterator<Buffer>,
+): AsyncGenerator<Buffer> {
+  // The time that a slow reader takes between two pieces does not count.
+  let waitedMs = 0;
+  try {
+    for (let next = first; next.done !== true;) {
+      yield next.value;
+      const askedMs = performance.now();
+      next = await rest.next().catch(() => ({ done: true, value: undefined }) as const);
+      waitedMs += performance.now() - askedMs;
+      if (waitedMs > REQUEST_MS) throw Object.assign(new Error('ETIMEDOUT'), { code: 'ETIMEDOUT' });
+    }
+  } finally {
+    await rest.return?.();
+  }
 }

@@ -23,7 +23,7 @@ import { countGarbage } from '../../os/young-garbage.ts';
 import type { Bucket, BucketCredentials, OpenBucket, Written } from '../../ports/bucket.ts';
 import { systemClock } from '../system/clock.ts';
 import { isBusy, isOutage, statusOf, storeError } from './s3-errors.ts';
-import { S3Transport, type SendOptions } from './s3-transport.ts';
+import { REQUEST_MS, S3Transport, type SendOptions } from './s3-transport.ts';
 
 /** S3 takes up to 10,000 parts of at least 5 MiB. */
 const PART_BYTES = 8 * 1_048_576;
@@ -33,8 +33,6 @@ const NOT_IMPLEMENTED = 501;
 const SILENCE_MS = 15_000;
 /** Some stores are silent while they join the parts of an upload. */
 const JOIN_MS_PER_PART = 5_000;
-/** For one request with its retries. It ends a transfer that only trickles. */
-const REQUEST_MS = 300_000;
 /** For a store that is busy, or that fails during a download. */
 const PATIENCE = { timeoutMs: 60_000, everyMs: (waitedMs: number) => Math.min(250 + waitedMs / 2, 10_000) };
 

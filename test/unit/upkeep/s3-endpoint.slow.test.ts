@@ -89,6 +89,61 @@ it('completes a download although every connection is lost after 1 MB', async ()
   expect(content.equals(await buffer(bucketAt(url).read('key')))).toBe(true);
 });
 
+/** Responds with the header of a range that is a whole object of this size. */
+const beginRange = (response: ServerResponse, bytes: number): ServerResponse =>
+  response.writeHead(206, { 'content-length': bytes, 'content-range': `bytes 0-${bytes - 1}/${bytes}` });
+
+it('passes on the start of a range before the store has sent its end', async () => {
+  let finish = (): unknown => undefined;
+  const url = await serve((_request, response) => {
+    beginRange(response, 8).write('half');
+    finish = () => response.end('rest');
+  });
+  const pieces: string[] = [];
+  for await (const piece of bucketAt(url).read('key'))
+    if (pieces.push(Buffer.from(piece).toString()) === 1) finish();
+  expect(pieces).toEqual(['half', 'rest']);
+});
+
+it('repeats a range that breaks before its first byte', async () => {
+  let requests = 0;
+  const url = await serve(({ socket }, response) => {
+    if (++requests > 1) return void beginRange(response, 5).end('whole');
+    beginRange(response, 5).flushHeaders();
+    socket.end();
+  });
+  expect(String(await buffer(bucketAt(url).read('key')))).toBe('whole');
+});
+
+it('ends a download that only trickles', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const url = await serve((_request, response) => {
+    beginRange(response, 1_000_000);
+    const timer = setInterval(() => {
+      vi.advanceTimersByTime(14_000);
+      response.write('x');
+    }, 1);
+    response.on('close', () => clearInterval(timer));
+  });
+  await expect(buffer(bucketAt(url).read('key'))).rejects.toThrow('no response in time');
+});
+
+it('outlasts a store that closes the connection while the reader is behind', async () => {
+  const content = randomBytes(4_000_000);
+  let isClosed = false;
+  const url = await serve(({ socket }, response) => {
+    socket.on('close', () => (isClosed = true));
+    beginRange(response.setHeader('connection', 'close'), content.length).end(content);
+  });
+  const pieces: Uint8Array[] = [];
+  for await (const piece of bucketAt(url).read('key')) {
+    pieces.push(piece);
+    await expect.poll(() => isClosed).toBe(true);
+  }
+  expect(content.equals(Buffer.concat(pieces))).toBe(true);
+});
+
 it('reads a large object from a store that ignores ranges', async () => {
   const content = Buffer.alloc(70_000_000);
   const url = await serve((_request, response) => response.end(content));
