@@ -8,7 +8,7 @@ import { formatted, pagePath } from './generated.ts';
 const INTRODUCTION = `
 # HTTP API
 
-Every replica serves the API over HTTP/JSON and gRPC, and forwards calls to the leader. \`baton status -o json\` lists each replica's \`http\` and \`grpc\` address.
+Every replica serves the API over HTTP/JSON and gRPC, and forwards calls to the leader. \`baton get replicas --json\` lists each replica's \`http\` and \`grpc\` address.
 
 \`\`\`sh
 curl -X PUT "$API/v1/functions/hello/traffic" -H "authorization: Bearer $BATON_TOKEN" \\
