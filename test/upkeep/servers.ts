@@ -100,7 +100,7 @@ const identityOf = (key: typeof S3_KEY | typeof READ_ONLY_KEY, actions: readonly
   actions,
 });
 
-function fromCondaForge(name: string, program: string): string {
+export function fromCondaForge(name: string, program: string): string {
   const root = join(CACHE, name);
   const path = join(root, 'bin', program);
   if (!existsSync(path))
