@@ -5,6 +5,7 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   realpathSync,
   statSync,
@@ -27,6 +28,8 @@ import { BatonError } from '../src/lib/errors.ts';
 import { syncDirectory, writeAtomically } from '../src/os/atomic-file.ts';
 import { isOfSystem } from '../src/os/program-places.ts';
 import { stateDirectory, type HostPaths } from './host/paths.ts';
+
+const HOME_FILE = 'volumes.home';
 
 export interface VolumeSite {
   /** The workers follow it. */
@@ -67,6 +70,38 @@ export function shareVolumes(directory: string): void {
   const link = join(directory, VOLUMES_FILE);
   if (existsSync(directory) && existsSync(join(directory, target)) && !existsSync(link))
     symlinkSync(target, link);
+}
+
+/** The names of the volumes whose data is in a local cluster's own directory, offered or not. */
+export function ownVolumes(directory: string): string[] {
+  const { home } = localSite(directory, []);
+  return existsSync(home)
+    ? readdirSync(home).filter((name) => existsSync(join(home, name, VOLUME_MARKER)))
+    : [];
+}
+
+/**
+ * After a local cluster's directory was copied or moved, points its own volumes to the new place. The file `volumes.home` records the
+ * old one. A cluster of release 0.8 has none, so there the old place must be another cluster, or be gone.
+ */
+export function relocateVolumes(directory: string): void {
+  const site = localSite(directory, []);
+  if (!existsSync(site.file)) return;
+  const home = realPathOf(site.home);
+  const record = join(directory, HOME_FILE);
+  const recorded = existsSync(record) ? readFileSync(record, 'utf8') : undefined;
+  if (recorded === home) return;
+  const wasHome = (parent: string): boolean =>
+    recorded === undefined
+      ? basename(parent) === basename(site.home) &&
+        (existsSync(join(dirname(parent), VOLUMES_FILE)) || !existsSync(dirname(parent)))
+      : parent === recorded;
+  const volumes = Object.entries(loadVolumesFile(site.file)).map(([name, volume]) => {
+    const path = wasHome(dirname(volume.path)) ? join(home, basename(volume.path)) : volume.path;
+    return [name, recorded !== undefined || existsSync(path) ? { ...volume, path } : volume] as const;
+  });
+  save(site, Object.fromEntries(volumes));
+  writeAtomically(record, home, { mode: 0o644 });
 }
 
 /** Also of a path whose end does not exist yet. */
@@ -126,13 +161,21 @@ function save({ file, workers = [] }: VolumeSite, volumes: VolumeSettings): void
 const find = (volumes: VolumeSettings, name: string): VolumeSetting | undefined =>
   Object.hasOwn(volumes, name) ? volumes[name] : undefined;
 
+export interface AddedVolume extends VolumeSetting {
+  readonly isNew: boolean;
+  /** The directory that was offered under this name until now. Undefined: none, or the same. */
+  readonly previous: string | undefined;
+  /** The directory is newly offered, and has files. */
+  readonly hasFiles: boolean;
+}
+
 /** For a volume that is offered already, it allows further functions, or names the directory to which its data has moved. */
 export function addVolume(
   site: VolumeSite,
   name: string,
   directory: string | undefined,
   allowed: readonly string[],
-): VolumeSetting & { readonly isNew: boolean } {
+): AddedVolume {
   const volumes = loadVolumesFile(site.file);
   const before = find(volumes, name);
   const path = realPathOf(directory ?? before?.path ?? join(site.home, name));
@@ -146,7 +189,9 @@ export function addVolume(
   const all = check(volumesField({ baseDir: '/' }), { ...volumes, [name]: volume }, 'volumes');
   if (found === undefined) createVolume(site, path, volume.id);
   save(site, all);
-  return { ...volume, isNew: found === undefined };
+  const isSame = before?.path === path;
+  const hasFiles = !isSame && readdirSync(path).some((one) => one !== VOLUME_MARKER && one !== 'lost+found');
+  return { ...volume, isNew: found === undefined, previous: isSame ? undefined : before?.path, hasFiles };
 }
 
 export function removeVolume(site: VolumeSite, name: string): VolumeSetting {

@@ -40,6 +40,8 @@ export interface Described {
   readonly earlier?: Earlier;
   /** Undefined: the cluster was not asked. */
   readonly defaults?: ChosenDefaults;
+  /** Its file lacks the key `volumes`, so that of the document has only the flags. Undefined: no flag was applied. */
+  readonly omitsVolumes?: boolean;
   /** Prefix that names the place in errors. */
   readonly where: string;
 }

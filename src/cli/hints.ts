@@ -8,7 +8,7 @@ import { concurrencyHint } from './default-concurrency.ts';
 import { hasAffinity } from './format-keys.ts';
 import { djangoFormsHint } from './host-warnings.ts';
 import { recordHints, shownHints } from './shown-hints.ts';
-import { stateWarning, unkeptSigns, type Deployment } from './state-warning.ts';
+import { stateWarning, type Deployment } from './state-warning.ts';
 import { printable } from './terminal.ts';
 
 const MAX_HINTS = 3;
@@ -27,7 +27,8 @@ type Reply = Pick<
   | 'trialStartMs'
   | 'notCloned'
   | 'isClonable'
->;
+> &
+  Partial<Pick<PutFunctionReply, 'discardedFiles' | 'volumeWarnings'>>;
 
 export interface Advised {
   readonly reply: Reply;
@@ -118,12 +119,19 @@ function hintsOf({ reply, document, path, packaged, hints }: Advised): Hints {
   };
 }
 
-/** The topic changes with the signs. A preview keeps no data in any case. */
-function stateHints({ reply: { name }, document, packaged, again }: Advised): Hints {
-  const signs = unkeptSigns(packaged?.state ?? [], document);
-  if (signs.length === 0 || document['preview'] !== undefined) return {};
-  const topic = STATE_TOPIC + signs.map(({ text }) => printable(text)).join();
-  return { [topic]: stateWarning(signs, { name, document, again }).map(printable).join('\n') };
+/** The topic changes with the files. A preview keeps no data in any case. */
+function stateHints({ reply, document, path, packaged, again }: Advised): Hints {
+  if (document['preview'] !== undefined) return {};
+  const lines = stateWarning({
+    name: reply.name,
+    document,
+    again,
+    directory: path,
+    written: reply.discardedFiles ?? [],
+    signs: packaged?.state ?? [],
+    lacksVolume: (reply.volumeWarnings ?? []).length > 0,
+  }).map(printable);
+  return lines.length === 0 ? {} : { [STATE_TOPIC + lines[0]]: lines.join('\n') };
 }
 
 function sessionHints(document: Document): Hints {

@@ -89,6 +89,7 @@ export function overridden(
   return {
     ...described,
     document: changed,
+    omitsVolumes: described.document['volumes'] === undefined,
     tasks: { omitted: removedCommands(changes) },
     ...(buildKeys && { buildKeys: { ...described.buildKeys, ...buildKeys } }),
   };

@@ -1,58 +1,61 @@
-/** Warns of data in files that no volume keeps, with the commands that keep it. The signs are guesses, so no setting changes. */
-import { basename, dirname } from 'node:path';
-import { isReservedPath, isWithin, mountOf } from '../config/volumes.ts';
+/** Warns of data in files that no volume keeps, with the commands that keep it. No setting changes by itself. */
+import { basename } from 'node:path';
+import { mountOf } from '../config/volumes.ts';
 import { commandText } from '../packaging/builds/step.ts';
 import { listed } from '../packaging/files/file-choice.ts';
-import { databaseInVariable, type SignOfState } from '../packaging/files/state-in-files.ts';
+import { openSigns, placesOf, type FileFacts, type Place } from './state-places.ts';
 
 const MAX_VOLUMES = 4;
 
-export interface Deployment {
+export interface Deployment extends Omit<FileFacts, 'mounts'> {
   readonly name: string;
   readonly document: Readonly<Record<string, unknown>>;
   /** The same command with further flags. Undefined: a file has the keys, so a flag would last for one deployment. */
   readonly again: ((flags: string) => string) | undefined;
+  /** The function has a volume that it does not mount. A new volume would be empty. */
+  readonly lacksVolume: boolean;
 }
 
-type Place = SignOfState & { readonly path: string };
-
-const isMountable = (sign: SignOfState): sign is Place =>
-  sign.path !== undefined && !isReservedPath(sign.path) && !/^\.\.?(?:\/|$)|[$:]/.test(sign.path);
-
-/** A jail's root is read-only, so a file outside /tmp needs its directory. */
-function placeOf(sign: Place): Place {
-  const needsDirectory = sign.isFile === true && /^\/(?!tmp\/|app\/)[^/]+\//.test(sign.path);
-  return needsDirectory ? { ...sign, path: dirname(sign.path), isFile: false } : sign;
+/** @returns lines, of which the first names the files; none if there is nothing to warn of */
+export function stateWarning(deployment: Deployment): string[] {
+  const { document, written, lacksVolume } = deployment;
+  const mounts = [document['volumes'] ?? []].flat().map((text) => mountOf(String(text)));
+  const facts = { ...deployment, mounts };
+  const open = openSigns(facts, document['env'] ?? {});
+  const files = written.filter(({ kind }) => kind !== 'directory').map(({ path }) => path);
+  const textsOf = (isDeclared: boolean): string[] => [
+    ...new Set(open.filter((sign) => (sign.isDeclared ?? false) === isDeclared).map(({ text }) => text)),
+  ];
+  const findings = Object.entries({
+    'it has written': files.toSorted(),
+    'it declares': textsOf(true),
+    'a guess: it seems to use': textsOf(false),
+  }).flatMap(([verb, names]) => (names.length === 0 ? [] : `${verb} ${listed(names)}`));
+  if (findings.length === 0) return [];
+  const warning = `warning: ${findings.join('; ')}; files outside a volume are lost when a sandbox stops, also when idle`;
+  if (lacksVolume) return [warning];
+  const places = placesOf(facts, open).slice(0, MAX_VOLUMES);
+  if (places.length === 0)
+    return [
+      warning,
+      '  Keep its data in a volume (docs/functions/volumes.md). Once a jail has written a file, baton describe names it, and the next deployment prints the commands.',
+    ];
+  const guessed = places.filter(({ text, isDeclared }) => isDeclared !== true && !files.includes(text));
+  const check =
+    guessed.length === 0 ? '' : ` Check the guessed paths: ${guessed.map(({ path }) => path).join(', ')}.`;
+  return [
+    `${warning}; to keep them on one host:`,
+    ...commandsFor(places, deployment, new Set(mounts.map(({ name }) => name))).map((line) => `  ${line}`),
+    `  Run volume add on that host.${check} Files that are already written are not copied (docs/functions/volumes.md).`,
+  ];
 }
 
-/** The signs that the function's volumes do not cover. */
-export function unkeptSigns(
-  ofCode: readonly SignOfState[],
-  { volumes = [], env = {} }: Deployment['document'],
-): SignOfState[] {
-  const mounted = [volumes].flat().map((text) => mountOf(String(text)).path);
-  const values = Object.values(env as object).map(String);
-  return [...ofCode, ...values.flatMap(databaseInVariable)].filter((sign) =>
-    isMountable(sign) ? !mounted.some((path) => isWithin(sign.path, path)) : mounted.length === 0,
-  );
-}
-
-/** @returns lines */
-export function stateWarning(signs: readonly SignOfState[], { name, document, again }: Deployment): string[] {
-  const all = signs
-    .filter(isMountable)
-    .map(placeOf)
-    .sort((a, b) => a.path.length - b.path.length);
-  const found = all
-    .filter((one) => one === all.find(({ path }) => isWithin(one.path, path)))
-    .slice(0, MAX_VOLUMES);
-  const places: Place[] = found.length > 0 ? found : [{ text: '', path: 'DIRECTORY' }];
-  const taken = new Set(
-    [document['volumes'] ?? []]
-      .flat()
-      .filter((text) => typeof text === 'string')
-      .map((text) => mountOf(text).name),
-  );
+/** @param taken the names of volumes; the new ones are added */
+function commandsFor(
+  places: readonly Place[],
+  { name, document, again }: Deployment,
+  taken: Set<string>,
+): string[] {
   const mounts = places.map(({ path, isFile }) => {
     const word = isFile === true ? 'db' : (/[a-z][a-z\d]{0,11}/.exec(basename(path))?.[0] ?? 'data');
     const stem = `${name.slice(0, 48)}-${word}`;
@@ -64,16 +67,23 @@ export function stateWarning(signs: readonly SignOfState[], { name, document, ag
   const variables = places
     .flatMap((place) => place.variables ?? [])
     .filter((pair) => !Object.hasOwn(document['env'] ?? {}, pair.replace(/=.*/, '')));
+  // A program that rewrites a whole file would overwrite the writes of the sandbox beside it.
+  const stopsFirst = document['web'] !== false && places.some(({ isSqlite }) => !isSqlite);
   const flags = [
     ...mounts.map((text) => commandText(['--volume', text])),
     ...variables.map((pair) => commandText(['--env', pair])),
+    ...(stopsFirst ? ['--stop-first'] : []),
   ];
-  const keys = `volumes: [${mounts.join(', ')}]${variables.length === 0 ? '' : `, and to env ${variables.join(' ')}`}`;
-  const texts = [...new Set(signs.map(({ text }) => text))];
+  // The key replaces the function's volumes, so it repeats them.
+  const all = [document['volumes'] ?? [], mounts].flat().map(String);
+  const keys = [
+    `volumes: [${all.map((text) => (/^[\w./:-]+$/.test(text) ? text : JSON.stringify(text))).join(', ')}]`,
+    ...(stopsFirst ? ['stopFirst: true'] : []),
+    ...(variables.length === 0 ? [] : [`to env ${variables.join(' ')}`]),
+  ];
   return [
-    `warning: it seems to keep state in files (${listed(texts)}); each sandbox has its own copy, which is lost when it stops, also when idle; to keep the data on one host:`,
-    ...mounts.map((text) => `  baton volume add ${mountOf(text).name} --for ${name}`),
-    `  ${again?.(flags.join(' ')) ?? `add to the function in its YAML file, and deploy again: ${keys}`}`,
-    `  Run volume add on that host. ${found.length > 0 ? 'Check that the program writes to these paths' : 'Replace DIRECTORY by the one with the data, or by FILE:file'}. Add --stop-first if it allows only one instance (docs/functions/volumes.md).`,
+    ...mounts.map((text) => `baton volume add ${mountOf(text).name} --for ${name}`),
+    again?.(flags.join(' ')) ??
+      `add to the function in its YAML file, and deploy again: ${keys.join(', and ')}`,
   ];
 }

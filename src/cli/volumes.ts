@@ -1,10 +1,16 @@
 /** The table of volumes, and the notices that state what depends on them. */
-import type { ApiClient, ClusterStatus, FunctionMessage } from '../api/client/client.ts';
+import type { ApiClient, ClusterStatus } from '../api/client/client.ts';
+import { isOpenToStopFirst } from '../api/resources/volumes.ts';
 import { parseFunctionDocument } from '../api/resources/spec.ts';
-import { volumeNames } from '../config/volumes.ts';
+import { mountOf, volumeNames } from '../config/volumes.ts';
 import { sizeText } from '../lib/quantities.ts';
+import { listed } from '../packaging/files/file-choice.ts';
+import { currentFunction } from './commands/current.ts';
 import type { Context } from './context.ts';
 import type { Column } from './output.ts';
+import type { Prepared } from './prepare.ts';
+import { changedSettings, type Change } from './settings.ts';
+import { codeBelow } from './state-places.ts';
 import { printable } from './terminal.ts';
 
 export type Volume = ClusterStatus['volumes'][number];
@@ -24,15 +30,42 @@ export async function volumesOf(client: ApiClient, timeoutMs?: number): Promise<
   return (await client.call('getStatus', { brief: true, quick: true }, timeoutMs)).volumes;
 }
 
-/** @param document valid and complete */
-export async function volumeNotices(client: ApiClient, document: unknown): Promise<readonly string[]> {
+/** A file without the key `volumes` keeps the function's, and its `stopFirst` with them. Flags and hints then start from those. */
+export async function withKeptVolumes(
+  client: ApiClient,
+  item: Prepared,
+  changes: readonly Change[],
+): Promise<Prepared> {
+  const { document, packaged, omitsVolumes = document['volumes'] === undefined } = item;
+  if (!omitsVolumes || packaged === undefined) return item;
+  const spec = (await currentFunction(client, String(document.name)))?.spec;
+  if (spec === undefined || spec.volumes.length === 0) return item;
+  const stopFirst = spec.stopFirst === true && isOpenToStopFirst(document) ? true : document['stopFirst'];
+  const own = changes.filter(({ key }) => key === 'volumes' || key === 'stopFirst');
+  return { ...item, document: changedSettings({ ...document, volumes: spec.volumes, stopFirst }, own) };
+}
+
+/** @param document valid and complete @param path of the function's code */
+export async function volumeNotices(
+  client: ApiClient,
+  document: unknown,
+  path: string | undefined,
+): Promise<readonly string[]> {
   const { spec, settings } = parseFunctionDocument(document);
   const names = volumeNames(spec.sandbox.volumes);
   if (names.length === 0) return [];
   if (settings.preview !== undefined)
-    return [`a preview gets an empty, temporary directory instead of volume ${names.join(', ')}`];
+    return [
+      `a preview gets a temporary directory with the deployed files instead of volume ${names.join(', ')}`,
+    ];
   const all = await volumesOf(client);
-  return names.flatMap((name) => {
+  const hidden = (spec.sandbox.volumes ?? []).map(mountOf).flatMap((mount) => {
+    const code = codeBelow(path, mount.path);
+    return code.length === 0
+      ? []
+      : `warning: volume ${mount.name} hides ${listed(code)}: it is filled once, so later changes to these files have no effect; mount only the data, as a subdirectory or with :file`;
+  });
+  const dependencies = names.flatMap((name) => {
     const hosts = all.filter((one) => one.name === name && one.fault === '').map(({ host }) => host);
     const price =
       hosts.length === 1
@@ -40,26 +73,7 @@ export async function volumeNotices(client: ApiClient, document: unknown): Promi
         : `it now depends on the directory that ${hosts.join(', ')} share as volume ${name}`;
     return hosts.length === 0 ? [] : printable(`${price}; baton does not replicate it or back it up`);
   });
-}
-
-/** For a rollback or a change of traffic, which may return to a revision from before a volume. */
-export async function unmountWarnings(
-  client: ApiClient,
-  before: FunctionMessage | undefined,
-): Promise<string[]> {
-  const mounts = before?.spec?.volumes ?? [];
-  if (before === undefined || mounts.length === 0) return [];
-  const after = await client.call('getFunction', { name: before.name }).catch(() => before);
-  const kept = volumeNames(after.spec?.volumes);
-  return mounts.flatMap((mount) =>
-    volumeNames([mount])
-      .filter((name) => !kept.includes(name))
-      .map((name) =>
-        printable(
-          `warning: revision ${after.revision} does not mount volume ${name}: it sees none of that data, and loses its own writes; deploy with --volume ${mount}, or run baton rollback ${before.name} --to ${before.revision}`,
-        ),
-      ),
-  );
+  return [...dependencies, ...hidden];
 }
 
 /** Names the functions that have their volumes only on these workers. */

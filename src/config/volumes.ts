@@ -13,6 +13,8 @@ export {
   VOLUME_ID,
   VOLUME_MARKER,
   volumeNames,
+  type VolumeMount,
+  type WrittenFile,
 } from '../core/model/volume.ts';
 
 /** Beside the worker's configuration file. */

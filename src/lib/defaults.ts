@@ -90,6 +90,14 @@ export const DEFAULTS = {
     release: '0.8',
     text: 'if the clock is set back, a schedule without fixed times continues, and repeats the times of its ticks',
   },
+  pinnedFiles: {
+    release: '0.9',
+    text: 'in a jail, a rename over a :file volume, or its removal, fails with EBUSY',
+  },
+  soleGvisorWriter: {
+    release: '0.9',
+    text: 'under gVisor, only one sandbox at a time may write to a volume',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

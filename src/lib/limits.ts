@@ -194,6 +194,10 @@ export const limits = {
   labels: 32,
   /** Volumes of a worker or a function, and the names that one volume is for. */
   volumes: 64,
+  /** Data files outside its volumes that are reported for a sandbox, and listed for a function. */
+  writtenFiles: 12,
+  /** The time in which a start may fill its volumes and change their owner. Its start timeout begins afterwards. */
+  volumePreparationMs: 120_000,
   sandboxesPerWorker: 4_096,
   /** Above a quota, or above a worker's capacity, for functions that others wait for. */
   chainSandboxes: 16,

@@ -7,7 +7,7 @@ import type { CreateSandbox, SandboxIdentity } from '../core/model/command.ts';
 import type { SecretValue } from '../core/model/secret.ts';
 import type { TerminalSize } from '../core/model/task.ts';
 import type { HostMemory, SandboxStarted } from '../core/worker/types.ts';
-import type { VolumeMount } from '../core/model/volume.ts';
+import type { VolumeMount, WrittenFile } from '../core/model/volume.ts';
 
 export interface GrantedVolume extends VolumeMount {
   /** Its directory on the host, and the id of its marker, which only `baton dev` omits. Undefined: it is temporary. */
@@ -61,6 +61,8 @@ export interface SandboxExit {
   readonly log: string;
   /** As a shell reports it. Undefined: no process has ended. */
   readonly exitStatus?: number | undefined;
+  /** Its data files outside volumes, which are gone now. Undefined: they are not known. */
+  readonly written?: readonly WrittenFile[] | undefined;
 }
 
 export interface LogLine {
@@ -117,6 +119,8 @@ export interface SandboxDriver {
    */
   resume(paused: SandboxId, request: ResumeRequest): Promise<StartedSandbox>;
   kill(sandbox: SandboxId): void;
+  /** The data files that a running sandbox has written outside its volumes. Undefined: unchanged since the last call, or not known. */
+  writtenBy?(sandbox: SandboxId): readonly WrittenFile[] | undefined;
   /** No data plane holds the address that this sandbox has or had, so its port need not rest. */
   freeAddress?(sandbox: SandboxId): void;
   /** Every sandbox that was started, or was starting, ends in exactly one exit. */

@@ -8,6 +8,8 @@ import type {
   SandboxState,
   SandboxStatus,
 } from '../core/model/sandbox.ts';
+import type { WrittenFile } from '../core/model/volume.ts';
+import { limits } from '../lib/limits.ts';
 import type * as wire from './gen/baton/v1/common.ts';
 import { taskFrom, taskTo } from './task-codec.ts';
 import { enumeration, required } from './wire-error.ts';
@@ -65,7 +67,12 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
     ...(status.isClonable !== undefined && { isClonable: status.isClonable }),
     ...(status.secretsStamp !== undefined && { secretsStamp: status.secretsStamp }),
     ...(status.task !== undefined && { task: taskFrom(status.task) }),
+    ...(status.written !== undefined && { written: { rows: writtenFrom(status.written) } }),
   };
+}
+
+function writtenFrom({ rows }: wire.WrittenFiles): WrittenFile[] {
+  return rows.slice(0, limits.writtenFiles).map(({ path, kind }) => ({ path, kind }));
 }
 
 export function endpointFrom(endpoint: wire.Endpoint): Endpoint {

@@ -303,6 +303,7 @@ export function splitStatuses(sandboxes: readonly SandboxStatus[]): SandboxStatu
       (status.clonedFrom === undefined ? 0 : 72) +
       (status.task === undefined ? 0 : 384 + 4 * status.task.command.length) +
       4 * (status.reason.length + status.log.length + (status.notCloned?.length ?? 0)) +
+      (status.written?.rows.reduce((sum, { path }) => sum + 32 + 4 * path.length, 0) ?? 0) +
       32 * status.startStages.length;
     if (part.length > 0 && bytes + size > limits.chunkBytes) {
       parts.push(part);

@@ -158,10 +158,14 @@ export class Worker {
         this.#core?.onArtifactRemoved(digest);
         this.#flushSoon();
       });
-    driver.onExit(({ sandbox, reason, log, exitStatus }) =>
-      this.#runner?.gone(sandbox, reason, log, exitStatus),
-    );
-    driver.onMemory((sandbox, usedMiB) => this.#core?.onMemory(sandbox, usedMiB));
+    driver.onExit(({ sandbox, reason, log, exitStatus, written }) => {
+      if (written !== undefined) this.#core?.onWritten(sandbox, written);
+      this.#runner?.gone(sandbox, reason, log, exitStatus);
+    });
+    driver.onMemory((sandbox, usedMiB) => {
+      this.#core?.onMemory(sandbox, usedMiB);
+      this.#runner?.noteWritten(sandbox);
+    });
     driver.onHostMemory?.((memory) => {
       this.#core?.onHostMemory(memory, clock.now());
       this.#flushSoon();
@@ -313,6 +317,7 @@ export class Worker {
 
   #flush(): void {
     const core = this.#running();
+    this.#runner?.followVolumes();
     core.tick(this.#ports.clock.now());
     this.#effects.add(core.takeEffects());
     this.#arm();
@@ -345,7 +350,7 @@ export class Worker {
           .catch((error: unknown) => onFatal(asError(error)));
         return;
       case 'drain':
-        return driver.drain(effect.sandbox, effect.graceMs);
+        return driver.drain(effect.sandbox, effect.graceMs, effect.isInUse);
       case 'kill':
         // One whose artifact is still being fetched has nothing to kill: its start finds that it is not wanted any more.
         this.#runner?.runs.get(effect.sandbox)?.cancel();

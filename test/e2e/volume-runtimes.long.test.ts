@@ -1,7 +1,15 @@
 /** Volumes without jails, under each OCI runtime, and under `baton dev`. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { batonProgram } from '../../cluster/package-root.ts';
@@ -15,7 +23,7 @@ const { canIsolate } = await examineHost({ runtime: 'crun' });
 const runtimes = ['crun', 'runc', 'runsc'].filter(
   (name) => canIsolate && spawnSync(name, ['--version']).status === 0,
 );
-const NAMES = ['media', 'db', 'data', 'tmp', 'fixed', 'image', 'counter'];
+const NAMES = ['media', 'db', 'data', 'tmp', 'fixed', 'image', 'counter', 'seed', 'json', 'many', 'other'];
 const FILES = {
   'app/media/logo': 'logo',
   'app/wal.py': `import os, sqlite3
@@ -23,6 +31,15 @@ db = sqlite3.connect('db.sqlite3', isolation_level=None)
 db.executescript('pragma journal_mode=wal; create table if not exists t (x); insert into t values (1)')
 print(db.execute('select count(*) from t').fetchone()[0], flush=True)
 os._exit(0)`,
+  'writer/main.py': `import http.server, os, sqlite3
+for path in ['store', '.cache']: os.makedirs(path, exist_ok=True)
+sqlite3.connect(os.path.join('store', 'shop')).execute('create table if not exists t (x)')
+with open('.cache/page', 'w') as file: file.write('page')
+class Handler(http.server.SimpleHTTPRequestHandler):
+    def do_GET(self):
+        with open('notes.json', 'w') as file: file.write('[]')
+        super().do_GET()
+http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), Handler).serve_forever()`,
   'counter.mjs': `import fs from 'node:fs';
 export default () => { fs.appendFileSync('state/count', 'x'); return new Response(fs.readFileSync('state/count')); };`,
 };
@@ -41,6 +58,8 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       '--name',
       name,
       ...volumes.map((one) => `--volume=${one}`),
+      // These tests run commands beside the server, which later defaults refuse under gVisor.
+      ...(runtime === 'runsc' && name !== 'sole' ? ['--defaults=0.8'] : []),
       '--',
       'python3',
       '-m',
@@ -132,15 +151,72 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       '--name',
       'image',
       '--volume=image:/srv',
-      '--volume=tmp:/new/b.db:file',
+      '--volume=other:/new/b.db:file',
+      ...(runtime === 'runsc' ? ['--defaults=0.8'] : []),
     ];
     for (const user of ['web', '2000']) {
-      await cluster.json('deploy', ...flags, '--user', user);
+      if (user !== 'web')
+        expect((await cluster.run('deploy', ...flags, '--user', user)).stderr).toContain('as another user');
+      await cluster.json(
+        'deploy',
+        ...flags,
+        '--user',
+        user,
+        ...(user === 'web' ? ['--min=1'] : ['--stop-first']),
+      );
       expect(await run('image', `echo ${user} >> /srv/says && echo ${user} >> /new/b.db`)).toBe('');
     }
     expect(readFileSync(folder.at('image/says'), 'utf8')).toBe('helloweb\n2000\n');
-    expect(readFileSync(folder.at('tmp/b.db'), 'utf8')).toBe('web\n2000\n');
+    expect(readFileSync(folder.at('other/b.db'), 'utf8')).toBe('web\n2000\n');
   });
+
+  it('fills a file with the rows in its WAL', async () => {
+    spawnSync('python3', ['wal.py'], { cwd: folder.at('app') });
+    await deploy('seeded', 'seed:db.sqlite3:file');
+    expect(await run('seeded', 'python3 wal.py')).toBe('2\n');
+  });
+
+  it('refuses a rename over a file, or warns of it', async () => {
+    const { stderr } = await deploy('renames', 'json:db.json:file');
+    if (runtime === 'crun' || runtime === 'runc')
+      expect(await run('renames', 'echo 1 > db.json && echo 2 > new && mv new db.json')).toContain('busy');
+    else expect(stderr).toContain('renames a new file over db.json');
+    await cluster.json('delete', 'renames');
+  });
+
+  it.runIf(hasJails)('advises on the files that the trial and a running sandbox have written', async () => {
+    const advice = async (): Promise<string> =>
+      (await cluster.run('deploy', folder.at('writer'), '--', 'python3', 'main.py')).stderr;
+    expect(await advice()).toMatch(/it has written store\/shop;.* --volume writer-db:store\/shop:file -- /s);
+    await cluster.baton('invoke', 'writer');
+    await expect.poll(async () => (await cluster.run('describe', 'writer')).stdout).toContain('notes.json');
+    expect(await advice()).toContain('notes.json:file --stop-first');
+  });
+
+  it.runIf(runtime === 'runsc')('refuses a second writer under gVisor', async () => {
+    expect((await deploy('sole', 'json:data')).stderr).toContain('uses gVisor');
+    expect(await run('sole', 'true')).toContain('another sandbox writes to it');
+  });
+
+  it.runIf(runtime === 'crun')(
+    'gives 100,000 files their owner outside the start timeout',
+    { timeout: 300_000 },
+    async () => {
+      for (let i = 0; i < 100_000; i++) {
+        const directory = folder.at(`many/${i % 100}/${i % 20_000}`);
+        mkdirSync(directory, { recursive: true });
+        writeFileSync(join(directory, String(i)), '');
+      }
+      await cluster.json(
+        'deploy',
+        folder.at('counter.mjs'),
+        '--name=many',
+        '--volume=many:state',
+        '--start-timeout=2s',
+      );
+      expect(statSync(folder.at('many/99/19999/99999')).uid).not.toBe(0);
+    },
+  );
 });
 
 it('baton dev uses the project’s own directory', async () => {

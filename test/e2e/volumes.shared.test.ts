@@ -1,6 +1,10 @@
 /** A function keeps its files in volumes. volume-runtimes.long.test.ts has the details under each runtime. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { afterAll, expect, it } from 'vitest';
+import { promisify } from 'node:util';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { commandsOf } from './manual.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { sharedCluster } from './shared.ts';
 
@@ -37,8 +41,73 @@ it('release commands, sandboxes and runs share a volume, which outlasts the func
   });
   const log = 'deployed\nrelease\nserver\n';
   expect((await cluster.run('run', 'diary', '--', 'cat notes/log')).stdout).toBe(log);
+  expect((await cluster.run('run', 'diary--one', '--', 'head -n 1 notes/log')).stdout).toBe('deployed\n');
   expect((await cluster.run('volume', 'list')).stdout).toMatch(/notes .*\d[MGT]i +diary\* +diary .* offered/);
   for (const name of ['diary--one', 'diary']) await cluster.json('delete', name);
   expect((await cluster.run('volume', 'remove', 'notes')).stdout).toContain(folder.at('disk'));
   expect(readFileSync(folder.at('disk/log'), 'utf8')).toBe(log);
+});
+
+it('a project file keeps the mounts of flags, and a return to a revision without one gets a warning', async () => {
+  folder.write({
+    'album/baton.yaml': 'name: album\npath: main.mjs\n',
+    'album/main.mjs': "export default () => new Response('');",
+  });
+  const deploy = (...flags: string[]) => cluster.run('deploy', folder.at('album'), ...flags);
+  await deploy();
+  for (const name of ['photos', 'texts']) await cluster.json('volume', 'add', name, '--for', 'album');
+  await deploy('--volume', 'photos:photos', '--stop-first');
+  expect((await deploy('--volume', 'texts:texts')).stderr).not.toMatch(/warning|overlap/);
+  expect(await cluster.json('describe', 'album')).toMatchObject({
+    spec: { volumes: ['photos:photos', 'texts:texts'], stopFirst: true },
+  });
+  const warning = /revision 1 does not mount volume photos.* --volume photos:photos/;
+  expect((await cluster.run('rollback', 'album', '--to', '1')).stderr).toMatch(warning);
+  expect((await cluster.run('traffic', 'album', '3=100')).stderr).not.toContain('warning');
+  expect((await cluster.run('traffic', 'album', '1=100')).stderr).toMatch(warning);
+  await cluster.json('delete', 'album');
+  for (const name of ['photos', 'texts']) await cluster.json('volume', 'remove', name);
+});
+
+it('the manual’s commands back up a database under writes, and restore it beside an old WAL', async () => {
+  const run = promisify(execFile);
+  const rows = async (file: string, before = ''): Promise<number> =>
+    Number(
+      (await run('sqlite3', ['-cmd', '.timeout 30000', file, `${before} select count(*) from t`])).stdout,
+    );
+  const [backUp = '', restore = '', offerCopy = ''] = commandsOf(
+    'docs/functions/volumes.md',
+    'Back up a volume',
+  ).map((block) =>
+    block.replaceAll(/(?<=[ '])\/(?:var\/lib\/baton\/volumes|backups|srv)\b/g, `${folder.path}$&`),
+  );
+  const follow = (block: string) => run('sh', ['-ec', block.replace(/^baton .*/m, '')]);
+  const database = folder.at('var/lib/baton/volumes/db/db.sqlite3');
+  folder.write({ 'var/lib/baton/volumes/db/.baton-volume': 'original\n', 'srv/other': '' });
+  await run('sqlite3', [database, 'pragma journal_mode=wal; create table t (x)']);
+  await rows(database, 'insert into t select zeroblob(3000) from generate_series(1, 10000);');
+  // A restore without a backup must change nothing.
+  await expect(follow(restore)).rejects.toThrow();
+
+  const loop =
+    'while echo "insert into t values (1);"; do sleep 0.01; done | exec sqlite3 -cmd ".timeout 30000" "$0"';
+  const writer = spawn('sh', ['-c', loop, database], { stdio: 'ignore', detached: true });
+  const stopWriter = (): void =>
+    void (writer.signalCode === null && process.kill(-Number(writer.pid), 'SIGKILL'));
+  onTestFinished(stopWriter);
+  await expect.poll(() => rows(database)).toBeGreaterThan(10_000);
+  await follow(backUp);
+  await follow(backUp);
+  const saved = await rows(folder.at('backups/db/db.sqlite3'));
+  expect(saved).toBeGreaterThan(10_000);
+  await rows(database, 'delete from t;');
+  stopWriter();
+  await once(writer, 'exit');
+
+  expect(readFileSync(`${database}-wal`).length).toBeGreaterThan(0);
+  await follow(restore);
+  expect(await rows(database)).toBe(saved);
+  await follow(offerCopy);
+  expect(await rows(folder.at('srv/db-restored/db.sqlite3'))).toBe(saved);
+  expect(readFileSync(folder.at('srv/db-restored/.baton-volume'), 'utf8')).toBe('original\n');
 });

@@ -64,27 +64,104 @@ it('a function waits for the worker with its volume, also under a new leader', (
     expect(await problems(cluster)).toEqual([]);
   }));
 
-it('two ids for one name start nothing new, and one shared id uses both hosts', () =>
+it('two ids for one name start no new function, and one shared id uses both hosts', () =>
   withVolume(async (cluster) => {
     await cluster.deploy('shop', { ...SHOP, min: 1 });
     await offer(cluster, 'w1', { id: 'different' });
-    await expect(cluster.deploy('shop', { ...SHOP, min: 2 }, true)).rejects.toThrow(
-      /volume uploads .* different id/,
-    );
-    await serves(cluster);
-    expect(counts(cluster)).toEqual([0, 1]);
-    await offer(cluster, 'w1');
+    await expect(cluster.deploy('shop-new', SHOP, true)).rejects.toThrow(/volume uploads .* different id/);
     await cluster.deploy('shop', { ...SHOP, min: 2 });
+    await cluster.until('both with the original data', () => counts(cluster).join() === '0,2');
+    await offer(cluster, 'w1');
+    await cluster.deploy('shop', { ...SHOP, min: 2, env: { ROUND: '2' } });
     await cluster.until('one on each host', () => counts(cluster).join() === '1,1');
   }));
 
-it('a new directory does not replace that of a dead worker', () =>
+it('other data replaces that of a lost host only on request, also under a new leader', () =>
   withVolume(async (cluster) => {
     await cluster.deploy('shop', { ...SHOP, min: 1 });
     cluster.world.workers[1]?.process?.kill();
+    cluster.world.leader()?.process?.kill();
+    await cluster.sleep(10_000);
+    await expect(cluster.deploy('shop', SHOP, true)).rejects.toMatchObject({
+      hint: expect.stringContaining('baton volume add uploads DIR --for shop'),
+    });
     await offer(cluster, 'w1', { id: 'different' });
     expect((await cluster.send('/function/shop')).text).toContain('volume uploads is unavailable');
-    expect(counts(cluster)).toEqual([0]);
+    await expect(cluster.deploy('shop', SHOP, true)).rejects.toMatchObject({
+      hint: expect.stringContaining('--volume uploads:media:id=different'),
+    });
+    await cluster.deploy('shop', { volumes: ['uploads:media:id=different'] }, true);
+    expect((await cluster.api('getFunction', { name: 'shop' })).spec?.volumes).toEqual(SHOP.volumes);
+    cluster.startAll();
+    await cluster.sleep(6_000);
+    await cluster.deploy('shop', { ...SHOP, min: 2 }, true);
+    await cluster.until('none with the returned data', () => counts(cluster).join() === '2,0');
+  }));
+
+it('a function that was deployed before its volume was offered is bound at its next deployment', () =>
+  withVolume(async (cluster) => {
+    const keys = { volumes: ['db:data'] };
+    await cluster.deploy('shop', keys);
+    await offer(cluster, 'w1', { name: 'db' });
+    await cluster.deploy('shop', keys);
+    await offer(cluster, 'w1', { name: 'db', id: 'different' });
+    expect(await problems(cluster)).toEqual([
+      'shop cannot start: volume db on host-1 has other data than shop was deployed with',
+    ]);
+  }));
+
+it('another directory replaces the sandboxes, but a fault or the end of the offer does not', () =>
+  withVolume(async (cluster) => {
+    const ids = (): string[] =>
+      cluster.world.workers.flatMap(({ worker }) => worker?.sandboxes.map(({ id }) => id) ?? []);
+    cluster.world.sandboxes.commandOf = () => ({ takesMs: undefined });
+    await cluster.deploy('shop', { ...SHOP, min: 1, processes: { jobs: { command: 'work', count: 1 } } });
+    await cluster.until('both run', () => counts(cluster).join() === '0,2');
+    const first = ids();
+    await offer(cluster, 'w2', { fault: 'its disk does not respond' });
+    cluster.world.volumes.set('w2', []);
+    await cluster.sleep(6_000);
+    expect(ids()).toEqual(first);
+    await offer(cluster, 'w2', { path: '/mnt/larger' });
+    await cluster.until('both are replaced', () => ids().filter((id) => !first.includes(id)).length === 2);
+    expect(ids()).toHaveLength(2);
+    cluster.world.volumes.set('w2', []);
+    await cluster.sleep(6_000);
+    await offer(cluster, 'w1');
+    await cluster.until('both are on the new host', () => counts(cluster).join() === '2,0');
+  }));
+
+it('each change names the revisions with traffic that lack a volume of the function', () =>
+  withVolume(async (cluster) => {
+    const lacking = ({ volumeWarnings }: { volumeWarnings: readonly string[] }): string[] =>
+      volumeWarnings.map((text) => text.replace(/:.*/, ''));
+    const first = ['revision 1 does not mount volume uploads'];
+    expect(lacking(await cluster.deploy('shop', {}))).toEqual(first);
+    expect(lacking(await cluster.deploy('shop', { ...SHOP, traffic: 60 }))).toEqual(first);
+    expect(lacking(await cluster.deploy('shop', SHOP))).toEqual([]);
+    expect(lacking(await cluster.deploy('shop-other', {}))).toEqual([]);
+    cluster.world.volumes.set('w2', []);
+    await cluster.sleep(6_000);
+    const back = await cluster.api('rollbackFunction', { name: 'shop', to: 1, requestId: '0-back' });
+    expect(back.volumeWarnings).toEqual([expect.stringMatching(/^revision 1 .* --volume uploads:media/)]);
+  }));
+
+it('a deployment says once that sandboxes overlap, and an older client keeps stopFirst', () =>
+  withVolume(async (cluster) => {
+    const risks = async (keys: object) => (await cluster.deploy('shop', keys)).volumeRisks;
+    const overlap = [expect.stringContaining('--stop-first')];
+    expect(await risks(SHOP)).toEqual(overlap);
+    expect(await risks({ ...SHOP, min: 1 })).toEqual([]);
+    expect(await risks({ ...SHOP, stopFirst: true })).toEqual([]);
+    expect(await risks({ min: 1 })).toEqual([]);
+    expect((await cluster.api('getFunction', { name: 'shop' })).spec).toMatchObject({
+      stopFirst: true,
+      max: 1,
+    });
+    expect(await risks(SHOP)).toEqual(overlap);
+    expect(await risks({ volumes: ['uploads:db.json:file'], stopFirst: true, defaults: '0.8' })).toEqual([
+      expect.stringContaining('renames a new file over db.json'),
+    ]);
   }));
 
 it('a cordon that keeps a function from its volume is a problem', () =>

@@ -103,6 +103,7 @@ export const getFunction: Call<'getFunction'> = {
       hosts: leader.hostsOf(record),
       avoided: leader.avoidedBy(name).map(({ function: _name, ...row }) => row),
       failingOn: leader.failingOn(record).map(({ host, worker, evidence }) => ({ host, worker, evidence })),
+      discardedFiles: leader.discardedFiles(record).filter(({ kind }) => kind !== 'directory'),
       calls: backend.calls.backlog(record.uid),
       times: main?.times && timesOf(main.times),
       ...canaryView(record, leader),
@@ -170,6 +171,9 @@ export const putFunction: Call<'putFunction'> = {
       keptSettings: Object.keys(record.settings ?? {}).filter((key) => !Object.hasOwn(settings, key)),
       triggers: hasTriggers ? backend.triggers().view(record) : [],
       triggerWarnings: warnings,
+      volumeWarnings: backend.leading().unmountedVolumes(record),
+      volumeRisks: backend.leading().volumeRisks(revision.spec, result.before),
+      discardedFiles: backend.leading().discardedFiles(record),
       laggards,
       trialSkipped,
       stagedSecrets,
@@ -321,6 +325,7 @@ async function route(request: RouteRequest, { backend, by }: CallContext): Promi
     traffic,
     tags: tagsOf(record),
     triggerWarnings: holdWarnings(record),
+    volumeWarnings: backend.leading().unmountedVolumes(record),
   };
 }
 

@@ -1,6 +1,7 @@
 /**
  * `baton backup` of release 0.5 reads its file back, and rejects an entry with an unknown field. So the keys that ordinary deployments have
  * since 0.6 are stored as JSON in the entry's request id, which a restore replaces. So are the receivers of alerts and the schedule of backups.
+ * Release 0.8 rejects further keys there, so the ids of volumes follow the revision's origin, which is free text.
  */
 import { z } from 'zod';
 import { NO_REQUEST } from '../../core/metadata/table.ts';
@@ -10,14 +11,34 @@ import { digest } from '../../lib/ids.ts';
 import { upkeepEditFrom } from '../../wire/upkeep-codec.ts';
 import { WireError } from '../../wire/wire-error.ts';
 
-export function withKeysStowed(entry: RestoreRevision): RestoreRevision {
+const BEFORE_IDS = ' with the volume ids ';
+
+function withIdsStowed(entry: RestoreRevision): RestoreRevision {
+  const { volumeIds, ...sandbox } = entry.revision.spec.sandbox;
+  if (volumeIds === undefined) return entry;
+  const revision = { ...entry.revision, origin: entry.revision.origin + BEFORE_IDS + volumeIds };
+  return rewritten({ ...entry, revision }, sandbox, entry.requestId.nonce);
+}
+
+function withStowedIdsBack(entry: RestoreRevision): RestoreRevision {
+  const { origin, spec } = entry.revision;
+  const at = origin.lastIndexOf(BEFORE_IDS);
+  if (at === -1 || spec.sandbox.volumes === undefined) return entry;
+  const revision = { ...entry.revision, origin: origin.slice(0, at) };
+  const sandbox = { ...spec.sandbox, volumeIds: origin.slice(at + BEFORE_IDS.length) };
+  return rewritten({ ...entry, revision }, sandbox, entry.requestId.nonce);
+}
+
+export function withKeysStowed(whole: RestoreRevision): RestoreRevision {
+  const entry = withIdsStowed(whole);
   const { parts, defaults, ...sandbox } = entry.revision.spec.sandbox;
   if (parts === undefined && defaults === undefined) return entry;
   return rewritten(entry, sandbox, JSON.stringify({ parts, defaults }));
 }
 
 /** @throws WireError, also for a key of a later release */
-export function withStowedKeysBack(entry: RestoreRevision): RestoreRevision {
+export function withStowedKeysBack(stored: RestoreRevision): RestoreRevision {
+  const entry = withStowedIdsBack(stored);
   const { nonce } = entry.requestId;
   if (!nonce.startsWith('{')) return entry;
   const keys = z.strictObject({

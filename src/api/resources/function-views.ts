@@ -52,6 +52,7 @@ export function functionView(
     processes: [],
     avoided: [],
     failingOn: [],
+    discardedFiles: [],
     times: undefined,
     origin: main.origin,
   };

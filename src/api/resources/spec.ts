@@ -126,7 +126,7 @@ const sandbox = {
     .regex(/^[^:\0]+\/node$/, 'write the path of a program named node, such as bin/node')
     .optional(),
   secrets: z.array(z.string()).max(limits.secrets).optional(),
-} satisfies Schemas<Omit<FunctionSpec['sandbox'], 'secretsStamp'>>;
+} satisfies Schemas<Omit<FunctionSpec['sandbox'], 'secretsStamp' | 'volumeIds'>>;
 
 /** The part for the leader. */
 const scaling = {
@@ -425,7 +425,7 @@ export function toFunctionDocument(
 ): FunctionDocument {
   const { name, spec, settings, ...deployment } = of;
   // The leader finds them by `artifact`. A client that does not know them would send them back with other code.
-  const { parts: _parts, ...shown } = spec.sandbox;
+  const { parts: _parts, volumeIds: _ids, ...shown } = spec.sandbox;
   const document: Record<string, unknown> = {
     name,
     ...shown,

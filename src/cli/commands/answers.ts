@@ -5,6 +5,7 @@ import {
   SETTINGS,
   type FunctionMessage,
   type PutFunctionReply,
+  type RouteFunctionReply,
 } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { pick } from '../../lib/objects.ts';
@@ -59,15 +60,10 @@ export function noteKeptSettings(context: Context, { name, keptSettings }: PutFu
   }
 }
 
-export function warnOfTriggers(
-  context: Context,
-  { name, triggerWarnings }: Pick<PutFunctionReply, 'name' | 'triggerWarnings'>,
-): void {
-  tellNotices(
-    context,
-    name,
-    triggerWarnings.map((warning) => `warning: ${warning}`),
-  );
+/** The leader's warnings about triggers and volumes, after any change of a function. */
+export function tellWarnings(context: Context, reply: PutFunctionReply | RouteFunctionReply): void {
+  const warnings = [...reply.triggerWarnings, ...reply.volumeWarnings].map((text) => `warning: ${text}`);
+  tellNotices(context, reply.name, [...warnings, ...('volumeRisks' in reply ? reply.volumeRisks : [])]);
 }
 
 export function tellTrial(context: Context, { name, trialSkipped, notCloned }: PutFunctionReply): void {

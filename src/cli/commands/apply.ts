@@ -13,7 +13,7 @@ import {
   tellTrial,
   versionText,
   warnLaggards,
-  warnOfTriggers,
+  tellWarnings,
 } from './answers.ts';
 import { prepareAll, putFunctions } from './put-functions.ts';
 import { certificateLines } from './https.ts';
@@ -58,7 +58,7 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
     tellNotices(context, reply.name, djangoWarnings(one.packaged?.hostSettings, reply));
     tellTrial(context, reply);
     noteKeptSettings(context, reply);
-    warnOfTriggers(context, reply);
+    tellWarnings(context, reply);
     warnLaggards(context, reply.name, reply.laggards);
   }
   const withCode = deployed.filter((one) => one.described.packaged !== undefined);

@@ -9,6 +9,7 @@ import {
   type TopologyOptions,
 } from '../../../cluster/local/topology.ts';
 import { untilWorkersReport } from '../../../cluster/local/worker-reports.ts';
+import { ownVolumes } from '../../../cluster/volumes.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { loadLocalCluster, type LocalCluster } from '../../config/cluster.ts';
 import type { Sources } from '../../config/sources.ts';
@@ -94,6 +95,9 @@ export function addClusterCommands(program: UserCommand, self: readonly string[]
         { stopped },
         () => `stopped ${stopped.length === 0 ? 'nothing: already stopped' : stopped.join(', ')}\n`,
       );
+      const own = ownVolumes(context.directory).join(', ');
+      if (own !== '')
+        context.progress(`${context.directory} has the data of volumes (${own}); deleting it deletes them`);
     });
 
   program

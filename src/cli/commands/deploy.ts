@@ -34,7 +34,7 @@ import {
   tellTrial,
   versionText,
   warnLaggards,
-  warnOfTriggers,
+  tellWarnings,
 } from './answers.ts';
 import { addCanaryOptions, demandCanaryFlags, demandCompleted, followCanaries } from './canary.ts';
 import { printPlans } from './deploy-plan.ts';
@@ -372,7 +372,7 @@ function tell(
   if (!trial) context.progress(`${name}: registered without a trial start`);
   tellTrial(context, reply);
   noteKeptSettings(context, reply);
-  warnOfTriggers(context, reply);
+  tellWarnings(context, reply);
   warnLaggards(context, name, laggards);
   if (canary !== undefined && reply.canary === undefined)
     context.progress(`${name}: no canary, because there is no other revision to compare it with`);
@@ -388,6 +388,9 @@ type Answer = Omit<
   | 'trialStartMs'
   | 'triggerWarnings'
   | 'isClonable'
+  | 'volumeWarnings'
+  | 'volumeRisks'
+  | 'discardedFiles'
   | 'keptSettings'
   | 'certificates'
 > & {

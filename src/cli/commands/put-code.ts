@@ -86,7 +86,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
         ...notices,
         ...removalNotices(current, document),
         ...(await localPortWarnings(client, document)),
-        ...(await volumeNotices(client, document)),
+        ...(await volumeNotices(client, document, wanted.path)),
         ...(await replacedValueWarnings(client, document)),
         ...(await missingTargetWarnings(client, document)),
         ...(await regionWarnings(client, document, packaged.implied)),

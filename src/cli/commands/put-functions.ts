@@ -26,7 +26,7 @@ import type { CanaryFlags } from './canary.ts';
 import { currentFunction, demandRevisions } from './current.ts';
 import { withUsableDefaults } from './default-keys.ts';
 import { putDocument } from './release.ts';
-import { volumeNotices } from '../volumes.ts';
+import { volumeNotices, withKeptVolumes } from '../volumes.ts';
 
 export interface PutFlags extends CanaryFlags {
   readonly trial: boolean;
@@ -83,13 +83,13 @@ export async function putFunctions(
 ): Promise<readonly Deployed[]> {
   const prepared: Prepared[] = [];
   for (const item of await inRouteOrder(client, listed))
-    prepared.push(await withLimit(context, client, item));
+    prepared.push(await withLimit(context, client, await withKeptVolumes(client, item, changes)));
   await demandSecrets(client, prepared);
   const names = prepared.map(({ document }) => document.name);
-  for (const { document, packaged } of prepared)
+  for (const { document, packaged, path } of prepared)
     tellNotices(context, String(document.name), [
       ...(await localPortWarnings(client, document)),
-      ...(await volumeNotices(client, document)),
+      ...(await volumeNotices(client, document, path)),
       ...(await replacedValueWarnings(client, document)),
       ...(await missingTargetWarnings(client, document, names)),
       ...(await regionWarnings(client, document, packaged?.implied)),

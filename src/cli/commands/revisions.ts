@@ -16,9 +16,8 @@ import { laterSecretWarnings } from '../later-secrets.ts';
 import { ageText, escaping, type Column } from '../output.ts';
 import { numberOf, pairOf, sharesOf, trafficOf, unknownRevision } from '../routing.ts';
 import type { UserCommand } from '../user-command.ts';
-import { unmountWarnings } from '../volumes.ts';
-import { changedText, keysText, pairsText, tellNotices, warnLaggards, warnOfTriggers } from './answers.ts';
-import { currentFunction, demandRevisions } from './current.ts';
+import { changedText, keysText, pairsText, tellNotices, warnLaggards, tellWarnings } from './answers.ts';
+import { demandRevisions } from './current.ts';
 
 interface TrafficFlags {
   readonly tag?: readonly string[];
@@ -75,11 +74,9 @@ export function addRevisionCommands(program: UserCommand): void {
     .runs(async (context, name: string, flags: { to?: number; ifGeneration?: number }) => {
       await context.withClient(async (client) => {
         const { to, ifGeneration } = flags;
-        const before = await currentFunction(client, functionName(name));
         const reply = await client.rollbackFunction(functionName(name), { to, ifGeneration });
         answer(context, reply);
         tellNotices(context, reply.name, await laterSecretWarnings(client, reply));
-        tellNotices(context, reply.name, await unmountWarnings(client, before));
       });
     });
 }
@@ -157,14 +154,13 @@ async function route(
       ...tagged.map(([key, which]) => [key, numberOf(fn, which)] as const),
     ]);
     answer(context, await client.routeFunction(name, { ifGeneration, traffic: trafficOf(fn, shares), tags }));
-    tellNotices(context, name, await unmountWarnings(client, fn));
   });
 }
 
 function answer(context: Context, reply: RouteFunctionReply): void {
   const { name, uid, generation, unchanged, traffic, tags, laggards } = reply;
   warnLaggards(context, name, laggards);
-  warnOfTriggers(context, reply);
+  tellWarnings(context, reply);
   context.value({ name, uid, generation, unchanged, traffic, tags, laggards }, () => {
     const tagged = Object.keys(tags).length === 0 ? '' : `, tags ${pairsText(tags)}`;
     return changedText(name, generation, unchanged, `traffic ${pairsText(traffic)}${tagged}`);

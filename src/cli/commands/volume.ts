@@ -1,7 +1,14 @@
 /** `baton volume add|list|remove`: directories of this machine that functions may mount (docs/functions/volumes.md). */
 import { existsSync } from 'node:fs';
 import { configFile, hostPaths } from '../../../cluster/host/paths.ts';
-import { addVolume, hostSite, localSite, removeVolume, type VolumeSite } from '../../../cluster/volumes.ts';
+import {
+  addVolume,
+  hostSite,
+  localSite,
+  relocateVolumes,
+  removeVolume,
+  type VolumeSite,
+} from '../../../cluster/volumes.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { allowedField } from '../../config/volumes.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -10,6 +17,7 @@ import { holdsWithin } from '../../lib/waiting.ts';
 import type { Context } from '../context.ts';
 import { collect, usage } from '../flags.ts';
 import { givenDirectory, selectTarget } from '../target.ts';
+import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
 import { VOLUME_COLUMNS, volumesOf, type Volume } from '../volumes.ts';
 import { hasCluster, openCluster } from '../../../cluster/local/topology.ts';
@@ -61,8 +69,10 @@ export function addVolumeCommands(program: UserCommand): void {
 function siteOf(context: Context): VolumeSite {
   const paths = hostPaths(givenDirectory(context.flags));
   const target = selectTarget(context.flags);
-  if (target.kind === 'local' && hasCluster(context.directory))
+  if (target.kind === 'local' && hasCluster(context.directory)) {
+    relocateVolumes(context.directory);
     return localSite(context.directory, openCluster(context.directory).workers);
+  }
   // A worker host has no context of its own, so its operator may have logged in.
   const isNamed = (context.flags.server ?? context.flags.context) !== undefined;
   if (!isNamed && existsSync(configFile(paths, 'worker'))) return hostSite(paths);
@@ -107,7 +117,7 @@ async function add(
       flags.for === undefined ? 'missing' : 'neither a function’s name nor a prefix',
       'name the function that may mount the volume, or a prefix such as shop-',
     );
-  const added = addVolume(siteOf(context), name, directory, allowed);
+  const { previous, hasFiles, ...added } = addVolume(siteOf(context), name, directory, allowed);
   let own: Volume | undefined;
   await isReported(context, (volumes) => {
     own = volumes.find(
@@ -117,25 +127,38 @@ async function add(
         one.path === added.path &&
         one.allowed.join() === added.for.join(),
     );
-    return own !== undefined;
+    const hasLeft = !volumes.some(
+      (one) => one.name === name && one.path === previous && one.host === own?.host,
+    );
+    return own !== undefined && hasLeft;
   });
   context.value(
     { name, ...added },
     () =>
       `${added.isNew ? 'new' : 'existing'} volume ${name} in ${added.path}, for ${added.for.join(', ')}\n`,
   );
-  if (own === undefined)
-    return context.progress('baton volume list shows it once its worker has reported it');
-  const { fault, functions } = own;
-  if (fault === '' && added.isNew && functions.length > 0)
-    return context.progress(
-      `warning: ${functions.join(', ')} already mounts ${name}, and now gets this new volume; if its data is on another disk or host, run baton volume remove ${name}`,
+  if (hasFiles)
+    context.progress(
+      'a function in a jail becomes the owner of the files that are there, unless it mounts the volume with :ro',
     );
-  context.progress(
-    fault === ''
-      ? `mount it with baton deploy --volume ${name}:PATH; baton does not replicate it or back it up`
-      : `warning: volume ${name} is unavailable: ${fault}`,
-  );
+  if (previous !== undefined)
+    context.progress(`sandboxes that use ${previous} are replaced; their writes since your copy stay there`);
+  context.progress(printable(await nextStep(context, own, added.isNew)));
+}
+
+/** @param volume undefined: its worker has not reported it */
+async function nextStep(context: Context, volume: Volume | undefined, isNew: boolean): Promise<string> {
+  if (volume === undefined) return 'baton volume list shows it once its worker has reported it';
+  const { name, fault, functions } = volume;
+  if (fault === '' && functions.length === 0)
+    return `mount it with baton deploy --volume ${name}:PATH; baton does not replicate it or back it up`;
+  const { problems } = await context.call('getStatus', { brief: true, quick: true });
+  const lack = problems.find(({ message }) => message.includes(`cannot start: volume ${name} `));
+  if (lack !== undefined) return `warning: ${lack.message}; ${lack.hint}`;
+  if (fault !== '') return `warning: volume ${name} is unavailable: ${fault}`;
+  return isNew
+    ? `warning: ${functions.join(', ')} already mounts ${name}, and now gets this new volume; if its data is on another disk or host, run baton volume remove ${name}`
+    : `it is mounted by ${functions.join(', ')}`;
 }
 
 async function remove(context: Context, name: string): Promise<void> {

@@ -79,6 +79,7 @@ export function functionSummary(
       ],
       ['Scaling', isWeb ? scalingLines(scale) : []],
       ['Not cloned', notClonedLines(fn).map((line) => masked(line, env))],
+      ['Discards', discardedLines(fn).map((line) => masked(line, env))],
       ['Calls', [fn.calls && backlogText(fn.calls)]],
       ['Latency', latencyLines(fn.times)],
     ]),
@@ -175,6 +176,13 @@ function notClonedLines({ revisions }: FunctionMessage): readonly string[] {
       ? []
       : printable(`revision ${number}: ${notCloned}`),
   );
+}
+
+function discardedLines({ discardedFiles }: FunctionMessage): readonly string[] {
+  const paths = printable(discardedFiles.map(({ path }) => path).join(', '));
+  return paths === ''
+    ? []
+    : [paths, 'these files are lost when a sandbox stops; see docs/functions/volumes.md'];
 }
 
 /** In the syntax of `--set`. */

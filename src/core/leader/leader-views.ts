@@ -10,7 +10,7 @@ import type {
 import type { Cordon } from '../model/command.ts';
 import type { ConnectionCheck } from '../model/condition.ts';
 import { NO_INCARNATION, type Incarnation } from '../model/fence.ts';
-import type { FunctionRecord } from '../model/function.ts';
+import type { FunctionRecord, FunctionSpec } from '../model/function.ts';
 import type { ReachedQuota } from '../model/quota.ts';
 import { quotaRow, reachedQuotas } from './capacity/quotas.ts';
 import { silentDataPlanes } from './cluster/data-planes.ts';
@@ -63,12 +63,15 @@ import {
 import { unspreadRows } from './views/unspread.ts';
 import {
   missingVolumes,
+  offeredId,
   volumeLack,
   volumesView,
   type VolumeLack,
   type VolumesView,
 } from './views/volumes.ts';
-import type { MissingVolume } from '../model/volume.ts';
+import { unmountedVolumes, volumeRisks } from './views/volume-warnings.ts';
+import { discardedFiles } from './sandboxes/written.ts';
+import type { MissingVolume, WrittenFile } from '../model/volume.ts';
 import type { NamedSpec } from './nodes.ts';
 
 export class LeaderViews {
@@ -101,6 +104,22 @@ export class LeaderViews {
 
   volumeLack(named: NamedSpec): VolumeLack | undefined {
     return volumeLack(this.#s, named);
+  }
+
+  offeredId(functionName: string, volume: string): string | undefined {
+    return offeredId(this.#s, functionName, volume);
+  }
+
+  unmountedVolumes(record: FunctionRecord): string[] {
+    return unmountedVolumes(this.#s, record);
+  }
+
+  volumeRisks(spec: FunctionSpec, before: FunctionRecord | undefined): string[] {
+    return volumeRisks(this.#s, spec, before);
+  }
+
+  discardedFiles(record: FunctionRecord): WrittenFile[] {
+    return discardedFiles(this.#s, record);
   }
 
   hasOnlyPinned(worker: WorkerId): boolean {

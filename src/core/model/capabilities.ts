@@ -71,6 +71,7 @@ export const CAPABILITIES = {
   volumes: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // the key volumes
   defaults08: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // a leader accepts the defaults of 0.8
   defaults09: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a leader accepts the defaults of 0.9
+  volumeIds: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a revision stores the ids of its volumes' data
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

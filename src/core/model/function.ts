@@ -120,6 +120,8 @@ export interface SandboxSpec {
   readonly signalChildren?: boolean | undefined;
   /** Its mounts, as volume.ts reads them. Only a deployment has an empty list: without the key, it keeps the function's. */
   readonly volumes?: readonly string[] | undefined;
+  /** The data that its volumes must have: `NAME:ID`, separated by spaces. Only the leader sets it, and documents omit it. */
+  readonly volumeIds?: string | undefined;
   /** `javascript`: the Node that runs it, as a path in the artifact or an absolute one. Undefined: the worker's own. */
   readonly interpreter?: string | undefined;
   /** The release whose defaults it has (lib/defaults.ts). Undefined: 0.5 or earlier. */

@@ -72,6 +72,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     allowSharedRandomness: { since: 'sharedRandomness', inert: false },
     signalChildren: { since: 'signalChildren' },
     volumes: { since: 'volumes', isList: true, emptyFlag: 'noVolumes' },
+    volumeIds: { since: 'volumeIds', isAdvisory: true },
     parts: { since: 'parts', isList: true },
     interpreter: { since: 'interpreters' },
     defaults: { since: 'defaultsKey', isAdvisory: true },

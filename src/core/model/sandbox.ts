@@ -2,6 +2,7 @@
 import type { DataPlaneId, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import { orderIncarnation, type Incarnation } from './fence.ts';
 import type { Task } from './task.ts';
+import type { WrittenFile } from './volume.ts';
 
 /**
  * starting → ready → draining → paused → gone; any state may go to `gone`. A `gone` sandbox is reported once as a change and does not
@@ -69,6 +70,8 @@ export interface SandboxStatus extends Cloning {
   readonly clonedFrom?: SandboxId | undefined;
   /** As in the specification that it was started with. */
   readonly secretsStamp?: number | undefined;
+  /** Data files that it has written outside its volumes. Only jails report them. */
+  readonly written?: { readonly rows: readonly WrittenFile[] } | undefined;
   /** It has no port. `ready` means that its command runs. */
   readonly task?: Task | undefined;
 }

@@ -57,7 +57,8 @@ export type WorkerEffect =
       readonly afterMs: number;
     }
   | { readonly kind: 'start'; readonly create: CreateSandbox }
-  | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number }
+  /** `isInUse`: the leader has not withdrawn it first. */
+  | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number; readonly isInUse?: true }
   /** Instead of a start. Answered by `onStarted` or `onResumeFailed`. */
   | { readonly kind: 'resume'; readonly create: CreateSandbox; readonly paused: SandboxId }
   /** Answered by `onPaused`, or by `onGone` if it had to be drained instead. */

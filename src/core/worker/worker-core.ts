@@ -4,7 +4,8 @@
  *   WC1  a fence that is higher than any before is persisted before anything is done under it; a lower one is refused (R4);
  *   WC2  commands are applied in the order of their numbers, each once, for this incarnation only (R3);
  *   WC3  every change of a sandbox has a version of its own, so that reports merge in any order (model/worker-report.ts);
- *   WC4  a running sandbox ends only by a command, by itself, or when a trial's or a run's time is over, never because there is no leader (R2).
+ *   WC4  a running sandbox ends only by a command, by itself, when its volume moves, or when a trial's or a run's time is over, never
+ *        because there is no leader (R2).
  */
 import type { Digest, RevisionId, SandboxId } from '../../lib/ids.ts';
 import { unreachable } from '../../lib/assert.ts';
@@ -14,6 +15,7 @@ import { compareFence, orderIncarnation, type Fence } from '../model/fence.ts';
 import { LowerBeacons } from '../model/lower-beacons.ts';
 import type { MemoryRoom } from '../model/memory.ts';
 import { bootMsOf, type SandboxStatus } from '../model/sandbox.ts';
+import type { WrittenFile } from '../model/volume.ts';
 import { WithdrawnPorts } from './withdrawn-ports.ts';
 import { HeldArtifacts } from './held-artifacts.ts';
 import { PauseCache, type Eviction } from './pause-cache.ts';
@@ -310,6 +312,22 @@ export class WorkerCore {
   onLacksMemory(id: SandboxId, lacksMemory: boolean): void {
     const status = this.#sandboxes.get(id);
     if (status?.state === 'starting') this.#change({ ...status, lacksMemory });
+  }
+
+  onWritten(id: SandboxId, rows: readonly WrittenFile[]): void {
+    const status = this.#sandboxes.get(id);
+    if (status === undefined || JSON.stringify(status.written?.rows ?? []) === JSON.stringify(rows)) return;
+    // The leader takes the stages of a resumed sandbox for a further resume.
+    const startStages = status.resumes === undefined ? status.startStages : [];
+    this.#change({ ...status, startStages, written: { rows } });
+  }
+
+  /** One of its volumes is in another directory now, so its further writes would be forgotten. */
+  onVolumeMoved(id: SandboxId): void {
+    const status = this.#sandboxes.get(id);
+    if (status?.state !== 'ready' || status.task !== undefined) return this.stopTask(id);
+    this.#change({ ...status, state: 'draining' });
+    this.#effects.push({ kind: 'drain', sandbox: id, graceMs: limits.evictionGraceMs, isInUse: true });
   }
 
   /** A start failed, or the sandbox ended; a second report about the same sandbox is ignored. */

@@ -1,10 +1,9 @@
-/** Finds the signs that a project keeps data in files, and their paths. src/cli/state-warning.ts warns of them. */
+/** Guesses that a project keeps data in files, for the time before a sandbox has written any. src/cli/state-warning.ts warns of them. */
 import { dirname, isAbsolute, join, normalize, relative } from 'node:path';
 import { manifestOf } from '../node/installed-packages.ts';
-import { withOwnPlaces } from '../python/python-places.ts';
 import { factOf } from './file-facts.ts';
 import { ownFiles } from './own-files.ts';
-import { isForDevelopment, isPython, referencesIn } from './references.ts';
+import { isForDevelopment, referencesIn } from './references.ts';
 import { headOf, headTextOf, statOf } from './source.ts';
 import type { Surroundings } from '../kinds/project.ts';
 
@@ -13,6 +12,8 @@ export interface SignOfState {
   /** As a volume is mounted. Undefined: the sign does not show it. */
   readonly path?: string | undefined;
   readonly isFile?: boolean;
+  /** An image or a Dockerfile declares the path, so it is no guess. */
+  readonly isDeclared?: boolean;
   /** The `KEY=VALUE` pairs with which a Dockerfile points the program to this path. */
   readonly variables?: readonly string[];
 }
@@ -28,16 +29,13 @@ const GO_STORES = /github\.com\/mattn\/go-sqlite3|modernc\.org\/sqlite|go\.etcd\
 const DATABASE_PATH = /^(sqlite(?:\+\w+)?:(?:\/\/\/?)?|file:)?([\w./-]*\w\.(?:db|sqlite3?))(?:\?.*)?$/;
 const SQLITE_SETTING =
   /sqlite(?:\+\w+)?:\/\/\/[^:]|backends\.sqlite3|(?:provider *= *|dialect: *|Open\()['"]sqlite/;
-/** These look like files. */
-const DJANGO_MODULE = /^django\.|backends\./;
 const UPLOADS = /^(?:(?:public|static)\/)?uploads?$/;
 const UPLOAD_SETTING = /\b(?:MEDIA_ROOT|UPLOADS?_(?:FOLDER|DIR|PATH))\b['"\]\s]*=|\bmulter\(.*\bdest:/;
-/** Literals that form one path. `__dirname` also stands for Python's ways to say it. */
-const WRITTEN_PATH = /(__dirname\s*[,+]\s*)?((['"`])[^'"`\n]{0,200}\3(?:\s*[,/]\s*\3[\w./-]{1,200}\3){0,8})/g;
 const DATABASE_VARIABLE = /^(?:\w+_)?DATABASE_UR[LI]$/;
 const DATABASE_SERVER = /^(?:postgres|postgis|mysql|mariadb|mssql|sqlserver|cockroach|mongodb|libsql)[\w+]*:/;
 
-const isOfSqlite = ({ text, isFile }: SignOfState): boolean => isFile === true || text.includes('sqlite');
+export const isOfSqlite = ({ text, isFile }: SignOfState): boolean =>
+  isFile === true || text.includes('sqlite');
 
 /**
  * A variable that names a database replaces the project's SQLite. The value of a secret is not known, but a file needs no secret.
@@ -62,7 +60,7 @@ export async function signsOfState(
 /** @param text a path or a URL. @returns nothing if it names no SQLite file */
 function databaseAt(text: string): SignOfState[] {
   const [, , file] = DATABASE_PATH.exec(text) ?? [];
-  if (file === undefined || DJANGO_MODULE.test(file)) return [];
+  if (file === undefined) return [];
   const path = normalize(file);
   return [{ text: `SQLite in ${path}`, path, isFile: true }];
 }
@@ -71,9 +69,11 @@ function databaseAt(text: string): SignOfState[] {
 export const databaseInVariable = (value: string): SignOfState[] =>
   /sqlite|^file:|\//.test(value) ? databaseAt(value) : [];
 
-export const declaredVolume = (path: string): SignOfState => ({ text: `VOLUME ${path}`, path });
-
-const uploadsAt = (path: string): SignOfState => ({ text: `${path}/`, path });
+export const declaredVolume = (path: string): SignOfState => ({
+  text: `VOLUME ${path}`,
+  path,
+  isDeclared: true,
+});
 
 function signsInProject(path: string): SignOfState[] {
   const isDirectory = statOf(path)?.isDirectory() === true;
@@ -84,74 +84,32 @@ function signsInProject(path: string): SignOfState[] {
   const imports = code.flatMap((file) => referencesIn(file).imports);
   const textOf = (name: string): string =>
     own.includes(join(root, name)) ? headTextOf(join(root, name), READ_BYTES) : '';
-  const sources = code.map((file) => ({ file, ...factOf('state', file, () => scan(file)) }));
   const stores = [
     ...[...Object.keys(manifestOf(path).dependencies ?? {}), ...imports].filter((name) => STORES.has(name)),
-    ...(sources.some(({ usesSqlite }) => usesSqlite) ? ['sqlite'] : []),
+    ...code.flatMap((file) => factOf('stores', file, () => storesIn(file))),
     ...(textOf('go.mod')
       .replaceAll(/.*\/\/ indirect/g, '')
       .match(GO_STORES) ?? []),
   ];
-  const named = sources.flatMap(({ file, paths }) =>
-    paths.flatMap(({ text, isFromModule, isUploads }) => {
-      const written = isFromModule ? relative(root, join(dirname(file), text.replace(/^file:/, ''))) : text;
-      if (isUploads) return uploadsAt(join(written, '.'));
-      // Flask-SQLAlchemy resolves a relative path in the instance folder.
-      const url = imports.includes('flask_sqlalchemy')
-        ? written.replace(/^sqlite:\/\/\/(?!\/)/, '$&instance/')
-        : written;
-      // The name of a module or a host may end in .db too.
-      return stores.length > 0 || /sqlite|^file:/.test(text) ? databaseAt(url) : [];
-    }),
-  );
   return [
-    ...named,
     ...own
       .filter((file) => /\.(?:db|sqlite3?)$/.test(file) && headOf(file).startsWith('SQLite format 3'))
       .flatMap((file) => databaseAt(relative(root, file))),
     ...directories
       .map((directory) => relative(root, directory))
       .filter((name) => UPLOADS.test(name))
-      .map(uploadsAt),
+      .map((name) => ({ text: `${name}/`, path: name })),
     ...dockerfileVolumes(textOf('Dockerfile') || textOf('Containerfile')),
-    ...stores.map((text) => ({ text })).filter((store) => !isOfSqlite(store) || !named.some(isOfSqlite)),
+    ...stores.map((text) => ({ text })),
   ];
 }
 
-interface WrittenPath {
-  readonly text: string;
-  readonly isFromModule: boolean;
-  readonly isUploads: boolean;
-}
-
-function scan(file: string): { readonly usesSqlite: boolean; readonly paths: readonly WrittenPath[] } {
-  const source = headTextOf(file, READ_BYTES).replaceAll(/^[ \t]*(?:#|\/\/|\*).*$/gm, '');
-  const code = isPython(file) ? withOwnPlaces(source) : source.replaceAll('import.meta.dirname', '__dirname');
-  return {
-    usesSqlite: SQLITE_SETTING.test(code),
-    paths: code.split('\n').flatMap((line) => pathsInLine(line, file)),
-  };
-}
-
-function pathsInLine(line: string, file: string): WrittenPath[] {
-  const isUploads = UPLOAD_SETTING.test(line);
-  if (!isUploads && !/\.(?:db|sqlite)/.test(line)) return [];
-  const paths = Array.from(line.matchAll(WRITTEN_PATH), ([, module, literals = '', quote = '']) => {
-    const parts = literals.split(quote).filter((_part, i) => i % 2 === 1);
-    // Otherwise the others are arguments, such as the name of a variable before its default.
-    const text =
-      module === undefined
-        ? (parts.find((part) => DATABASE_PATH.test(part)) ?? parts.at(-1) ?? '')
-        : join(...parts);
-    return {
-      text,
-      isFromModule: module !== undefined || (file.endsWith('.prisma') && !text.startsWith('file:/')),
-      isUploads,
-    };
-  });
-  return isUploads
-    ? paths.slice(-1).filter(({ text }) => /^(?=.*[a-z])[\w./-]+$/.test(text))
-    : paths.filter(({ text }) => DATABASE_PATH.test(text));
+function storesIn(file: string): string[] {
+  const code = headTextOf(file, READ_BYTES).replaceAll(/^[ \t]*(?:#|\/\/|\*).*$/gm, '');
+  return [
+    ...(SQLITE_SETTING.test(code) ? ['sqlite'] : []),
+    ...(UPLOAD_SETTING.test(code) ? ['uploads'] : []),
+  ];
 }
 
 function dockerfileVolumes(text: string): SignOfState[] {

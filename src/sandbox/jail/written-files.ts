@@ -1,37 +1,102 @@
 /** Lists the files that a sandbox has written, from the upper directory of its overlay. */
-import { lstatSync, opendirSync } from 'node:fs';
-import { extname, join } from 'node:path';
+import { closeSync, constants, lstatSync, opendirSync, openSync, readSync, type Stats } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { WrittenFile } from '../../core/model/volume.ts';
+import { limits } from '../../lib/limits.ts';
 
 /** The directory is in memory, and this bounds the time for which it blocks the worker. */
 const MAX_ENTRIES = 500;
 const MAX_FILES = 4;
+const MAX_FILES_OF_DIRECTORY = 2;
+const MAX_PATH_CHARS = 200;
 const DISPOSABLE_NAME =
   /cache[^.]*$|\bcache\.|^\.?te?mp$|^\.(?:npm|next|config|gunicorn|\w+_history)$|^node_modules$/i;
-const DISPOSABLE_EXTENSIONS = new Set(['.pyc', '.pid', '.lock', '.log', '.tmp']);
+const DISPOSABLE_FILE = /.\.(?:pyc|pid|lock|log|tmp)$/;
 /** The runtime and entry scripts write these at each start of an image. */
 const OF_SYSTEM = new Set(['dev', 'etc', 'run', 'var/run', 'var/log']);
+/** The output of builds and tools, and the companions of other files. They are lost too, but are no data. */
+const NOT_DATA =
+  /(?:^|\/)(?:dist|build|staticfiles|site-packages|logs?|\.(?:venv|local|nuxt|output|svelte-kit|pm2|yarn))(?:\/|$)|(?:\.(?:[cm]?js|css|map|py|conf|temp|swp|tsbuildinfo)|-(?:wal|shm|journal)|~|-lock\.\w+)$/;
+const SQLITE_HEADER = 'SQLite format 3';
+const NO_LINK = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-/** Call it when no process can change the directory. @returns a few paths, without temporary files and caches */
+interface Entry {
+  readonly path: string;
+  /** Leads to it through the descriptor of its directory. */
+  readonly handle: string;
+  /** Undefined: it is an empty directory. */
+  readonly stat: Stats | undefined;
+}
+
+/** @returns a few paths, without temporary files and caches */
 export function writtenFiles(upper: string): readonly string[] {
   const files: string[] = [];
-  const directories = [''];
+  for (const { path, stat } of entriesBelow(upper))
+    if (stat !== undefined && files.push(path) === MAX_FILES) break;
+  return files;
+}
+
+/** A few of the files that look like data, databases first. */
+export function dataFiles(upper: string): readonly WrittenFile[] {
+  const databases: WrittenFile[] = [];
+  const others: WrittenFile[] = [];
+  const directories: WrittenFile[] = [];
+  for (const { path, handle, stat } of entriesBelow(upper)) {
+    if (NOT_DATA.test(path) || path.length > MAX_PATH_CHARS) continue;
+    const siblings = others.filter((other) => dirname(other.path) === dirname(path)).length;
+    if (stat === undefined) directories.push({ path, kind: 'directory' });
+    else if (isSqlite(handle, stat)) databases.push({ path, kind: 'sqlite' });
+    else if (stat.size > 0 && (siblings < MAX_FILES_OF_DIRECTORY || dirname(path) === '.'))
+      others.push({ path, kind: 'file' });
+  }
+  return [...databases, ...others, ...directories].slice(0, limits.writtenFiles);
+}
+
+/** A database has no header until its first table. */
+function isSqlite(handle: string, { size }: Stats): boolean {
+  if (size === 0) return /\.(?:db|sqlite3?)$/.test(handle);
+  const header = Buffer.alloc(SQLITE_HEADER.length);
+  let file: number | undefined;
+  try {
+    file = openSync(handle, NO_LINK);
+    readSync(file, header);
+  } catch {
+    // The sandbox has replaced it meanwhile.
+  }
+  if (file !== undefined) closeSync(file);
+  return header.toString() === SQLITE_HEADER;
+}
+
+/** The sandbox may be running, and could put a link in a directory's place. So each step starts from a descriptor, and follows no link. */
+function* entriesBelow(upper: string): Generator<Entry> {
+  const directories: { readonly path: string; readonly descriptor: number }[] = [];
+  const enter = (path: string, handle: string): void =>
+    void directories.push({ path, descriptor: openSync(handle, NO_LINK | constants.O_DIRECTORY) });
   let left = MAX_ENTRIES;
   try {
-    for (const directory of directories)
-      for (const name of namesIn(join(upper, directory))) {
-        if (left-- === 0 || files.length === MAX_FILES) return files;
-        const path = join(directory, name);
+    enter('', upper);
+    for (const directory of directories) {
+      const parent = `/proc/self/fd/${directory.descriptor}`;
+      const leftBefore = left;
+      for (const name of namesIn(parent)) {
+        if (left-- === 0) return;
+        const path = join(directory.path, name);
         if (DISPOSABLE_NAME.test(name) || OF_SYSTEM.has(path)) continue;
-        const stat = lstatSync(join(upper, path));
-        if (stat.isDirectory()) directories.push(path);
+        const handle = join(parent, name);
+        const stat = lstatSync(handle, { throwIfNoEntry: false });
+        if (stat?.isDirectory() === true) enter(path, handle);
         // After chmod or chown, the overlay has a file's size but none of its data.
-        const hasData = stat.isFile() && (stat.blocks > 0 || stat.size === 0);
-        if (hasData && !DISPOSABLE_EXTENSIONS.has(extname(name))) files.push(path);
+        const hasData = stat?.isFile() === true && (stat.blocks > 0 || stat.size === 0);
+        if (hasData && !DISPOSABLE_FILE.test(name)) yield { path, handle, stat };
       }
+      if (left === leftBefore && directory.path !== '')
+        yield { path: directory.path, handle: parent, stat: undefined };
+    }
   } catch {
-    // A name is too long or not UTF-8, or the worker is ending.
+    // A name is too long or not UTF-8, a directory was replaced, or the worker is ending.
+  } finally {
+    for (const { descriptor } of directories) closeSync(descriptor);
   }
-  return files;
 }
 
 function* namesIn(directory: string): Generator<string> {

@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import type { EventEmitter } from 'node:events';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import type { TerminalSize } from '../../core/model/task.ts';
+import type { WrittenFile } from '../../core/model/volume.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Logger, Random } from '../../ports/system.ts';
@@ -174,6 +175,8 @@ export interface Enclosure {
   explain(code: number | null, signal: NodeJS.Signals | null): string;
   /** After {@link close}: a few of the files that it wrote, and that are gone. */
   readonly discarded?: readonly string[];
+  /** The data files that it has written outside its volumes; after {@link close}, those at its end. Undefined: unchanged since the last call. */
+  dataFiles?(): readonly WrittenFile[] | undefined;
   /** After the process has ended: kills what is left of the sandbox, and frees what it had. */
   close(sandbox: SandboxId | undefined): Promise<void>;
 }

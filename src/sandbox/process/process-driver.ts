@@ -10,6 +10,7 @@ import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
+import type { WrittenFile } from '../../core/model/volume.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { QUEUE_STAGE, type StartStage } from '../../core/model/sandbox.ts';
 import { KILLED_FIRST, killScoreOf } from '../../core/worker/kill-score.ts';
@@ -336,6 +337,11 @@ export class ProcessDriver implements SandboxDriver {
     const port = place?.workerPort;
     if (port !== undefined && started?.address.startsWith('tcp:'))
       this.#places.ports.announce(port, lifecycle.id);
+  }
+
+  writtenBy(sandbox: SandboxId): readonly WrittenFile[] | undefined {
+    const lifecycle = this.#running.get(sandbox)?.lifecycle;
+    return lifecycle?.isEnding === false ? lifecycle.dataFiles() : undefined;
   }
 
   freeAddress(sandbox: SandboxId): void {

@@ -11,6 +11,7 @@ import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
 import type { Mask } from './masking.ts';
 import type { Enclosure, Hints, SandboxProcess } from './place.ts';
 import { DISCARDED } from '../../core/model/task.ts';
+import type { WrittenFile } from '../../core/model/volume.ts';
 import { shortened } from '../../lib/text.ts';
 import type { ChildSignals } from './child-signals.ts';
 
@@ -180,6 +181,11 @@ export class SandboxLifecycle {
     return Promise.all(outputs.map((output) => once(output, 'close'))).then(() => undefined);
   }
 
+  /** As {@link Enclosure.dataFiles}. A name may contain a secret. */
+  dataFiles(): readonly WrittenFile[] | undefined {
+    return this.#place?.dataFiles?.()?.map(({ path, kind }) => ({ path: this.masked(path), kind }));
+  }
+
   #logDiscarded(): void {
     const files = (this.#place?.discarded ?? [])
       .toSorted()
@@ -212,6 +218,7 @@ export class SandboxLifecycle {
       reason: this.masked(reason),
       log: this.#isAttached ? this.#tail.toString() : output,
       exitStatus: child && exitStatusOf(child),
+      written: this.dataFiles(),
     });
   }
 }

@@ -16,7 +16,7 @@ const STARVED_HINT = `it also waited ${limits.processorWaitMs} ms for a processo
 /** `late` stays pending until the timeout, or for ever if the timer is canceled. A program that listens has the timeout of first-response.ts instead. */
 export function startTimeout(
   starting: StartingProgram,
-  { spec, onQueued, onBusyCores }: StartRequest,
+  { spec, volumes = [], onQueued, onBusyCores }: StartRequest,
   { listenHost, isolates }: Places,
   { clock, limitMs }: { readonly clock: Clock; readonly limitMs: number },
 ): { readonly late: Promise<never>; readonly timer: StartTimer } {
@@ -31,6 +31,7 @@ export function startTimeout(
     fail(new BatonError('trial-failed', `the function ${what} within ${limitMs} ms; ${hint}`));
   };
   const pid = (): number | undefined => starting.lifecycle.pid;
-  const timer: StartTimer = new StartTimer(clock, { limitMs, pid, onDelayed: onQueued, onLate });
+  const hasVolumes = volumes.length > 0;
+  const timer: StartTimer = new StartTimer(clock, { limitMs, pid, hasVolumes, onDelayed: onQueued, onLate });
   return { late, timer };
 }

@@ -19,6 +19,8 @@ interface TimedStart {
   /** The deadline has moved by a few seconds. */
   readonly onDelayed: (() => void) | undefined;
   readonly onLate: () => void;
+  /** Its volumes are prepared before it has a process, and that time does not count either. */
+  readonly hasVolumes?: boolean;
 }
 
 export class StartTimer {
@@ -29,6 +31,7 @@ export class StartTimer {
   /** By thread: how long the start had waited before that thread began. */
   #offsets: ReadonlyMap<string, number> = new Map();
   #waitedMs = 0;
+  #preparedMs = 0;
   #reportedMs = 0;
   #timer: Timer;
 
@@ -42,7 +45,7 @@ export class StartTimer {
 
   /** The time from which its limit counts. It moves with each wait. */
   get beganMs(): number {
-    return this.#createdMs + this.#waitedMs;
+    return this.#createdMs + this.#preparedMs + this.#waitedMs;
   }
 
   /** It has waited for so long that further waits count. */
@@ -56,6 +59,8 @@ export class StartTimer {
 
   #check(): void {
     const nowMs = this.#clock.now();
+    if (this.#start.hasVolumes === true && this.#start.pid() === undefined)
+      this.#preparedMs = Math.min(nowMs - this.#createdMs, limits.volumePreparationMs);
     // A stem cell may have waited before this start.
     this.#waitedMs = Math.min(this.#readWaitMs(), nowMs - this.#createdMs, limits.processorWaitMs);
     const leftMs = this.beganMs + this.limitMs - nowMs;
@@ -64,8 +69,9 @@ export class StartTimer {
       this.#check(),
     );
     if (leftMs <= 0) return this.#start.onLate();
-    if (this.#waitedMs - this.#reportedMs < REPORT_EVERY_MS) return;
-    this.#reportedMs = this.#waitedMs;
+    const delayMs = this.beganMs - this.#createdMs;
+    if (delayMs - this.#reportedMs < REPORT_EVERY_MS) return;
+    this.#reportedMs = delayMs;
     this.#start.onDelayed?.();
   }
 

@@ -55,6 +55,18 @@ it.each([{ defaults: '0.6' }, { parts: [artifactOf(1), artifactOf(2)] }])(
   },
 );
 
+it('stores the ids of volumes in an entry that 0.8 knows', async () => {
+  const newer = new MetadataState();
+  const sandbox = { defaults: '0.8', volumes: ['db:data'], volumeIds: 'db:original' };
+  newer.apply(1, { ...put('shop'), spec: functionSpec({ sandbox }) });
+  const [entry] = newer.backup();
+  const bytes = await bytesOf(entry);
+  const plain = decodeMetadataCommand(bytes) as BackupEntry;
+  expect(commandVersionOf(plain)).toBe(versionOfRelease('0.8.0'));
+  expect(plain.requestId.nonce).toBe('{"defaults":"0.8"}');
+  expect(decodeEntry(bytes)).toEqual(entry);
+});
+
 it('stores a receiver of alerts in an entry that 0.6 knows', async () => {
   const url = { dataKey: 'k', ciphertext: 'AAAA' };
   const receiver = {

@@ -27,6 +27,7 @@ it.each([
   [['uploads'], 'is not NAME:PATH'],
   [['/srv/data:/data'], 'is not NAME:PATH'],
   [['a:data:z'], 'unknown option'],
+  [['a:data:id=a b'], 'unknown option'],
   [['a: data'], 'has a space'],
   [['a:./'], 'cannot be mounted'],
   [['a:data/../..'], 'cannot be mounted'],

@@ -223,17 +223,6 @@ it('apply says everything, tries a version before it counts, and knows traffic a
   expect(replica.trials).toEqual([true, true, true, false]);
 });
 
-it('a return to a revision from before a volume gets a warning', async () => {
-  await replica.close();
-  replica = await startReplica({}, '0.8.0');
-  await deploy();
-  await deploy('--volume', 'db:data');
-  const warning = /revision 1 does not mount volume db.* --to 2/;
-  expect((await baton('rollback', 'hello')).err).toMatch(warning);
-  expect((await baton('rollback', 'hello', '--to', '2')).err).toBe('');
-  expect((await baton('traffic', 'hello', '1=100')).err).toMatch(warning);
-});
-
 describe('traffic', () => {
   beforeEach(async () => {
     await deploy();

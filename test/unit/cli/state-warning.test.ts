@@ -1,88 +1,136 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+/** The advice for data in files: from the files that sandboxes have written, and before that from guesses. */
 import { expect, onTestFinished, test } from 'vitest';
-import { stateWarning, unkeptSigns } from '../../../src/cli/state-warning.ts';
+import { codeBelow } from '../../../src/cli/state-places.ts';
+import { stateWarning, type Deployment } from '../../../src/cli/state-warning.ts';
 import { signsOfState } from '../../../src/packaging/files/state-in-files.ts';
 import { imageVolumesOf } from '../../../src/packaging/images/image-ports.ts';
+import { Folder } from './folder.ts';
 
 type Files = Record<string, string>;
 
-const DJANGO = {
-  'shop/settings.py': `BASE_DIR = Path(__file__).resolve().parent.parent
-DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3', 'NAME': BASE_DIR / 'db.sqlite3'}}
-MEDIA_ROOT = os.path.join(BASE_DIR, 'shop', 'media')`,
+const USES_SQLITE = { 'shop/db.py': 'import sqlite3' };
+const IMAGE: Deployment = {
+  name: 'a',
+  document: {},
+  again: (flags) => `baton deploy ${flags}`,
+  directory: undefined,
+  written: [],
+  signs: [],
+  lacksVolume: false,
 };
 
-/** The printed commands. */
-async function commandsFor(
-  files: Files,
-  { env = {}, secrets = [] as string[], volumes = [] as string[] } = {},
-): Promise<string[]> {
-  const root = mkdtempSync(join(tmpdir(), 'baton-state-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, name)), { recursive: true });
-    writeFileSync(join(root, name), text);
-  }
-  const document = { env, volumes };
-  const signs = unkeptSigns(
-    await signsOfState(root, () => Promise.resolve({ variables: env, secrets })),
-    document,
-  );
-  if (signs.length === 0) return [];
-  const lines = stateWarning(signs, { name: 'a', document, again: (flags) => `baton deploy ${flags}` });
-  return lines.slice(1, -1).map((line) => line.trim());
+/** A final slash marks an empty directory. */
+const writtenAt = (paths: readonly string[]): Deployment['written'] =>
+  paths.map((path) => ({
+    path: path.replace(/\/$/, ''),
+    kind: path.endsWith('/') ? 'directory' : /\.(?:db|sqlite)$/.test(path) ? 'sqlite' : 'file',
+  }));
+
+function projectWith(files: Files): string {
+  const folder = new Folder();
+  onTestFinished(() => folder.remove());
+  folder.write({ 'README.md': '', ...files });
+  return folder.at('.');
 }
 
-test('a Django project gets a volume for its database and one for its uploads, until it has them', async () => {
-  expect(await commandsFor(DJANGO)).toEqual([
-    'baton volume add a-db --for a',
-    'baton volume add a-media --for a',
-    'baton deploy --volume a-db:db.sqlite3:file --volume a-media:shop/media',
+async function warningFor(
+  files: Files,
+  { written = [] as string[], env = {}, secrets = [] as string[], volumes = [] as string[] } = {},
+): Promise<string[]> {
+  const directory = projectWith(files);
+  const signs = await signsOfState(directory, () => Promise.resolve({ variables: env, secrets }));
+  const facts = { directory, signs, written: writtenAt(written), document: { env, volumes } };
+  return stateWarning({ ...IMAGE, ...facts }).map((line) => line.trim());
+}
+
+test('a written database gets its commands, and is not called a guess', async () => {
+  const [first, ...rest] = await warningFor(USES_SQLITE, { written: ['instance/shop.sqlite'] });
+  expect(first).toMatch(/^warning: it has written instance\/shop.sqlite; files outside/);
+  expect(rest.slice(0, -1)).toEqual([
+    'baton volume add a-instance --for a',
+    'baton deploy --volume a-instance:instance',
   ]);
-  expect(await commandsFor(DJANGO, { volumes: ['x:shop/media', 'y:db.sqlite3:file'] })).toEqual([]);
 });
 
-test.each<[Files, string]>([
-  [{ 'package.json': '{"dependencies":{"better-sqlite3":"1"}}' }, 'a-data:DIRECTORY'],
-  [{ 'shop/db.py': 'import sqlite3' }, 'a-data:DIRECTORY'],
-  [{ 'a.py': 'URI = "sqlite:///" + name' }, 'a-data:DIRECTORY'],
-  [{ 'a.py': 'URI = "sqlite:////tmp/a.db"' }, 'a-db:/tmp/a.db:file'],
-  [{ 'a.py': 'URI = os.getenv("URI", "sqlite:////data/a.db")' }, 'a-data:/data'],
-  [{ 'a.py': 'import flask_sqlalchemy\nURI = "sqlite:///a.db"' }, 'a-db:instance/a.db:file'],
-  [{ 'src/a.js': 'new Database(join(__dirname, "..", "a.sqlite"))' }, 'a-db:a.sqlite:file'],
-  [{ 'main.go': 'sql.Open("sqlite3", "./a.db?_fk=1")' }, 'a-db:a.db:file'],
-  [{ 'prisma/schema.prisma': 'url = "file:./dev.db"' }, 'a-db:prisma/dev.db:file'],
-  [{ 'a.js': 'multer({ dest: "files/" })' }, 'a-files:files'],
-  [{ 'data/shop.db': 'SQLite format 3\0' }, 'a-db:data/shop.db:file'],
-  [{ 'uploads/a.db': 'SQLite format 3\0' }, 'a-uploads:uploads'],
-  [{ Dockerfile: 'ENV A=1 \\\n STORE="/data"\nVOLUME ["$STORE"]' }, 'a-data:/data --env STORE=/data'],
-  [{ Dockerfile: 'WORKDIR /srv\nVOLUME /srv/data /data' }, 'a-data:data --volume a-data2:/data'],
-])('%j needs %s', async (files, flags) => {
-  expect((await commandsFor(files)).at(-1)).toBe(`baton deploy --volume ${flags}`);
+test.each<[string[], Files, string]>([
+  [['shop.db'], {}, 'a-db:shop.db:file'],
+  [['data/shop.db'], { 'data/queries.js': '' }, 'a-db:data/shop.db:file'],
+  [['db.json'], {}, 'a-db:db.json:file --stop-first'],
+  [['notes/2027/a.txt'], {}, 'a-notes:notes --stop-first'],
+  [['public/files/a.png'], { 'public/index.html': '' }, 'a-files:public/files --stop-first'],
+  [['data/shop.db', 'data/a.png'], {}, 'a-data:data --stop-first'],
+])('the written files %j beside %j need %s', async (written, files, flags) => {
+  expect((await warningFor(files, { written })).at(-2)).toBe(`baton deploy --volume ${flags}`);
+});
+
+test('a volume at the wrong path does not end the warning, and its name is not used again', async () => {
+  const lines = await warningFor({}, { written: ['db/app.db'], volumes: ['a-db:app.db:file'] });
+  expect(lines).toContain('baton deploy --volume a-db2:db/app.db:file');
+});
+
+test.each<[Files, string[], string]>([
+  [USES_SQLITE, ['instance/'], 'a-instance:instance'],
+  [{ 'data/shop.db': 'SQLite format 3\0' }, [], 'a-db:data/shop.db:file'],
+  [{ 'uploads/a.png': '' }, [], 'a-uploads:uploads --stop-first'],
+])('%j with the new directories %j is a guess', async (files, written, flags) => {
+  const lines = await warningFor(files, { written });
+  expect(lines[0]).toContain('a guess');
+  expect(lines.slice(-2)).toEqual([
+    `baton deploy --volume ${flags}`,
+    expect.stringContaining('guessed paths'),
+  ]);
+  expect(await warningFor(files, { volumes: ['a:elsewhere'] })).toEqual([]);
+});
+
+test.each<Files>([
+  USES_SQLITE,
+  { 'package.json': '{"dependencies":{"better-sqlite3":"1"}}' },
+  { 'a.py': 'URI = "sqlite:///a.db"' },
+  { 'a.js': 'multer({ dest: "files/" })' },
+])('%j is a guess without a path, so it gets no commands', async (files) => {
+  expect(await warningFor(files)).toEqual([
+    expect.stringContaining('a guess'),
+    expect.stringContaining('the next deployment prints the commands'),
+  ]);
 });
 
 test.each<Files>([
   { 'tests/db.py': 'import sqlite3' },
   { 'a.py': 'log = getLogger("shop.db")\n# NAME = "db.sqlite3"\nURI = "sqlite:///:memory:"' },
   { Dockerfile: '# VOLUME /data' },
-])('%j is no sign', async (files) => {
-  expect(await commandsFor(files)).toEqual([]);
+])('%j is no sign, and neither is an empty directory', async (files) => {
+  expect(await warningFor(files, { written: ['instance/'] })).toEqual([]);
 });
 
-test('a variable or a secret replaces the database, and not the uploads', async () => {
-  const uploads = 'baton deploy --volume a-media:shop/media';
-  expect(await commandsFor(DJANGO, { env: { DATABASE_URL: 'postgresql://db/shop' } })).toContain(uploads);
-  expect(await commandsFor(DJANGO, { secrets: ['DATABASE_URL'] })).toContain(uploads);
-  expect(await commandsFor(DJANGO, { env: { DATABASE_URL: 'sqlite:///var/other.db' } })).toContain(
-    `${uploads} --volume a-db:var/other.db:file`,
+test('a variable or a secret replaces the database', async () => {
+  expect(await warningFor(USES_SQLITE, { env: { DATABASE_URL: 'postgresql://db/shop' } })).toEqual([]);
+  expect(await warningFor(USES_SQLITE, { secrets: ['DATABASE_URL'] })).toEqual([]);
+  expect(await warningFor(USES_SQLITE, { env: { DATABASE_URL: 'sqlite:////data/a.db' } })).toContain(
+    'baton deploy --volume a-data:/data',
   );
 });
 
-test('an image’s volume counts, and a function from a file gets the key instead of a flag', () => {
+test.each([
+  ['ENV A=1 \\\n STORE="/data"\nVOLUME ["$STORE"]', 'a-data:/data --env STORE=/data'],
+  ['WORKDIR /srv\nVOLUME /srv/data /data', 'a-data:data --volume a-data2:/data'],
+])('the Dockerfile %j declares %s', async (Dockerfile, flags) => {
+  expect(await warningFor({ Dockerfile })).toContain(`baton deploy --volume ${flags} --stop-first`);
+});
+
+test('a function from a file gets keys instead of flags, with the volumes that it has', () => {
   const signs = imageVolumesOf('{"config":{"Volumes":{"/data":{}}}}');
-  expect(stateWarning(signs, { name: 'a', document: {}, again: undefined }).join()).toMatch(
-    /VOLUME \/data.*volumes: \[a-data:\/data\]/,
+  const document = { volumes: ['old:/srv'] };
+  expect(stateWarning({ ...IMAGE, signs, document, again: undefined }).join()).toMatch(
+    /VOLUME \/data.*volumes: \[old:\/srv, a-data:\/data\], and stopFirst: true/,
   );
+});
+
+test('a function that has an unmounted volume is not advised to add an empty one', () => {
+  expect(stateWarning({ ...IMAGE, written: writtenAt(['/srv/a.db']), lacksVolume: true })).toHaveLength(1);
+});
+
+test('a mount hides the source files below it', () => {
+  const project = projectWith({ 'db/queries.mjs': '', 'db/seed.json': '', 'server.mjs': '' });
+  expect(codeBelow(project, 'db')).toEqual(['db/queries.mjs']);
+  expect(codeBelow(project, 'db/files')).toEqual([]);
 });

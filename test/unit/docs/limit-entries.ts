@@ -146,6 +146,8 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   auditDetailBytes: [LOGS, 'Detail of a row in the audit list', 'It is cut.'],
   originChars: [FUNCTIONS, "Length of a deployment's `origin`", INVALID],
   volumes: [FUNCTIONS, 'Volumes of a function or a worker, and names in a volume’s `--for`', INVALID],
+  volumePreparationMs: [SANDBOXES, 'Filling a volume and changing its owner', 'The start timeout begins.'],
+  writtenFiles: [LOGS, 'Discarded files that are named for a function', 'The rest are omitted.'],
   labels: [FUNCTIONS, "Labels in a function's `selector`, or on a worker", INVALID],
 
   requestHeaderBytes: [

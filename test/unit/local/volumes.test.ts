@@ -1,7 +1,7 @@
 /** `baton volume add` and `remove`, on the files of one machine. */
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { addVolume, localSite, removeVolume } from '../../../cluster/volumes.ts';
+import { addVolume, localSite, ownVolumes, relocateVolumes, removeVolume } from '../../../cluster/volumes.ts';
 import { Folder } from '../cli/folder.ts';
 
 function withVolume() {
@@ -32,4 +32,29 @@ it.each([
 ])('refuses the directory %s', (path, message) => {
   const { folder, site } = withVolume();
   expect(() => addVolume(site, 'other', folder.at(path), ['shop'])).toThrow(message);
+});
+
+it('reports files that will change their owner, and the directory that is replaced', () => {
+  const { folder, site } = withVolume();
+  cpSync(folder.at('disk'), folder.at('larger'), { recursive: true });
+  folder.write({ 'larger/notes': 'old' });
+  const add = () => addVolume(site, 'db', folder.at('larger'), ['shop']);
+  expect(add()).toMatchObject({ hasFiles: true, previous: expect.stringMatching(/disk$/) });
+  expect(add()).toMatchObject({ hasFiles: false, previous: undefined });
+});
+
+it.each([
+  ['was started since', true],
+  ['is of release 0.8', false],
+])('the copy of a local cluster that %s uses its own volumes', (_how, hasRecord) => {
+  const { folder, site } = withVolume();
+  mkdirSync(site.home, { recursive: true });
+  addVolume(site, 'own', undefined, ['shop']);
+  if (hasRecord) relocateVolumes(folder.at('cluster'));
+  cpSync(folder.at('cluster'), folder.at('copy'), { recursive: true });
+  relocateVolumes(folder.at('copy'));
+  const copy = localSite(folder.at('copy'), []);
+  expect(removeVolume(copy, 'own').path).toMatch(/copy\/volumes\/own$/);
+  expect(removeVolume(copy, 'db').path).toMatch(/disk$/);
+  expect(ownVolumes(folder.at('copy'))).toEqual(['own']);
 });

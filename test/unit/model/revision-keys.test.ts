@@ -55,8 +55,8 @@ describe.each(OPTIONAL_KEYS.map((key) => [key.name, key] as const))('the key %s'
     expect(commandVersionOf(command)).toBe(firstVersionOf(key));
   });
 
-  // Only the leader sets the stamp.
-  it.skipIf(name === 'secretsStamp')('is carried by the API', () => {
+  // Only the leader sets these.
+  it.skipIf(name === 'secretsStamp' || name === 'volumeIds')('is carried by the API', () => {
     const document = toFunctionDocument({ name: functionName('a'), spec: command.spec });
     const bytes = FunctionDocument.encode(documentToWire(document)).finish();
     expect(documentFromWire(FunctionDocument.decode(bytes))).toStrictEqual(document);
@@ -85,8 +85,9 @@ describe.each(WORKERS)('a worker that announces version $announces', ({ announce
       stage.put('a', 1, { sandbox: specWith(key).sandbox });
       stage.run(SUSPICION_MS);
       const creates = stage.commands.filter((command) => command.startsWith('w1 create'));
-      // Every new function has `defaults`, and must run while the workers are being upgraded.
-      expect(creates).toHaveLength(firstVersionOf(key) <= knows || name === 'defaults' ? 1 : 0);
+      // Deployments get these keys unasked, and must run while the workers are being upgraded.
+      const isImplied = name === 'defaults' || name === 'volumeIds';
+      expect(creates).toHaveLength(firstVersionOf(key) <= knows || isImplied ? 1 : 0);
     },
   );
 });

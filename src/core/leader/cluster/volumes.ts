@@ -1,11 +1,14 @@
 /**
  * The volumes that workers offer.
  *
- *   VO1  a function starts only on a worker that offers it all of its volumes;
- *   VO2  while workers report different ids for a name, none of them offers it. A dead worker counts until it is removed: it may have the data.
+ *   VO1  a revision starts only on a worker that offers it all of its volumes, with the ids to which it is bound;
+ *   VO2  while workers report different ids for a name, a revision without an id gets none of them. A dead worker counts until it is
+ *        removed: it may have the data;
+ *   VO3  when another host begins to offer a volume, the sandboxes that still use an ended offer are replaced.
  */
-import type { VolumeOffer } from '../../model/volume.ts';
+import { volumeNames, type VolumeOffer } from '../../model/volume.ts';
 import type { WorkerNode } from '../nodes.ts';
+import { restart } from '../sandboxes/outdated.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { isListed } from './forgetting.ts';
@@ -36,8 +39,23 @@ export function noteVolumes(s: LeaderState, node: WorkerNode, offers: readonly V
   const conflicting = new Set(known.filter(({ name, id }) => ids.get(name) !== id).map(({ name }) => name));
   edit(s.cluster).conflictingVolumes = conflicting;
   for (const [worker, own] of s.cluster.offers) {
-    edit(worker).volumes = isListed(worker) ? own.filter(({ name }) => !conflicting.has(name)) : [];
+    const marked = own.map((offer) => ({ ...offer, isContested: conflicting.has(offer.name) }));
+    edit(worker).volumes = isListed(worker) ? marked : [];
     if (!isListed(worker)) edit(s.cluster).offers.delete(worker);
   }
+  for (const { name, fault } of offers)
+    if (fault === '' && before?.some((old) => old.name === name) !== true) followMove(s, name, node);
   return true;
+}
+
+/** VO3. A worker itself stops the sandboxes of a volume that moves within its host. */
+function followMove(s: LeaderState, volume: string, target: WorkerNode): void {
+  const hasEnded = (worker: WorkerNode): boolean =>
+    worker.host !== target.host && worker.volumes?.some(({ name }) => name === volume) === false;
+  for (const record of s.revisions.functionsWithVolumes()) {
+    if (!record.revisions.some(({ spec }) => volumeNames(spec.sandbox.volumes).includes(volume))) continue;
+    const servers = s.revisions.touchedOf(record).flatMap(({ placed }) => [...placed]);
+    const tasks = s.tasks.byFunction.get(record.name)?.placed ?? [];
+    if ([...servers, ...tasks].some(({ worker }) => hasEnded(worker))) restart(s, record);
+  }
 }

@@ -20,6 +20,7 @@ import { adoptHostRecord, forgetHostRecord } from '../scaling/avoidance.ts';
 import { endBackoff } from '../scaling/failures.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import { evaluate } from '../scaling/scaling.ts';
+import { forgetDiscarded } from '../sandboxes/written.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { continueRollout, restIfIdle } from './fallback.ts';
@@ -189,6 +190,7 @@ export function deleteFunction(s: LeaderState, uid: FunctionUid, token: string |
   s.functionEvent('deleted', record.name, `at generation ${record.generation}`, token);
   for (const { id } of record.revisions) deleteRevision(s, s.revisions.get(id), 'its function was deleted');
   edit(s).revisions.deleteFunction(uid);
+  forgetDiscarded(s, record.name);
   forgetHostRecord(s, record.name);
   edit(s.rollouts).open.delete(uid);
 }

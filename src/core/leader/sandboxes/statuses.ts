@@ -27,6 +27,7 @@ import { isOutdated, noteSecrets, withdrawWithheld } from './outdated.ts';
 import { indexOf, notePaused, notePauseEnded, noteResumed } from './pausing.ts';
 import { confirm } from './refusals.ts';
 import { sweepOrphan, withdrawEndpoint } from './withdrawal.ts';
+import { noteDiscarded } from './written.ts';
 
 export function applyChange(s: LeaderState, node: WorkerNode, change: SandboxChange): void {
   const { before, after } = change;
@@ -36,6 +37,7 @@ export function applyChange(s: LeaderState, node: WorkerNode, change: SandboxCha
   const placed = s.sandboxes.placed.get(id);
   if (placed !== undefined && !isAbout(placed, node, after)) return;
   if (after === undefined || after.state === 'gone') {
+    if (after !== undefined) noteDiscarded(s, after);
     if (s.rollouts.trials.has(id)) settleTrial(s, id, after);
     if (placed !== undefined) gone(s, placed, after);
     return;

@@ -1,8 +1,9 @@
 /** The sandboxes, and their indexes. */
-import type { DataPlaneId, SandboxId } from '../../../lib/ids.ts';
+import type { DataPlaneId, FunctionName, SandboxId } from '../../../lib/ids.ts';
 import type { Readable } from '../editing.ts';
 import type { Placed, Sandbox } from '../nodes.ts';
 import { PausedIndex } from './paused-index.ts';
+import type { DiscardedFile } from './written.ts';
 
 /** A move whose replacement has started on a chosen worker. */
 export interface PairedMove {
@@ -34,6 +35,8 @@ export class SandboxTables {
   readonly moving: ReadonlyMap<Placed, MoveReason> = new Map();
   /** Outdated sandboxes that this leader found on a worker, and that no data plane has reported: they are not published. */
   readonly withheld: ReadonlySet<Placed> = new Set();
+  /** The data files that ended sandboxes have lost, the latest first (written.ts). */
+  readonly discarded: ReadonlyMap<FunctionName, readonly DiscardedFile[]> = new Map();
   /** Counts the sandbox ids of this term. */
   readonly created: number = 0;
 }

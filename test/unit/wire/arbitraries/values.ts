@@ -123,6 +123,7 @@ const laterKeys = fc.record(
     allowSharedRandomness: fc.boolean(),
     signalChildren: fc.boolean(),
     volumes: fc.array(fc.string(), { maxLength: 2 }),
+    volumeIds: text,
     interpreter: text,
   },
   { requiredKeys: [] },

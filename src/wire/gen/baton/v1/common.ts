@@ -184,7 +184,11 @@ export interface SandboxSpec {
     | undefined;
   /** NAME:PATH[:OPTION…] */
   readonly volumes: readonly string[];
-  readonly noVolumes?: boolean | undefined;
+  readonly noVolumes?:
+    | boolean
+    | undefined;
+  /** The data that each volume must have: NAME:ID, separated by spaces. Only the leader sets it. */
+  readonly volumeIds?: string | undefined;
   readonly interpreter?:
     | string
     | undefined;
@@ -337,7 +341,11 @@ export interface SandboxStatus {
     | Task
     | undefined;
   /** Its start is held, or has timed out, because all of the worker's cores are busy: their number. */
-  readonly busyCores?: number | undefined;
+  readonly busyCores?:
+    | number
+    | undefined;
+  /** Data files that it has written outside its volumes. */
+  readonly written?: WrittenFiles | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -393,6 +401,17 @@ export interface RevisionOwner {
   readonly dataPlane: string;
   readonly incarnation: Incarnation | undefined;
   readonly peer: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface WrittenFiles {
+  readonly rows: readonly WrittenFile[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface WrittenFile {
+  readonly path: string;
+  readonly kind: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1316,6 +1335,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     signalChildren: undefined,
     volumes: [],
     noVolumes: undefined,
+    volumeIds: undefined,
     interpreter: undefined,
     parts: [],
     defaults: undefined,
@@ -1402,6 +1422,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.noVolumes !== undefined) {
       writer.uint32(9288).bool(message.noVolumes);
+    }
+    if (message.volumeIds !== undefined) {
+      writer.uint32(10002).string(message.volumeIds);
     }
     if (message.interpreter !== undefined) {
       writer.uint32(6090).string(message.interpreter);
@@ -1642,6 +1665,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.noVolumes = reader.bool();
+            continue;
+          }
+          case 1250: {
+            if (tag !== 10002) {
+              break;
+            }
+
+            message.volumeIds = reader.string();
             continue;
           }
           case 761: {
@@ -2694,6 +2725,7 @@ function createBaseSandboxStatus(): SandboxStatus {
     secretsStamp: undefined,
     task: undefined,
     busyCores: undefined,
+    written: undefined,
     _unknownFields: {},
   };
 }
@@ -2759,6 +2791,9 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
     }
     if (message.busyCores !== undefined) {
       writer.uint32(8952).uint32(message.busyCores);
+    }
+    if (message.written !== undefined) {
+      WrittenFiles.encode(message.written, writer.uint32(10002).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2942,6 +2977,14 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
             }
 
             message.busyCores = reader.uint32();
+            continue;
+          }
+          case 1250: {
+            if (tag !== 10002) {
+              break;
+            }
+
+            message.written = WrittenFiles.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -3568,6 +3611,141 @@ export const RevisionOwner: MessageFns<RevisionOwner> = {
             }
 
             message.peer = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWrittenFiles(): WrittenFiles {
+  return { rows: [], _unknownFields: {} };
+}
+
+export const WrittenFiles: MessageFns<WrittenFiles> = {
+  encode(message: WrittenFiles, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      WrittenFile.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WrittenFiles {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWrittenFiles() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(WrittenFile.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWrittenFile(): WrittenFile {
+  return { path: "", kind: "", _unknownFields: {} };
+}
+
+export const WrittenFile: MessageFns<WrittenFile> = {
+  encode(message: WrittenFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WrittenFile {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWrittenFile() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
             continue;
           }
         }

@@ -392,7 +392,7 @@ export interface FunctionDocument {
   readonly signalChildren?:
     | boolean
     | undefined;
-  /** NAME:PATH, with :file for a single file and :ro for read-only. */
+  /** NAME:PATH, with :file for a single file, :ro for read-only, and :id=ID to accept other data than before. */
   readonly volumes: readonly string[];
   /** Unmounts all volumes. With neither field, the function keeps those that it has. */
   readonly noVolumes?:
@@ -588,12 +588,27 @@ export interface PutFunctionReply {
   readonly triggers: readonly TriggerState[];
   /** Effects of the function's triggers, or of their changes, that may be unintended. */
   readonly triggerWarnings: readonly string[];
+  /** Revisions with traffic that lack a volume of the function. */
+  readonly volumeWarnings: readonly string[];
+  /** Ways in which this revision could lose writes to its volumes. */
+  readonly volumeRisks: readonly string[];
+  /** As in Function. */
+  readonly discardedFiles: readonly DiscardedFile[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface PutFunctionReply_TrafficEntry {
   readonly key: number;
   readonly value: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A file that a jail has written outside its volumes. */
+export interface DiscardedFile {
+  /** Relative to the function's directory; absolute in an image. */
+  readonly path: string;
+  /** sqlite, file, or directory for one that is still empty. */
+  readonly kind: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -649,6 +664,8 @@ export interface RouteFunctionReply {
   readonly tags: { [key: string]: number };
   /** Triggers that wait, because their revision has no traffic. */
   readonly triggerWarnings: readonly string[];
+  /** As in PutFunctionReply. */
+  readonly volumeWarnings: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -805,6 +822,8 @@ export interface FunctionMessage {
   readonly avoided: readonly AvoidedHost[];
   /** Empty in lists. */
   readonly failingOn: readonly FailingHost[];
+  /** A few of the data files that its recent sandboxes have written, and that are lost when they stop. Empty in lists. */
+  readonly discardedFiles: readonly DiscardedFile[];
   /** The running canary, or the last one if the traffic has not changed since it ended. Absent in lists. */
   readonly canary?:
     | Canary
@@ -7038,6 +7057,9 @@ function createBasePutFunctionReply(): PutFunctionReply {
     stagedSecrets: [],
     triggers: [],
     triggerWarnings: [],
+    volumeWarnings: [],
+    volumeRisks: [],
+    discardedFiles: [],
     _unknownFields: {},
   };
 }
@@ -7121,6 +7143,15 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     for (const v of message.triggerWarnings) {
       writer.uint32(1450).string(v!);
+    }
+    for (const v of message.volumeWarnings) {
+      writer.uint32(10002).string(v!);
+    }
+    for (const v of message.volumeRisks) {
+      writer.uint32(10010).string(v!);
+    }
+    for (const v of message.discardedFiles) {
+      DiscardedFile.encode(v!, writer.uint32(10018).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -7357,6 +7388,30 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             message.triggerWarnings.push(reader.string());
             continue;
           }
+          case 1250: {
+            if (tag !== 10002) {
+              break;
+            }
+
+            message.volumeWarnings.push(reader.string());
+            continue;
+          }
+          case 1251: {
+            if (tag !== 10010) {
+              break;
+            }
+
+            message.volumeRisks.push(reader.string());
+            continue;
+          }
+          case 1252: {
+            if (tag !== 10018) {
+              break;
+            }
+
+            message.discardedFiles.push(DiscardedFile.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7428,6 +7483,79 @@ export const PutFunctionReply_TrafficEntry: MessageFns<PutFunctionReply_TrafficE
             }
 
             message.value = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDiscardedFile(): DiscardedFile {
+  return { path: "", kind: "", _unknownFields: {} };
+}
+
+export const DiscardedFile: MessageFns<DiscardedFile> = {
+  encode(message: DiscardedFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DiscardedFile {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDiscardedFile() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
             continue;
           }
         }
@@ -7815,6 +7943,7 @@ function createBaseRouteFunctionReply(): RouteFunctionReply {
     traffic: {},
     tags: {},
     triggerWarnings: [],
+    volumeWarnings: [],
     _unknownFields: {},
   };
 }
@@ -7847,6 +7976,9 @@ export const RouteFunctionReply: MessageFns<RouteFunctionReply> = {
     });
     for (const v of message.triggerWarnings) {
       writer.uint32(1450).string(v!);
+    }
+    for (const v of message.volumeWarnings) {
+      writer.uint32(10002).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -7948,6 +8080,14 @@ export const RouteFunctionReply: MessageFns<RouteFunctionReply> = {
             }
 
             message.triggerWarnings.push(reader.string());
+            continue;
+          }
+          case 1250: {
+            if (tag !== 10002) {
+              break;
+            }
+
+            message.volumeWarnings.push(reader.string());
             continue;
           }
         }
@@ -8844,6 +8984,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     hosts: undefined,
     avoided: [],
     failingOn: [],
+    discardedFiles: [],
     canary: undefined,
     processes: [],
     triggers: [],
@@ -8927,6 +9068,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     for (const v of message.failingOn) {
       FailingHost.encode(v!, writer.uint32(8962).fork()).join();
+    }
+    for (const v of message.discardedFiles) {
+      DiscardedFile.encode(v!, writer.uint32(10002).fork()).join();
     }
     if (message.canary !== undefined) {
       Canary.encode(message.canary, writer.uint32(1922).fork()).join();
@@ -9165,6 +9309,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.failingOn.push(FailingHost.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 1250: {
+            if (tag !== 10002) {
+              break;
+            }
+
+            message.discardedFiles.push(DiscardedFile.decode(reader, reader.uint32()));
             continue;
           }
           case 240: {

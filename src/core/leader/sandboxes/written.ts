@@ -1,0 +1,63 @@
+/** The data files that sandboxes have written outside their volumes. Those of ended sandboxes are known only to this leader. */
+import type { FunctionName } from '../../../lib/ids.ts';
+import { limits } from '../../../lib/limits.ts';
+import { isInUse, type FunctionRecord, type SandboxSpec } from '../../model/function.ts';
+import type { SandboxStatus } from '../../model/sandbox.ts';
+import { isWithin, mountsOf, type WrittenFile } from '../../model/volume.ts';
+import type { LeaderState } from '../state.ts';
+import { edit } from './edit.ts';
+
+const MAX_FUNCTIONS = 1_000;
+
+export interface DiscardedFile extends WrittenFile {
+  /** The number of the revision that wrote it. */
+  readonly number: number;
+}
+
+/** For a sandbox that has ended. Runs and release commands also write dumps and assets, so only their databases count. */
+export function noteDiscarded(s: LeaderState, { written, task, revision }: SandboxStatus): void {
+  if (written === undefined) return;
+  const node = s.revisions.peek(revision);
+  const name = task?.function ?? node?.name;
+  const number = task?.number ?? node?.revision.number;
+  if (name === undefined || number === undefined) return;
+  const added = written.rows.filter(({ kind }) => task?.request === undefined || kind === 'sqlite');
+  const { discarded } = edit(s.sandboxes);
+  const older = discarded.get(name)?.filter((old) => !added.some(({ path }) => path === old.path)) ?? [];
+  discarded.set(
+    name,
+    [...added.map((file) => ({ number, ...file })), ...older].slice(0, limits.writtenFiles),
+  );
+  const [oldest] = discarded.keys();
+  if (discarded.size > MAX_FUNCTIONS && oldest !== undefined) forgetDiscarded(s, oldest);
+}
+
+export function forgetDiscarded(s: LeaderState, name: FunctionName): void {
+  edit(s.sandboxes).discarded.delete(name);
+}
+
+/** The leader does not know the working directory of an image, so a relative mount may be in any of its directories. */
+function isMounted(path: string, sandbox: SandboxSpec): boolean {
+  return mountsOf(sandbox).some((mount) =>
+    path.startsWith('/') && !mount.path.startsWith('/')
+      ? `${path}/`.includes(`/${mount.path}/`)
+      : isWithin(path, mount.path) || isWithin(`/app/${path}`, mount.path),
+  );
+}
+
+/** Of the two latest revisions and those in use, without the files that a volume has been mounted for since. */
+export function discardedFiles(s: LeaderState, record: FunctionRecord): WrittenFile[] {
+  const latest = record.revisions.slice(-2);
+  const revisions = record.revisions.filter((one) => isInUse(record, one) || latest.includes(one));
+  const files = revisions.flatMap((revision) => {
+    const running = [...(s.revisions.peek(revision.id)?.placed ?? [])].flatMap(
+      ({ id, worker }) => worker.view.sandboxes.get(id)?.written?.rows ?? [],
+    );
+    const ended = s.sandboxes.discarded.get(record.name)?.filter(({ number }) => number === revision.number);
+    const successor = latest.at(-1)?.spec.sandbox ?? revision.spec.sandbox;
+    const isSame = successor.volumes?.join() === revision.spec.sandbox.volumes?.join();
+    return [...running, ...(ended ?? [])].filter(({ path }) => isSame || !isMounted(path, successor));
+  });
+  const byPath = new Map(files.map(({ path, kind }) => [path, { path, kind }]));
+  return [...byPath.values()].slice(0, limits.writtenFiles);
+}

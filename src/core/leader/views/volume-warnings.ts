@@ -1,0 +1,92 @@
+/** Finds the ways in which a function may lose writes although it has a volume. The replies to its changes list them. */
+import { hasDefault } from '../../../lib/defaults.ts';
+import {
+  isInUse,
+  mainRevision,
+  percentOf,
+  type FunctionRecord,
+  type FunctionSpec,
+} from '../../model/function.ts';
+import { allows, flagOf, mountsOf, volumeNames, type VolumeMount } from '../../model/volume.ts';
+import { allOffers } from '../cluster/volumes.ts';
+import type { LeaderState } from '../state.ts';
+
+const writableMounts = ({ sandbox }: FunctionSpec): VolumeMount[] =>
+  mountsOf(sandbox).filter(({ isReadOnly, isTemporary }) => !isReadOnly && !isTemporary);
+
+/**
+ * Names each revision with traffic that lacks a volume of its function. That is a volume which is offered to the function by name, or which
+ * a kept revision mounts. Once nobody offers it, only the two latest revisions and those in use count, so `volume remove` ends the warning.
+ */
+export function unmountedVolumes(s: LeaderState, record: FunctionRecord): string[] {
+  if (record.settings?.preview !== undefined) return [];
+  const offers = allOffers(s).filter((offer) => allows(offer, record.name));
+  const owned = new Map<string, VolumeMount | undefined>();
+  for (const { name, allowed } of offers)
+    if (allowed.includes(record.name) || allowed.includes(`${record.name}*`)) owned.set(name, undefined);
+  for (const revision of record.revisions) {
+    const isRecent = isInUse(record, revision) || record.revisions.slice(-2).includes(revision);
+    for (const mount of mountsOf(revision.spec.sandbox))
+      if (isRecent || offers.some(({ name }) => name === mount.name)) owned.set(mount.name, mount);
+  }
+  const newest = record.revisions.at(-1);
+  const serving = record.revisions.filter(({ id }) => percentOf(record, id) > 0);
+  return serving.flatMap(({ number, spec }) =>
+    [...owned].flatMap(([name, latest]) => {
+      const own = mountsOf(spec.sandbox).find((mount) => mount.name === name);
+      const flag = latest === undefined ? `--volume ${name}:PATH` : flagOf({ ...latest, id: undefined });
+      const otherwise = volumeNames(newest?.spec.sandbox.volumes).includes(name)
+        ? `baton traffic ${record.name} ${newest?.number}=100`
+        : `baton volume remove ${name} if it is no longer needed`;
+      if (own === undefined)
+        return `revision ${number} does not mount volume ${name}: it sees none of that data, and loses its own writes; deploy with ${flag}, or run ${otherwise}`;
+      return own.id !== undefined && own.id !== (latest?.id ?? own.id)
+        ? `revision ${number} needs the earlier data of volume ${name}; to use the present data, deploy its code again`
+        : [];
+    }),
+  );
+}
+
+/**
+ * The risks of a deployment. Those that cannot be ruled out are named only when they are new to the function.
+ * @param before the function just before the deployment
+ */
+export function volumeRisks(
+  s: LeaderState,
+  spec: FunctionSpec,
+  before: FunctionRecord | undefined,
+): string[] {
+  const earlier = before && mainRevision(before).spec;
+  // Deployments of release 0.8 stored no ids, and named no risks.
+  const known = earlier?.sandbox.volumeIds === undefined ? [] : writableMounts(earlier);
+  const { stopFirst, web } = spec.routing;
+  const { defaults } = spec.sandbox;
+  const overlaps = stopFirst !== true && web !== false;
+  return writableMounts(spec).flatMap(({ name, path, isFile }) => {
+    const isNew = !known.some((mount) => mount.name === name && mount.path === path);
+    const workers = allOffers(s).flatMap((offer) => (offer.name === name ? offer.worker : []));
+    const gvisor = workers.find(({ view }) => /^jail \([^)]*\brunsc/.test(view.isolation));
+    const risks: string[] = [];
+    if (gvisor !== undefined && (overlaps || isNew)) {
+      const effect = hasDefault(defaults, 'soleGvisorWriter')
+        ? `a second one that mounts volume ${name} without :ro is refused, also for a trial, a release command or a run`
+        : `two that write to volume ${name} can corrupt a database`;
+      const advice = overlaps ? '; deploy with --stop-first' : '';
+      risks.push(
+        `warning: ${gvisor.id} uses gVisor, whose sandboxes share no file locks, so ${effect}${advice}`,
+      );
+    } else if (overlaps && (isNew || earlier?.routing.stopFirst === true))
+      risks.push(
+        `sandboxes overlap during deployments and under load, and all write to volume ${name}; SQLite is safe, but a program that rewrites whole files needs --stop-first`,
+      );
+    const isPinned =
+      hasDefault(defaults, 'pinnedFiles') &&
+      gvisor === undefined &&
+      workers.every(({ isolates }) => isolates);
+    if (isNew && isFile && !isPinned && !/\.sqlite3?$/.test(path))
+      risks.push(
+        `warning: if the program renames a new file over ${path}, which SQLite never does, its writes miss volume ${name} and are lost; mount a directory instead of :file for such a program`,
+      );
+    return risks;
+  });
+}
