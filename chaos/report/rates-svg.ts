@@ -20,12 +20,16 @@ export interface Rates {
 
 export function ratesSvg(timeline: Timeline, functions: readonly Rates[]): string {
   const lanes = functions.map((rates) => laneOf(rates, timeline.endMs));
-  return lanesSvg('offered and served requests a second', timeline, [phases(timeline), ...lanes]);
+  return lanesSvg('offered and served requests a second', timeline, [
+    phasesLane('requests a second', timeline),
+    ...lanes,
+  ]);
 }
 
-function phases({ faults }: Timeline): Lane {
+/** The names of the faults, above the other lanes. */
+export function phasesLane(name: string, { faults }: Timeline): Lane {
   return {
-    name: 'requests a second',
+    name,
     height: 12,
     draw: (top, x) =>
       faults.map(({ kind, fromMs, toMs }) => {

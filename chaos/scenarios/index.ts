@@ -18,6 +18,7 @@ import { slowLeader } from './slow-leader.ts';
 import { slowLink } from './slow-link.ts';
 import { workerPartitionHeal } from './worker-partition-heal.ts';
 import { membership } from './membership.ts';
+import { memory } from './memory.ts';
 import { metadata } from './metadata.ts';
 import { natsKill } from './nats-kill.ts';
 import { natsPause } from './nats-pause.ts';
@@ -60,6 +61,7 @@ export const scenarios: readonly AnyScenario[] = [
   asyncCalls,
   neighbours,
   overload,
+  memory,
   releases,
   runs,
   rollingRestart,

@@ -14,7 +14,8 @@ import { textOf } from '../../src/os/kernel-files.ts';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { TestHosts, type TestHost } from '../setup/hosts.ts';
-import { anonymousMiBOf, canMakeSmallMachine, MemoryCgroup, SmallDisk } from '../setup/small-machine.ts';
+import { MemoryCgroup } from '../../chaos/faults/memory-limit.ts';
+import { anonymousMiBOf, canMakeSmallMachine, SmallDisk } from '../setup/small-machine.ts';
 import { until, type StatusView } from './harness.ts';
 
 const DEPLOYMENTS = Number(process.env['BATON_TEST_DEPLOYMENTS'] ?? 100);
