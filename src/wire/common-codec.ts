@@ -61,6 +61,7 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
         : status.startStages.map(({ name, micros }) => ({ name, micros })),
     ...(status.resumes !== undefined && { resumes: sandboxId(status.resumes) }),
     ...(status.busyCores !== undefined && { busyCores: status.busyCores }),
+    ...(status.lacksMemory !== undefined && { lacksMemory: status.lacksMemory }),
     ...(status.isTemplate !== undefined && { isTemplate: status.isTemplate }),
     ...(status.clonedFrom !== undefined && { clonedFrom: sandboxId(status.clonedFrom) }),
     ...(status.notCloned !== undefined && { notCloned: status.notCloned }),

@@ -3,6 +3,7 @@ import { functionName, functionUid, revisionId, sandboxId, type Digest } from '.
 import { limits } from '../lib/limits.ts';
 import type { CommandEnvelope, WorkerCommand, WorkerNotice } from '../core/model/command.ts';
 import type { SandboxStatus } from '../core/model/sandbox.ts';
+import type { MemoryRoom } from '../core/model/memory.ts';
 import type { WorkerHeartbeat, WorkerInventory, WorkerReport } from '../core/model/worker-report.ts';
 import { unreachable } from '../lib/assert.ts';
 import { fenceFrom, incarnationFrom, sandboxOwnerFrom, statusFrom, statusTo } from './common-codec.ts';
@@ -19,7 +20,12 @@ function commandTo(command: WorkerCommand): Command {
     case 'create':
       return {
         $case: 'create',
-        value: { ...command, spec: sandboxSpecTo(command.spec), task: command.task && taskTo(command.task) },
+        value: {
+          sizeMib: command.sizeMiB && Math.ceil(command.sizeMiB),
+          ...command,
+          spec: sandboxSpecTo(command.spec),
+          task: command.task && taskTo(command.task),
+        },
       };
     case 'adopt':
       return { $case: 'adopt', value: command };
@@ -61,6 +67,7 @@ function commandFrom(command: Command): WorkerCommand {
         ...(value.sealedSecrets !== undefined && { sealedSecrets: value.sealedSecrets }),
         ...(value.secretsError !== undefined && { secretsError: value.secretsError }),
         ...(value.isExtra === true && { isExtra: true }),
+        ...(value.sizeMib !== undefined && { sizeMiB: value.sizeMib }),
         ...(value.isOptional === true && { isOptional: true }),
         ...(value.task !== undefined && { task: taskFrom(value.task) }),
       };
@@ -169,9 +176,23 @@ function heartbeatTo(heartbeat: WorkerHeartbeat): wire.WorkerHeartbeat {
     ...heartbeat,
     capacity: { cpuMillis, memoryMib: memoryMiB, sandboxes },
     changes: heartbeat.changes.map(statusTo),
+    room: heartbeat.room && roomTo(heartbeat.room),
     artifactsAdded: heartbeat.artifactsAdded.map(digestTo),
     artifactsRemoved: heartbeat.artifactsRemoved.map(digestTo),
   };
+}
+
+function roomTo({ totalMiB, usedMiB, freeMiB, lastMiB }: MemoryRoom): wire.MemoryRoom {
+  return {
+    totalMib: Math.floor(totalMiB),
+    usedMib: Math.max(0, Math.floor(usedMiB)),
+    freeMib: Math.floor(freeMiB),
+    lastMib: Math.floor(lastMiB),
+  };
+}
+
+function roomFrom({ totalMib, usedMib, freeMib, lastMib }: wire.MemoryRoom): MemoryRoom {
+  return { totalMiB: totalMib, usedMiB: usedMib, freeMiB: freeMib, lastMiB: lastMib };
 }
 
 function artifactsFrom(digests: readonly Uint8Array[]): Digest[] {
@@ -210,11 +231,15 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     ...(message.hostId === undefined ? {} : { hostId: message.hostId }),
     ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
     ...(message.sealingKey === undefined ? {} : { sealingKey: message.sealingKey }),
+    ...(message.room && { room: roomFrom(message.room) }),
     ...(message.info && { info: infoFrom(message.info) }),
     ...(message.memory && {
       memory: {
         revisions: message.memory.revisions.map((id) => revisionId(id)),
         mebibytes: message.memory.mebibytes,
+        sandboxes: message.memory.sandboxes,
+        largest: message.memory.largest,
+        least: message.memory.least,
       },
     }),
   };

@@ -1,5 +1,7 @@
 /** Canaries in a simulated cluster. canaries.long.test.ts repeats them with many seeds. */
 import { expect, it } from 'vitest';
+import { FULL_HOST } from '../../src/core/model/memory.ts';
+import { sandboxId } from '../../src/lib/ids.ts';
 import { CanaryRun, STEP_MS } from './canaries.ts';
 
 it('a canary that fails 20 % of its requests is rolled back, although the leader is killed midway', async () => {
@@ -81,5 +83,27 @@ it.for([404, 401, 301])('a canary that responds with %i to everything is rolled 
       state: 'rolled-back',
       reason: expect.stringContaining('a redirect or a 4xx status (100%)') as string,
     });
+  });
+});
+
+it.each([
+  [FULL_HOST, 'completed'],
+  ['exit 1', 'rolled-back'],
+])('a canary whose sandbox ends with "%s" and breaks many requests is %s', async (reason, state) => {
+  const run = new CanaryRun(1, {});
+  await run.run(async () => {
+    const { world } = run.cluster;
+    await run.until('some requests', ({ progress }) => (progress?.requests ?? 0) >= 5);
+    const { script } = world.sandboxes;
+    world.sandboxes.script = (_name, _request, revision) => ({ takesMs: revision === 2 ? 300 : 1 });
+    const posts = Array.from({ length: 300 }, () => run.cluster.send('/function/shop', { method: 'POST' }));
+    await run.cluster.sleep(200);
+    world.sandboxes.script = script;
+    const { rows } = await run.cluster.api('listSandboxes', {});
+    for (const { id } of rows.filter(({ revision }) => revision === 2))
+      for (const { process, driver } of world.workers)
+        process?.enter(() => driver?.crash(sandboxId(id), reason));
+    expect((await Promise.all(posts)).filter(({ status }) => status === 502).length).toBeGreaterThan(15);
+    expect((await run.ended()).canary?.state).toBe(state);
   });
 });

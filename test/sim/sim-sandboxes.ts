@@ -12,6 +12,7 @@ import type { UpstreamRequest } from '../../src/ports/upstream.ts';
 import type { SimProcess } from './process.ts';
 import { SharedCpuDriver, SimCpu } from './sim-cpu.ts';
 import type { Scripted, Served } from './sim-http.ts';
+import { SizedDriver, type SimHost } from './sim-memory.ts';
 
 /** What a sandbox answers: what it has been told of itself. */
 export interface SimReply {
@@ -37,6 +38,8 @@ export class SimSandboxes {
   readonly answers: { leastMs: number; spreadMs: number } = { leastMs: 1, spreadMs: 4 };
   /** Of each worker that starts from now on. Undefined: starts and requests need no CPU. */
   cores: number | undefined = undefined;
+  /** The memory of each worker that starts from now on. Undefined: sandboxes have no size. */
+  host: SimHost | undefined = undefined;
   /** From SIGTERM to the exit, in workers that start from now on. */
   drainMs = 3;
   /** How many requests a sandbox of a version takes at once; 0: there is no limit. */
@@ -97,6 +100,7 @@ export class SimSandboxes {
         closeAll: () => Promise.resolve(),
       },
     };
+    if (this.host !== undefined) return new SizedDriver(options, this.host);
     return cpu === undefined ? new SimulatedDriver(options) : new SharedCpuDriver(options, cpu);
   }
 

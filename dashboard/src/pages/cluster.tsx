@@ -185,6 +185,14 @@ function Worker({ worker }: { worker: api.Worker }): VNode {
         format={(millis) => count(millis / 1_000)}
       />
       <Meter label="Memory reserved" used={allocatedMemoryMib} of={memoryMib} format={memory} />
+      {worker.hostMemoryMib !== undefined && (
+        <Meter
+          label="Host memory used"
+          used={worker.usedMemoryMib ?? 0}
+          of={worker.hostMemoryMib}
+          format={memory}
+        />
+      )}
       {worker.version && <p>{worker.version}</p>}
     </Process>
   );

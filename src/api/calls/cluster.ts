@@ -16,6 +16,7 @@ import { bytesOf, pageOf } from '../resources/pages.ts';
 import { disksOf } from '../resources/disks.ts';
 import { FAILURE_KINDS, problemsOf } from '../resources/health.ts';
 import { findProblems, MAX_PROBLEMS } from '../resources/problems.ts';
+import { memoryProblems } from '../resources/memory-problems.ts';
 import { spreadProblem } from '../resources/spread-problems.ts';
 import { processProblem, withoutLogs } from '../resources/runs.ts';
 import type { MemberView } from '../server/backend.ts';
@@ -78,6 +79,7 @@ export const getStatus: Call<'getStatus'> = {
       ),
       ofAvoided: (leads ? backend.leading().blamedHosts() : []).map((rows) => avoidedProblem(rows, mayShow)),
       ofSpread: leads ? backend.leading().unspread(mayShow, MAX_PROBLEMS).map(spreadProblem) : [],
+      ofMemory: leads ? memoryProblems(backend.leading().memory(mayShow)) : [],
       isQueueWell: queue?.state === 'ok',
       mayShow,
     });

@@ -24,6 +24,8 @@ export function workerView(row: WorkerRow): api.Worker {
     maxSandboxes: row.capacity.sandboxes,
     allocatedCpuMillis: row.allocated.cpuMillis,
     allocatedMemoryMib: row.allocated.memoryMiB,
+    hostMemoryMib: row.room?.totalMiB,
+    usedMemoryMib: row.room?.usedMiB,
     heardMsAgo: Math.round(row.heardMsAgo),
     version: row.info?.version ?? '',
     certificate: certificateView(row.id, row.info?.certificate),

@@ -144,8 +144,14 @@ export function differencesToServed({ record, before, revision, isUnchanged }: P
   );
 }
 
-export function scaleReportOf({ decision, beginsWith, waitingFor, change }: ScaleView): api.ScaleReport {
-  return { decision, beginsWith, waitingFor: [...waitingFor], change };
+export function scaleReportOf({
+  decision,
+  beginsWith,
+  waitingFor,
+  change,
+  sandboxMiB,
+}: ScaleView): api.ScaleReport {
+  return { decision, beginsWith, waitingFor: [...waitingFor], change, sandboxMib: sandboxMiB };
 }
 
 export function timesOf({ warm, cold, lastColdStart }: TimesView): api.RequestTimes {

@@ -31,6 +31,7 @@ export interface ProblemFacts {
   readonly ofAvoided?: readonly api.Problem[];
   readonly ofUpkeep?: readonly api.Problem[];
   readonly ofSpread?: readonly api.Problem[];
+  readonly ofMemory?: readonly api.Problem[];
   readonly ofProcesses?: readonly api.Problem[];
   /** Undefined: the cluster has no certificates for callers, so nobody misses a public port. */
   readonly ofHttps?: readonly api.Problem[] | undefined;
@@ -53,6 +54,7 @@ export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'prob
     ...(facts.ofUpkeep ?? []),
     ...(facts.ofHttps ?? []),
     ...(facts.ofProcesses ?? []),
+    ...(facts.ofMemory ?? []),
     ...(facts.ofSpread ?? []),
   ];
   problems.sort((a, b) => a.severity.localeCompare(b.severity));

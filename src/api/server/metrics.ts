@@ -19,6 +19,8 @@ const KINDS = [
   'certificate',
   'process',
   'spread',
+  'memory',
+  'headroom',
   'volume',
   'unreported',
   'avoided',

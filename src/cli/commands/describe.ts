@@ -169,7 +169,7 @@ function scaleText(fn: FunctionRow, scale: ScaleReport | undefined): Record<stri
   const is = `${ready} ready and ${starting} starting of ${desired} wanted`;
   if (scale?.decision === undefined)
     return { is, 'decided by': 'nothing: idle since this leader was elected' };
-  const { decision, beginsWith, waitingFor, change } = scale;
+  const { decision, beginsWith, waitingFor, change, sandboxMib } = scale;
   const { rule, wanted, bound, stableLoad, panicLoad, target } = decision;
   const stable = `average concurrency ${amount(stableLoad)} over ${duration(decision.stableWindowMs)}`;
   const panic = `${amount(panicLoad)} in the panic window`;
@@ -179,6 +179,7 @@ function scaleText(fn: FunctionRow, scale: ScaleReport | undefined): Record<stri
     load: `${stable}, ${panic}; target ${amount(target)} per sandbox: ${counted(wanted, 'sandbox', 'sandboxes')}`,
     ...(decision.panicLeftMs === undefined ? {} : { panic: `another ${duration(decision.panicLeftMs)}` }),
     ...(bound === undefined ? {} : { 'held by': bound.text }),
+    ...(sandboxMib === undefined ? {} : { 'sandbox size': `${sandboxMib} MiB` }),
     ...(beginsWith === 0 ? {} : { 'begins with': beginsWith }),
     ...(waitingFor.length === 0 ? {} : { 'waiting for': waitingFor }),
     ...(change === undefined

@@ -78,6 +78,10 @@ export function functionSummary(
         fn.avoided.map(({ host, worker, evidence }) => masked(`${host} (${worker}): ${evidence}`, env)),
       ],
       ['Scaling', isWeb ? scalingLines(scale) : []],
+      [
+        'Memory',
+        scale?.sandboxMib === undefined ? [] : [`${scale.sandboxMib} MiB for each sandbox, as measured`],
+      ],
       ['Not cloned', notClonedLines(fn).map((line) => masked(line, env))],
       ['Discards', discardedLines(fn).map((line) => masked(line, env))],
       ['Calls', [fn.calls && backlogText(fn.calls)]],

@@ -36,6 +36,12 @@ export function workerSummary(
           `${worker.allocatedMemoryMib} of ${worker.memoryMib} MiB memory`,
         ],
       ],
+      [
+        'Host memory',
+        worker.hostMemoryMib === undefined
+          ? []
+          : [`${worker.usedMemoryMib} of ${worker.hostMemoryMib} MiB in use`],
+      ],
       ['Heartbeat', [ago(worker.heardMsAgo)]],
     ]),
     sandboxTable(layout, sandboxes, 'function'),

@@ -32,6 +32,11 @@ interface Versioned {
   readonly version?: string | undefined;
 }
 
+/** By all programs of the worker's host. The column MEMORY has the reservations. */
+const USED_MEMORY: Column<Worker> = {
+  title: 'HOST MEMORY USED',
+  value: ({ usedMemoryMib, hostMemoryMib }) => hostMemoryMib && `${usedMemoryMib}/${hostMemoryMib}Mi`,
+};
 const VERSION: Column<Versioned> = { title: 'VERSION', value: ({ version }) => version || undefined };
 
 /** @param local undefined: a remote cluster */
@@ -81,6 +86,7 @@ export function statusSummary(
         { title: 'STATE', value: workerState },
         { title: 'SANDBOXES', value: ({ sandboxes }) => sandboxes },
         { title: 'MEMORY', value: (one) => `${one.allocatedMemoryMib}/${one.memoryMib}Mi` },
+        ...(status.workers.some(({ usedMemoryMib }) => usedMemoryMib !== undefined) ? [USED_MEMORY] : []),
         VERSION,
       ],
     ),

@@ -37,6 +37,8 @@ const TIMING: Readonly<Record<string, Partial<Finding>>> = {
   queue: { patienceMs: 15_000 },
   // Sandboxes return to a host only after it has been up for a minute.
   spread: { patienceMs: 5 * MINUTE_MS },
+  memory: { patienceMs: MINUTE_MS },
+  headroom: { patienceMs: 5 * MINUTE_MS },
   versions: { patienceMs: 60 * MINUTE_MS },
   // A new leader must see the functions fail there again.
   avoided: { relearnMs: 2 * MINUTE_MS },
@@ -81,7 +83,9 @@ export function observationOf({ status, recent, hosts, unheard, others }: Cluste
   const down = new Set(all.filter(({ kind }) => PROCESS_KINDS.has(kind)).map(({ subject }) => subject));
   const isConsequence = ({ kind, subject }: Finding): boolean =>
     down.size > 0 &&
-    (kind === 'spread' || (kind === 'queue' && subject === '' && status.queue?.state === 'degraded'));
+    (kind === 'spread' ||
+      kind === 'headroom' ||
+      (kind === 'queue' && subject === '' && status.queue?.state === 'degraded'));
   // A process that is down reports neither its disk nor its cordon.
   const isHidden = ({ kind, subject }: Finding): boolean =>
     down.has(subject) || (down.size > 0 && ANY_REPORTER_KINDS.has(kind));

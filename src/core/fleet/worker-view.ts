@@ -5,8 +5,10 @@
 import type { Digest, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { Label } from '../model/resources.ts';
 import { NO_INCARNATION, orderIncarnation, type Incarnation } from '../model/fence.ts';
+import type { MemoryRoom } from '../model/memory.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type {
+  MemoryUsage,
   RevisionCounts,
   WorkerCapacity,
   WorkerHeartbeat,
@@ -43,6 +45,10 @@ interface PartialInventory {
   readonly ids: Set<SandboxId>;
 }
 
+function meansOf({ revisions, mebibytes, sandboxes }: MemoryUsage): Map<RevisionId, number> {
+  return new Map(revisions.map((id, i) => [id, (mebibytes[i] ?? 0) / (sandboxes[i] || 1)]));
+}
+
 export class WorkerView {
   readonly id: WorkerId;
   incarnation: Incarnation = NO_INCARNATION;
@@ -61,6 +67,9 @@ export class WorkerView {
   natsServer = '';
   /** As last reported. An entry may outlast the revision's last sandbox on this worker. */
   memoryMiB: ReadonlyMap<RevisionId, number> = NO_MEMORY;
+  /** The same for one sandbox. Empty: the worker is older than release 0.9. */
+  sandboxMiB: ReadonlyMap<RevisionId, number> = NO_MEMORY;
+  room: MemoryRoom | undefined;
   /** Ready and starting by revision, from the hello; used until the inventory arrives. */
   counts: readonly RevisionCounts[] = [];
   readonly sandboxes: Map<SandboxId, SandboxStatus> = new Map();
@@ -149,7 +158,9 @@ export class WorkerView {
       this.sealingKey = heartbeat.sealingKey;
       this.labels = heartbeat.labels;
       this.natsServer = heartbeat.natsServer;
+      this.room = heartbeat.room;
       const { memory } = heartbeat;
+      if (memory !== undefined && memory.sandboxes.length > 0) this.sandboxMiB = meansOf(memory);
       if (memory !== undefined)
         this.memoryMiB = new Map(memory.revisions.map((id, i) => [id, memory.mebibytes[i] ?? 0]));
     }

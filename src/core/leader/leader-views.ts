@@ -36,6 +36,7 @@ import type {
   RunRow,
   SandboxRow,
   ScaleView,
+  MemoryView,
   UnspreadRow,
   WorkerLink,
   WorkerRow,
@@ -60,6 +61,7 @@ import {
   workerLink,
   workerRows,
 } from './views/rows.ts';
+import { memoryView } from './views/memory.ts';
 import { unspreadRows } from './views/unspread.ts';
 import {
   missingVolumes,
@@ -263,6 +265,10 @@ export class LeaderViews {
 
   unspread(isShown: (name: FunctionName) => boolean, most: number): UnspreadRow[] {
     return unspreadRows(this.#s, isShown, most);
+  }
+
+  memory(isShown: (name: FunctionName) => boolean): MemoryView {
+    return memoryView(this.#s, isShown);
   }
 
   workerLink(worker: WorkerId): WorkerLink {

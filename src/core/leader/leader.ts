@@ -32,7 +32,7 @@ import { close, mayClose, noteOldLeases } from './reconstruction.ts';
 import { judgeCanaries, noteCanary, resumeCanary } from './rollouts/canaries.ts';
 import { deleteFunction, putFunction, settleRoutes } from './rollouts/rollout.ts';
 import {
-  advanceSoleTrials,
+  advanceTrials,
   dropTrial,
   expireTrials,
   fitsNoWorker,
@@ -129,7 +129,7 @@ export class Leader extends LeaderViews {
     const hasJoined = onWorkerReport(s, from, report);
     // First: the replacement of a process needs the room that its predecessor has left.
     superviseTasks(s);
-    advanceSoleTrials(s);
+    advanceTrials(s);
     decideOnReport(s, hasJoined);
   }
 
@@ -209,7 +209,7 @@ export class Leader extends LeaderViews {
     }
     renewStarts(s);
     superviseTasks(s);
-    advanceSoleTrials(s);
+    advanceTrials(s);
     decideOnTick(s);
     reviewHosts(s);
     rebalance(s);

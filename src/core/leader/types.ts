@@ -23,6 +23,7 @@ import type { Task, TaskOrigin } from '../model/task.ts';
 import type { ColdStart } from '../model/timing.ts';
 import type { EventKind } from './event-kinds.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
+import type { MemoryRoom } from '../model/memory.ts';
 import type { ProcessInfo } from '../model/process-info.ts';
 
 export interface LeaderOptions {
@@ -129,6 +130,8 @@ export interface WorkerRow {
   readonly hostPorts?: string | undefined;
   readonly info?: ProcessInfo | undefined;
   readonly infoAgeMs: number;
+  /** Undefined: it does not measure the memory of its host. */
+  readonly room?: MemoryRoom | undefined;
   /** At least half of the data planes cannot connect to it. */
   readonly isUnreachable: boolean;
   readonly labels: readonly Label[];
@@ -244,6 +247,15 @@ export interface UnspreadRow {
   readonly detail: string;
 }
 
+export interface MemoryView {
+  /** The functions that lack their first sandbox, or their minimum. `sizeMiB` undefined: it has not been measured. */
+  readonly waiting: readonly { readonly function: FunctionName; readonly sizeMiB: number | undefined }[];
+  /** The host whose loss would leave the most sandboxes of minimums without room, by one of its workers. Undefined: all would fit. */
+  readonly hostLoss:
+    | { readonly worker: WorkerId; readonly functions: readonly FunctionName[]; readonly missingMiB: number }
+    | undefined;
+}
+
 /** A worker where a function fails, while it works on another host. */
 export interface AvoidedRow {
   readonly function: FunctionName;
@@ -291,6 +303,8 @@ export interface ScaleView {
   readonly decision: DecisionView | undefined;
   /** How many sandboxes the rollout requires regardless of the load; 0: they are ready. */
   readonly beginsWith: number;
+  /** The measured size of a sandbox. Undefined: there is none yet. */
+  readonly sandboxMiB?: number | undefined;
   /** What keeps it from the wanted scale, a line each. */
   readonly waitingFor: readonly string[];
   /** The last time in this term that another scale was wanted. */

@@ -20,10 +20,12 @@ export interface WorkerCapacity {
 export interface MemoryUsage {
   readonly revisions: readonly RevisionId[];
   readonly mebibytes: readonly number[];
-  /** The use of its largest sandbox. Missing: the worker is older than release 0.9. */
-  readonly largest?: readonly number[];
+  /** Their number. Empty, like the next two: the worker is older than release 0.9. */
+  readonly sandboxes: readonly number[];
+  /** The use of its largest sandbox. */
+  readonly largest: readonly number[];
   /** The lowest use of a ready sandbox, with its template: a start needs at least this. 0: none is ready. */
-  readonly least?: readonly number[];
+  readonly least: readonly number[];
 }
 
 /** Sent periodically, and at once on a change. */

@@ -1,7 +1,7 @@
 /**
  * Which worker starts a sandbox: filter, then score (docs/internals/adr/0009-placement.md).
  *
- *   PL1  a worker is never given more than its capacity; requests are reservations, not measurements;
+ *   PL1  a worker is never given more reservations than its capacity, nor a sandbox whose size its host does not have free;
  *   PL2  nothing is placed on a worker that is cordoned, does not report, or lacks a label of the selector;
  *   PL3  the choice is a function of what is passed in: the workers in their order, the turn, and the generator;
  *   PL4  a choice scores at most SCORED workers, however many there are, and then only those in a less crowded failure domain;

@@ -14,6 +14,7 @@ interface Measured {
 }
 
 interface Sizes {
+  count: number;
   sumMiB: number;
   largestMiB: number;
   leastMiB: number;
@@ -62,6 +63,7 @@ export class SandboxMemory {
     return {
       revisions: [...this.#reported.keys()],
       mebibytes: sizes.map(({ sumMiB }) => Math.ceil(sumMiB)),
+      sandboxes: sizes.map(({ count }) => count),
       largest: sizes.map(({ largestMiB }) => Math.ceil(largestMiB)),
       least: sizes.map(({ leastMiB }) => (Number.isFinite(leastMiB) ? Math.ceil(leastMiB) : 0)),
     };
@@ -74,8 +76,14 @@ export class SandboxMemory {
       // A resumed sandbox has a new id.
       if (status === undefined) this.#measured.delete(id);
       if (status === undefined || !isOfRevision(status)) continue;
-      const sizes = byRevision.get(status.revision) ?? { sumMiB: 0, largestMiB: 0, leastMiB: Infinity };
+      const sizes = byRevision.get(status.revision) ?? {
+        count: 0,
+        sumMiB: 0,
+        largestMiB: 0,
+        leastMiB: Infinity,
+      };
       byRevision.set(status.revision, sizes);
+      sizes.count++;
       sizes.sumMiB += usedMiB;
       sizes.largestMiB = Math.max(sizes.largestMiB, usedMiB);
       if (status.state === 'starting' || status.resumes !== undefined) continue;

@@ -15,7 +15,9 @@ export interface SharedLimit {
   readonly usedMiB: number;
 }
 
-const roomOf = ({ limitMiB, usedMiB }: SharedLimit): number => limitMiB * (1 - RESERVE_SHARE) - usedMiB;
+/** The MiB that sandboxes may still allocate before one is killed. */
+export const leftBelow = ({ limitMiB, usedMiB }: SharedLimit): number =>
+  limitMiB * (1 - RESERVE_SHARE) - usedMiB;
 
 /** @param sizes MiB by sandbox @returns the largest one; undefined: there is room, or other programs use most of the memory */
 export function sandboxToKill<T>(limit: SharedLimit, sizes: ReadonlyMap<T, number>): T | undefined {
@@ -24,9 +26,9 @@ export function sandboxToKill<T>(limit: SharedLimit, sizes: ReadonlyMap<T, numbe
   return [...sizes].sort(([, a], [, b]) => b - a)[0]?.[0];
 }
 
-export const isNearlyFull = (limit: SharedLimit): boolean => roomOf(limit) <= 0;
+export const isNearlyFull = (limit: SharedLimit): boolean => leftBelow(limit) <= 0;
 
 /** The time that sandboxes need to fill the remaining room. */
 export function nextCheckMs(limit: SharedLimit): number {
-  return Math.max(SHORTEST_WAIT_MS, roomOf(limit) / GROWTH_MIB_PER_MS);
+  return Math.max(SHORTEST_WAIT_MS, leftBelow(limit) / GROWTH_MIB_PER_MS);
 }

@@ -36,7 +36,7 @@ export interface HostMemory {
   readonly sandboxesMiB: number;
   /** Free swap space. Undefined: a cgroup's limit applies. */
   readonly swapMiB?: number | undefined;
-  /** The room below the limit of all jails. Undefined: the worker has no jails. */
+  /** The room below the limit of all jails, or else that of shared-limit.ts. Undefined: there is no such limit. */
   readonly jailsLeftMiB?: number | undefined;
 }
 

@@ -4,9 +4,11 @@ import { rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
+import { leftBelow } from '../../core/worker/shared-limit.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
+import { memoryLimits } from '../../os/memory-limits.ts';
 import { ensureOwnDirectory } from '../../os/own-directory.ts';
 import type { CallRelay } from './call-relay.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
@@ -21,6 +23,7 @@ import { canMakePipes, spawnWithPipes } from './plain-pipes.ts';
 import { PortCursor } from './ports.ts';
 import { isGroupAlive, pidsBy, send } from './proc.ts';
 import { writeSecretFiles } from './secrets.ts';
+import { tightestOf } from './shared-limit-watch.ts';
 import { stopGroup } from './stopping.ts';
 import type { ChildSignals } from './child-signals.ts';
 import { linkVolumes } from '../volumes/links.ts';
@@ -58,6 +61,11 @@ export class PlainPlaces implements Places {
     this.#relay = options.relay;
     this.peers = [host ?? ''].filter(isIP);
     this.nodePath = linkOwnNode(resolve(directory, 'node-links'));
+  }
+
+  leftMiB(): number | undefined {
+    const limit = tightestOf(memoryLimits());
+    return limit && leftBelow(limit);
   }
 
   prepare(): Promise<void> {

@@ -22,6 +22,14 @@ interface Sandbox {
   punish(reason: string): void;
 }
 
+/** The limit with the least room. Read the limits each time, because a pod can be resized. */
+export function tightestOf(limits: readonly MemoryLimit[]): SharedLimit | undefined {
+  return limits
+    .filter(({ limitMiB }) => limitMiB < totalmem() / MIB)
+    .map(({ limitMiB, usedMiB }) => ({ limitMiB, usedMiB: usedMiB() }))
+    .sort((a, b) => a.limitMiB - a.usedMiB - (b.limitMiB - b.usedMiB))[0];
+}
+
 export class SharedLimitWatch {
   /** By the pid of the first process. */
   readonly #sandboxes = new Map<number, Sandbox>();
@@ -44,17 +52,9 @@ export class SharedLimitWatch {
       setTimeout(() => void this.#check().then((nextMs) => this.#plan(nextMs)), waitMs).unref();
   }
 
-  /** The one with the least room. It is read each time, because a pod can be resized. */
-  #limit(): SharedLimit | undefined {
-    return this.#readLimits()
-      .filter(({ limitMiB }) => limitMiB < totalmem() / MIB)
-      .map(({ limitMiB, usedMiB }) => ({ limitMiB, usedMiB: usedMiB() }))
-      .sort((a, b) => a.limitMiB - a.usedMiB - (b.limitMiB - b.usedMiB))[0];
-  }
-
   /** @returns the time until the next check; undefined: there is no limit */
   async #check(): Promise<number | undefined> {
-    const limit = this.#limit();
+    const limit = tightestOf(this.#readLimits());
     if (limit === undefined) return undefined;
     if (!isNearlyFull(limit)) return nextCheckMs(limit);
     // It fails while the worker has no descriptor left.

@@ -351,7 +351,7 @@ export const INVOCATION_ERRORS: Readonly<
       'The sandbox exited or closed the connection before it responded. The message includes the reason if it is known.',
     retry: MAY_HAVE_RUN,
     remedy:
-      'Check `baton logs NAME` and `baton events --function NAME`. If it ran out of memory, raise `memoryLimitMiB`.',
+      'Check `baton logs NAME` and `baton events --function NAME`. If it ran out of [memory](../functions/memory.md#when-a-host-is-full), the reason names its own limit or its host.',
   },
   'worker-lost': {
     meaning:

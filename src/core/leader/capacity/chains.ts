@@ -49,7 +49,8 @@ export function workerToExceed(
   blocked: ReadonlySet<FunctionName>,
 ): WorkerNode | undefined {
   if (blocked.size === 0) return undefined;
-  const request = fitRequestOf(node);
+  const { name: own, spec, size } = node;
+  const request = fitRequestOf({ name: own, spec, sizeMiB: size.leastMiB(s.nowMs), mayUseReserve: true });
   const hosts = new Set<WorkerNode>();
   for (const { name, placed } of s.revisions.touched())
     if (blocked.has(name)) for (const { worker } of placed) hosts.add(worker);

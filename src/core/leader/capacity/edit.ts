@@ -1,10 +1,13 @@
 /** The fields that this folder may write (../editing.ts). */
 import type { Editable } from '../editing.ts';
-import type { Placed, QuotaNode, RevisionNode, Sandbox } from '../nodes.ts';
+import type { Placed, QuotaNode, RevisionNode, Sandbox, WorkerNode } from '../nodes.ts';
 import type { CapacityTables } from './tables.ts';
 
 export function edit(owned: CapacityTables): Editable<CapacityTables>;
-export function edit(owned: RevisionNode): Editable<RevisionNode, 'quotas' | 'preemptedMs' | 'evictions'>;
+export function edit(
+  owned: RevisionNode,
+): Editable<RevisionNode, 'quotas' | 'preemptedMs' | 'evictions' | 'lack'>;
+export function edit(owned: WorkerNode): Editable<WorkerNode, 'hostStarts'>;
 export function edit(owned: Placed): Editable<Placed, 'roomFor'>;
 export function edit(owned: Sandbox): Editable<Sandbox, 'quotas'>;
 export function edit(owned: QuotaNode): Editable<QuotaNode, 'limits'>;

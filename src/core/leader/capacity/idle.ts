@@ -10,11 +10,23 @@
  *   ID5  a revision that has sandboxes takes none that preemption.ts would soon take back: none that was used lately for a backlog of
  *        asynchronous calls, not the last one of a revision in use, and no fair share that was just won;
  *   ID6  the first sandbox of a rollout gets room from other functions without a request, because its requests go to the previous revision.
+ *        So do the sandboxes of a minimum;
+ *   ID7  idle sandboxes also stop when their host is in its reserve of memory (MM4).
  */
 import type { FunctionUid, SandboxId } from '../../../lib/ids.ts';
 import { capacityOf } from '../../autoscaler/kpa.ts';
 import type { FitRequest } from '../../placement/filter.ts';
-import { groupByPool, type Placed, type Pool, type QuotaNode, type RevisionNode } from '../nodes.ts';
+import {
+  groupByPool,
+  isEnding,
+  release,
+  sizeMiBOf,
+  type Placed,
+  type Pool,
+  type QuotaNode,
+  type RevisionNode,
+  type WorkerNode,
+} from '../nodes.ts';
 import { isRoomToCome, isStuckBehind } from '../rollouts/handover.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import { roomRequestOf } from '../scaling/cpu-limit.ts';
@@ -23,7 +35,6 @@ import { holdsSpread } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { holdersOf, takesOver } from './quotas.ts';
-import { take } from './room.ts';
 
 /** The list of idle sandboxes is reused for this long: thousands of revisions may wait at once. */
 const LIST_MS = 100;
@@ -57,8 +68,8 @@ export function evictIdle(
   quota: QuotaNode | undefined,
 ): void {
   const rollout = takesOver(s, node) || s.rollouts.open.has(node.record.uid) ? node.record.uid : undefined;
-  const isOwed =
-    quota === undefined && node.placed.size === 0 && takesOver(s, node) && !isRoomToCome(s, node);
+  const isEssential = node.placed.size < node.min || (node.placed.size === 0 && takesOver(s, node));
+  const isOwed = quota === undefined && isEssential && !isRoomToCome(s, node);
   if (!s.closed || (node.queuedSinceMs === undefined && !isOwed)) return;
   edit(node).evictions = node.evictions.filter(
     ({ atMs, sandboxes }) =>
@@ -81,24 +92,49 @@ export function evictIdle(
     const sandboxes = choose(s, taker, paused);
     if (sandboxes === undefined) return;
     edit(node).evictions = [...node.evictions, { atMs: s.nowMs, sandboxes }];
-    for (const placed of sandboxes) evict(s, placed, node, quota);
+    for (const placed of sandboxes) evict(s, placed, waitsFor(takerText(node), quota), node);
   }
 }
 
-/** Makes room for one task. @returns false: the idle sandboxes are not enough */
-export function evictIdleFor(s: LeaderState, request: FitRequest, quota: QuotaNode | undefined): boolean {
+/** Makes room for one task or trial. @returns false: the idle sandboxes are not enough */
+export function evictIdleFor(
+  s: LeaderState,
+  request: FitRequest,
+  quota: QuotaNode | undefined,
+  waiting: 'a command' | 'a deployment' = 'a command',
+): boolean {
   const taker: Taker = { request, has: 0, usedBeforeMs: s.nowMs, idle: idleSandboxes(s, quota) };
   const sandboxes = choose(s, taker, []);
-  for (const placed of sandboxes ?? []) evict(s, placed, undefined, quota);
+  for (const placed of sandboxes ?? []) evict(s, placed, waitsFor(waiting, quota));
   return sandboxes !== undefined;
 }
 
-/** @param waiting undefined: a task waits */
+/** ID7. */
+export function relieveHost(s: LeaderState, worker: WorkerNode): void {
+  let missingMiB = -(worker.view.room?.freeMiB ?? 0);
+  if (missingMiB <= 0) return;
+  for (const { placed } of s.cluster.roster.filter(({ host }) => host === worker.host))
+    for (const one of placed.values())
+      if (one.kind === 'server' && isEnding(one) && !hasRequests(s, one.id)) missingMiB -= sizeMiBOf(one);
+  for (const placed of idleSandboxes(s, undefined).get(worker) ?? []) {
+    if (missingMiB <= 0) return;
+    if (placed.state !== 'ready' || !s.sandboxes.placed.has(placed.id) || sizeMiBOf(placed) === 0) continue;
+    if (spareOf(s, s.revisions.get(placed.revision), 0) === 0) continue;
+    missingMiB -= sizeMiBOf(placed);
+    evict(s, placed, 'its host is short of memory', undefined, 'stop');
+  }
+}
+
+/** Whether any sandbox could give way. */
+export const hasIdle = (s: LeaderState): boolean => idleSandboxes(s, undefined).size > 0;
+
+/** @param waiting the revision that gets the room */
 function evict(
   s: LeaderState,
   placed: Placed,
-  waiting: RevisionNode | undefined,
-  quota: QuotaNode | undefined,
+  why: string,
+  waiting?: RevisionNode,
+  end: 'pause' | 'stop' = 'pause',
 ): void {
   const node = s.revisions.get(placed.revision);
   if (node === undefined) return;
@@ -106,19 +142,16 @@ function evict(
   node.forgetLoad(s.nowMs);
   node.scaler.observe(s.nowMs, load);
   edit(placed).roomFor = waiting?.id;
-  // The event must not name the other function: a token's prefix may hide it.
-  withdraw(
-    s,
-    placed,
-    node.spec.routing.timeoutMs,
-    `it is idle, and ${takerText(waiting)} waits for ${quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`}`,
-    'pause',
-  );
+  withdraw(s, placed, node.spec.routing.timeoutMs, `it is idle, and ${why}`, end);
 }
 
-function takerText(waiting: RevisionNode | undefined): string {
-  if (waiting === undefined) return 'a command';
-  return `a ${waiting.queuedSinceMs === undefined ? 'deployment of' : 'request to'} another function`;
+const waitsFor = (taker: string, quota: QuotaNode | undefined): string =>
+  `${taker} waits for ${quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`}`;
+
+/** The event must not name the other function: a token's prefix may hide it. */
+function takerText({ queuedSinceMs, rolloutFloor }: RevisionNode): string {
+  if (queuedSinceMs !== undefined) return 'a request to another function';
+  return rolloutFloor > 0 ? 'a deployment of another function' : 'the min of another function';
 }
 
 /** FD2 gives way only if nothing else makes room. @param paused workers that need not boot a sandbox for the taker */
@@ -169,7 +202,7 @@ function enoughOf(
     if (giver?.record.uid === rollout || taken >= spareOf(s, giver, has)) continue;
     if (keepsSpread && holdsSpread(s, placed, chosen)) continue;
     chosen.push(placed);
-    take(rest, placed.resources, -1);
+    release(rest, placed);
   }
   return pool.wouldFit(request, rest) ? chosen : [];
 }

@@ -14,6 +14,7 @@ import type { FitRequest } from '../../placement/filter.ts';
 import {
   fitRequestOf,
   groupByPool,
+  release,
   WorkerNode,
   type Placed,
   type Pool,
@@ -29,7 +30,7 @@ import { holdsSpread } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { holdersOf, takesOver } from './quotas.ts';
-import { take, type Room } from './room.ts';
+import type { Rest } from './room.ts';
 import { claimOf, compareGivers, holdingOf, shareOf, yieldOf, type Holding } from './shares.ts';
 
 /** PR5. Longer than the patience of idle.ts, and than the interval of reports. */
@@ -85,8 +86,9 @@ export function preempt(
     if (sandboxes[0] === undefined) return;
     const pool = quota ?? sandboxes[0].worker;
     edit(s.capacity).preemptions.set(node, all);
-    all.push({ atMs: s.nowMs, pool, sandboxes });
-    pool.promise(node.spec.sandbox.resources, 1);
+    const claim = { atMs: s.nowMs, pool, sandboxes, sizeMiB: node.sizeMiB };
+    all.push(claim);
+    promise(node, claim, 1);
     edit(node).preemptedMs = s.nowMs;
     // The event must not name the other function: a token's prefix may hide it.
     const why =
@@ -189,8 +191,12 @@ function takeOneOf<Claim extends Preemption>(
     node,
     s.capacity.preemptions.get(node)?.filter((other) => other !== claim) ?? [],
   );
-  claim.pool.promise(node.spec.sandbox.resources, -1);
+  promise(node, claim, -1);
   return claim;
+}
+
+function promise({ spec }: RevisionNode, { pool, sizeMiB }: Preemption, times: 1 | -1): void {
+  pool.promise(spec.sandbox.resources, times, sizeMiB);
 }
 
 /** Frees the room of revisions that no longer lack any, and room that was made and not used. */
@@ -199,8 +205,7 @@ export function endPromises(s: LeaderState): void {
     if (s.scaling.postponed.has(node.id) || s.scaling.arrived.has(node.id)) continue;
     const isWaiting = s.revisions.peek(node.id) === node && node.obstacle?.kind === 'room';
     const open = claims.filter(({ sandboxes }) => isWaiting && !haveExited(s, sandboxes));
-    for (const claim of claims)
-      if (!open.includes(claim)) claim.pool.promise(node.spec.sandbox.resources, -1);
+    for (const claim of claims) if (!open.includes(claim)) promise(node, claim, -1);
     if (open.length === 0) edit(s.capacity).preemptions.delete(node);
     else edit(s.capacity).preemptions.set(node, open);
   }
@@ -249,24 +254,24 @@ function enoughOf(
   mayGo: (placed: Placed, chosen: readonly Placed[]) => boolean,
 ): readonly Placed[] {
   if (!pool.couldTake(request) || pool.wouldFit(request, pool.allocated)) return [];
-  const rest: Room = { ...pool.used };
+  const rest: Rest = { ...pool.used };
   const chosen: Placed[] = [];
   for (const placed of candidates) {
     if (!mayGo(placed, chosen)) continue;
     chosen.push(placed);
-    take(rest, placed.resources, -1);
+    release(rest, placed);
     if (pool.wouldFit(request, rest)) return withoutNeedless(pool, chosen, request, rest);
   }
   return [];
 }
 
 /** Small sandboxes stay if a large one that came later in the order gives enough room. */
-function withoutNeedless(pool: Pool, chosen: Placed[], request: FitRequest, rest: Room): Placed[] {
+function withoutNeedless(pool: Pool, chosen: Placed[], request: FitRequest, rest: Rest): Placed[] {
   return chosen.filter((placed) => {
     if (placed === chosen.at(-1)) return true;
-    take(rest, placed.resources, 1);
+    release(rest, placed, -1);
     if (pool.wouldFit(request, rest)) return false;
-    take(rest, placed.resources, -1);
+    release(rest, placed);
     return true;
   });
 }
@@ -276,6 +281,9 @@ const isServing = (s: LeaderState, placed: Placed): boolean =>
 
 const servingOf = (s: LeaderState, { placed }: RevisionNode): Placed[] =>
   [...placed].filter((one) => isServing(s, one));
+
+/** Whether any revision has a sandbox to give. */
+export const hasGivers = (s: LeaderState): boolean => giversByPool(s, undefined).size > 0;
 
 /** The sandboxes of revisions that can give some. Pools and sandboxes are in the order of their givers. Entries may be outdated. */
 function giversByPool(s: LeaderState, quota: QuotaNode | undefined): ReadonlyMap<Pool, readonly Placed[]> {

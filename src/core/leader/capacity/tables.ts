@@ -6,7 +6,9 @@ import {
   type Preemption,
   type QuotaNode,
   type RevisionNode,
+  type Sandbox,
 } from '../nodes.ts';
+import type { HostStarts } from './host-starts.ts';
 
 interface SandboxList {
   readonly listedMs: number;
@@ -21,6 +23,8 @@ export class CapacityTables {
   readonly givers: ReadonlyMap<QuotaNode | undefined, SandboxList> = new Map();
   /** By the revision that waits for the room. */
   readonly preemptions: ReadonlyMap<RevisionNode, readonly Preemption[]> = new Map();
+  /** By host, for the workers that measure their memory. */
+  readonly hostStarts: ReadonlyMap<string, HostStarts<Sandbox>> = new Map();
   /** Sandboxes that were started above a quota because other functions waited for them (chains.ts). */
   readonly chained: ReadonlySet<Placed> = new Set();
 }

@@ -8,6 +8,7 @@ import { limits } from '../../../lib/limits.ts';
 import { CommandSession } from '../../fleet/command-session.ts';
 import { compareFence, NO_INCARNATION, orderIncarnation, type Incarnation } from '../../model/fence.ts';
 import type { WorkerHeartbeat, WorkerReport } from '../../model/worker-report.ts';
+import { joinHost, noteSizes, reviewMemory } from '../capacity/memory.ts';
 import type { Placed, WorkerNode } from '../nodes.ts';
 import { acknowledgeCreates } from '../sandboxes/creation.ts';
 import { applyChange, forgetPending, forgetUnseen, reconcileInventory } from '../sandboxes/statuses.ts';
@@ -46,6 +47,8 @@ export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerRepor
   if (heartbeat !== undefined) acknowledge(s, node, heartbeat);
   if (heartbeat?.info !== undefined) edit(node).infoMs = s.nowMs;
   const hasNewVolumes = heartbeat?.info !== undefined && noteVolumes(s, node, heartbeat.info.volumes?.rows);
+  if (heartbeat?.room !== undefined) joinHost(s, node);
+  if (heartbeat?.memory !== undefined) noteSizes(s, heartbeat.memory);
   if (result.restarted) forgetPending(s, node);
   for (const change of result.changes) applyChange(s, node, change);
   if (result.inventoried) {
@@ -60,6 +63,7 @@ export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerRepor
   }
   forgetUnseen(s, node);
   if (result.needInventory) wantInventory(s, node);
+  if (heartbeat?.room !== undefined) reviewMemory(s, node);
   noteDraining(s, node);
   if (heartbeat?.stopping === true) answerStopping(s, node);
   else if (heartbeat?.info?.leaving === true) answerDraining(s, node);

@@ -23,6 +23,10 @@ import { edit } from './edit.ts';
 const JUDGE_EVERY_MS = 250;
 /** A verdict that has not been applied by then is proposed again. */
 const PROPOSE_AGAIN_MS = 2_000;
+/** Data planes report the requests that a killed sandbox has broken within this time. */
+const EXCUSED_MS = 3_000;
+/** A revision that fills its host again and again is no bystander. */
+const MOST_REPEATS = 2;
 const NONE: Responses = { requests: 0, errors: 0, declined: 0 };
 
 export interface CanaryProgress {
@@ -70,6 +74,15 @@ export function noteCanary(
   );
 }
 
+/** The kernel has killed one of the function's sandboxes on a full host. Its failed requests prove nothing, so the step begins again. */
+export function repeatCanaryStep(s: LeaderState, uid: FunctionUid): void {
+  const watch = s.rollouts.canaries.get(uid);
+  const { repeats = 0, excusedUntilMs = 0 } = watch ?? {};
+  if (watch === undefined || repeats === MOST_REPEATS || s.nowMs < excusedUntilMs) return;
+  const again = { sinceMs: s.nowMs, nextMs: 0, repeats: repeats + 1, excusedUntilMs: s.nowMs + EXCUSED_MS };
+  edit(s.rollouts).canaries.set(uid, again);
+}
+
 export function judgeCanaries(s: LeaderState): void {
   for (const [uid, watch] of s.rollouts.canaries) {
     if (s.nowMs < watch.nextMs) continue;
@@ -77,6 +90,8 @@ export function judgeCanaries(s: LeaderState): void {
     const record = s.revisions.function(uid);
     const canary = runningCanary(record);
     if (record === undefined || canary === undefined) continue;
+    if (s.nowMs < (watch.excusedUntilMs ?? 0))
+      [edit(watch).own, edit(watch).baseline] = totalsOf(s, record, canary);
     const [own, baseline] = countsOf(s, record, canary, watch);
     const { comparison, evidence } = judged(canary, own, baseline);
     const hasPassed = comparison === 'acceptable' && s.nowMs - watch.sinceMs >= canary.stepMs;

@@ -8,7 +8,7 @@ export function edit(owned: RolloutTables): Editable<RolloutTables>;
 export function edit(owned: LeaderState): Editable<LeaderState, 'revisions'>;
 export function edit(owned: RevisionNode): Editable<RevisionNode, 'record' | 'rollout'>;
 export function edit(owned: Trial): Editable<Trial, 'deadlineMs' | 'failure' | 'failedOn' | 'done'>;
-export function edit(owned: CanaryWatch): Editable<CanaryWatch, 'nextMs'>;
+export function edit(owned: CanaryWatch): Editable<CanaryWatch, 'nextMs' | 'own' | 'baseline'>;
 export function edit(owned: SoleTrial): Editable<SoleTrial, 'prefetchedMs' | 'isStopping' | 'placed'>;
 export function edit(owned: object): unknown {
   return owned;

@@ -1,9 +1,15 @@
 /** What a revision that gains traffic waits for, and what makes room for it: RO1 and RO3 of rollout.ts. */
 import { percentOf } from '../../model/function.ts';
 import { noteRoomFor } from '../capacity/marks.ts';
-import { take } from '../capacity/room.ts';
 import { putEndpoint } from '../cluster/early-endpoints.ts';
-import { fitRequestOf, type NamedSpec, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import {
+  fitRequestOf,
+  release,
+  type NamedSpec,
+  type Placed,
+  type RevisionNode,
+  type WorkerNode,
+} from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import { holdsSpread, inOrderOfKeeping } from '../scaling/spreading.ts';
@@ -97,6 +103,6 @@ export function isRoomToCome(s: LeaderState, { record }: RevisionNode): boolean 
 /** Whether the revision would fit on this worker without these sandboxes. */
 export function wouldFit(node: NamedSpec, worker: WorkerNode, without: readonly Placed[]): boolean {
   const allocated = { ...worker.allocated };
-  for (const placed of without) if (placed.worker === worker) take(allocated, placed.resources, -1);
-  return worker.wouldFit(fitRequestOf(node), allocated);
+  for (const placed of without) if (placed.worker === worker) release(allocated, placed);
+  return worker.wouldFit({ ...fitRequestOf(node), mayUseReserve: true }, allocated);
 }

@@ -17,6 +17,7 @@ import type { RevisionNode } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import { decideNextTick, dropDecisions, wake, watchScale } from '../scaling/agenda.ts';
 import { adoptHostRecord, forgetHostRecord } from '../scaling/avoidance.ts';
+import { lastSizeMiB } from '../capacity/memory.ts';
 import { endBackoff } from '../scaling/failures.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import { evaluate } from '../scaling/scaling.ts';
@@ -31,11 +32,14 @@ import { adoptTrial } from './trials.ts';
 export function putFunction(s: LeaderState, record: FunctionRecord): void {
   const before = s.revisions.function(record.uid);
   const served = before === undefined ? 0 : servedBy(s, before);
+  const sizeMiB = lastSizeMiB(s, before);
   for (const { id } of before?.revisions ?? [])
     if (!record.revisions.some((revision) => revision.id === id))
       deleteRevision(s, s.revisions.get(id), 'its revision is no longer retained');
   edit(s).revisions.put(record);
   adoptHostRecord(s, record);
+  if (sizeMiB !== undefined)
+    for (const { revision } of record.routes) s.revisions.get(revision)?.size.inherit(sizeMiB);
   for (const node of s.revisions.touchedOf(record)) {
     const hadTraffic = node.percent > 0;
     edit(node).record = record;

@@ -59,7 +59,9 @@ function workerAfter(
   rivals: readonly RevisionNode[],
 ): WorkerNode | undefined {
   const sandboxes = rivals.flatMap(({ placed }) => [...placed]);
-  const fits = (worker: WorkerNode): boolean => wouldFit(named, worker, sandboxes);
+  // Without its size: the start itself may still make room, or use the reserve.
+  const { name, spec } = named;
+  const fits = (worker: WorkerNode): boolean => wouldFit({ name, spec }, worker, sandboxes);
   return sandboxes.map(({ worker }) => worker).find(fits) ?? s.cluster.roster.find(fits);
 }
 

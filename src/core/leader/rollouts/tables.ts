@@ -20,6 +20,15 @@ export interface SoleTrial {
   readonly placed?: Placed;
 }
 
+/** A trial for which idle sandboxes are stopping (trial-room.ts). */
+interface WaitingTrial {
+  readonly plan: TrialPlan;
+  /** The trial that it repeats. */
+  readonly first: Trial | undefined;
+  readonly sinceMs: number;
+  readonly evictedMs: number;
+}
+
 export class RolloutTables {
   /** Functions with new routes, for as long as a data plane may use the previous ones, and since when. */
   readonly open: ReadonlyMap<FunctionUid, number> = new Map();
@@ -28,6 +37,7 @@ export class RolloutTables {
   readonly canaries: ReadonlyMap<FunctionUid, CanaryWatch> = new Map();
   readonly trials: ReadonlyMap<SandboxId, Trial> = new Map();
   readonly soleTrials: ReadonlyMap<number, SoleTrial> = new Map();
+  readonly waitingTrials: ReadonlyMap<number, WaitingTrial> = new Map();
   /** Trials that failed or were lost with their workers, to be repeated once: the fault may be the worker's. */
   readonly failedTrials: readonly Trial[] = [];
 }

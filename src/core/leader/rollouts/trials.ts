@@ -5,8 +5,10 @@
 import type { SandboxId } from '../../../lib/ids.ts';
 import { canonicalSpec } from '../../metadata/canonical.ts';
 import { stopGraceMs } from '../../model/function.ts';
+import { isFullHost } from '../../model/memory.ts';
 import { bootMsOf, QUEUED, type SandboxStatus } from '../../model/sandbox.ts';
 import { couldFit, fits } from '../../placement/filter.ts';
+import { lastSizeMiB } from '../capacity/memory.ts';
 import { quotaLack } from '../capacity/quotas.ts';
 import {
   fitRequestOf,
@@ -20,30 +22,38 @@ import { createSandbox } from '../sandboxes/creation.ts';
 import { assignRevision, transition } from '../sandboxes/lifecycle.ts';
 import { ensureOwner, ownerOfNew } from '../sandboxes/ownership.ts';
 import { decideNextTick, watchScale } from '../scaling/agenda.ts';
-import { noteFailure, noteStarted, provenHosts, troublesFor } from '../scaling/avoidance.ts';
+import { noteFailure, noteStarted } from '../scaling/avoidance.ts';
 import type { Work } from '../scaling/host-record.ts';
-import { place } from '../scaling/placing.ts';
 import type { LeaderState } from '../state.ts';
 import { placeOf } from '../views/avoided.ts';
 import { lackText } from '../views/reason.ts';
 import { edit } from './edit.ts';
 import { clearForTrial, isSoleTrial } from './stop-first.ts';
+import { wasCrowdedOut, workerForTrial } from './trial-room.ts';
 
 export function requestTrial(s: LeaderState, trial: number, plan: TrialPlan): void {
   // A trial that its quota refuses must stop nothing.
   const lack = quotaLack(s, s.quotasOf(plan.name), plan.spec.sandbox.resources, true);
   if (lack !== undefined || !isSoleTrial(s, plan)) return startTrial(s, trial, plan);
   edit(s.rollouts).soleTrials.set(trial, { plan });
+  advanceTrials(s);
+}
+
+/** Starts the trials that have waited for room, or for their function's sandboxes to exit. */
+export function advanceTrials(s: LeaderState): void {
+  if (s.rollouts.waitingTrials.size > 0)
+    for (const [trial, { plan, first }] of [...s.rollouts.waitingTrials])
+      if (!s.rollouts.soleTrials.has(trial)) startTrial(s, trial, plan, first);
   advanceSoleTrials(s);
 }
 
 /** SF2. */
-export function advanceSoleTrials(s: LeaderState): void {
+function advanceSoleTrials(s: LeaderState): void {
   for (const [trial, sole] of s.rollouts.soleTrials) {
     if (sole.placed === undefined) {
       if (clearForTrial(s, sole) === 'wait') continue;
-      // Without room it fails at once.
       startTrial(s, trial, sole.plan);
+      if (s.rollouts.waitingTrials.has(trial)) continue;
     }
     const { placed } = sole;
     if (placed === undefined || !s.sandboxes.placed.has(placed.id) || s.revisions.has(placed.revision))
@@ -61,16 +71,15 @@ function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Tria
     });
   const { uid, name, number, generation, spec } = plan;
   const lack = quotaLack(s, s.quotasOf(name), spec.sandbox.resources, true);
-  if (lack !== undefined)
+  if (lack !== undefined) {
+    edit(s.rollouts).waitingTrials.delete(trial);
     return first?.failure === undefined ? fail(lackText(lack, 'a trial')) : tellFailure(s, first);
-  const record = s.revisions.function(uid);
-  const worker = place(s, plan, s.placer.newTurn(), {
-    troubles: troublesFor(s, name, spec),
-    proven: provenHosts(s, record, number),
-    record,
-  });
+  }
+  const worker = workerForTrial(s, trial, plan, first);
+  if (worker === undefined) return;
+  const isSameWorker = worker === first?.placed.worker && !wasCrowdedOut(first);
   // The first failure is more useful than "no other worker has room".
-  if (first?.failure !== undefined && (typeof worker === 'string' || worker === first.placed.worker))
+  if (first?.failure !== undefined && (typeof worker === 'string' || isSameWorker))
     return tellFailure(s, first);
   if (typeof worker === 'string')
     return fail(`no worker has capacity for a trial (${worker})`, fitsNoWorker(s, plan));
@@ -83,6 +92,7 @@ function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Tria
     spec: spec.sandbox,
     isLimited: spec.routing.concurrency > 0,
     owner: undefined,
+    sizeMiB: lastSizeMiB(s, s.revisions.function(uid)),
   });
   if (placed === undefined && first?.failure !== undefined) return tellFailure(s, first);
   if (placed === undefined) return fail('the worker has too many pending commands');
@@ -158,14 +168,14 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
   edit(trial).failure = status ?? trial.failure;
   noteTrialFailure(s, trial, status === undefined ? 'contact' : 'starts', status?.reason ?? '');
   const wasQuick = s.nowMs < trial.deadlineMs - timeoutOf(s, trial.plan) + s.options.trialTimeoutMs / 2;
-  if (!trial.isLast && (status === undefined || wasQuick || hasOtherHost(s, trial)))
+  if (!trial.isLast && (status === undefined || wasQuick || wasCrowdedOut(trial) || hasOtherHost(s, trial)))
     edit(s.rollouts).failedTrials = [...s.rollouts.failedTrials, trial];
   else tellFailure(s, trial);
 }
 
 function noteTrialFailure(s: LeaderState, trial: Trial, work: Work, reason: string): void {
   const { worker } = trial.placed;
-  if (trial.failure?.busyCores === undefined)
+  if (trial.failure?.busyCores === undefined && !wasCrowdedOut(trial))
     noteFailure(s, trial.plan, { worker, work, spec: trial.plan.spec, reason });
   edit(trial).failedOn = [...trial.failedOn, worker];
 }
@@ -184,7 +194,11 @@ function tellTimeout(s: LeaderState, trial: Trial): void {
 }
 
 function tellFailure(s: LeaderState, trial: Trial): void {
-  const { reason: message = 'the worker that ran the trial is gone', log = '' } = trial.failure ?? {};
+  const { reason = 'the worker that ran the trial is gone', log = '' } = trial.failure ?? {};
+  const isBeside = isFullHost(reason) && trial.plan.uid !== 0 && trial.plan.spec.routing.stopFirst !== true;
+  const message = isBeside
+    ? `${reason}; add memory, or stop the old revision first with --stop-first`
+    : reason;
   const result = { ok: false, reason: 'failed', message, log, hosts: placesOf(trial) } as const;
   s.effect({ kind: 'trial', trial: trial.trial, result });
 }

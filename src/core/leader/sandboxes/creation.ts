@@ -11,7 +11,10 @@ import { addServer, addTask } from './lifecycle.ts';
 /** The bus has this id for trials and tasks, so that no leader of any release publishes them. */
 const NO_REVISION = revisionId(0);
 
-type Common = Pick<CreateSandbox, 'uid' | 'name' | 'number' | 'generation' | 'spec' | 'isLimited' | 'owner'>;
+type Common = Pick<
+  CreateSandbox,
+  'uid' | 'name' | 'number' | 'generation' | 'spec' | 'isLimited' | 'owner' | 'sizeMiB'
+>;
 type ServerOrder = Common &
   (
     | {
@@ -32,7 +35,7 @@ export function createSandbox(
   worker: WorkerNode,
   order: ServerOrder | TaskOrder,
 ): Sandbox | undefined {
-  const { uid, name, number, generation, spec, isLimited, owner } = order;
+  const { uid, name, number, generation, spec, isLimited, owner, sizeMiB } = order;
   const node = order.kind === 'revision' ? order.node : undefined;
   const task = order.kind === 'task' ? order.task : undefined;
   const id = nextSandboxId(s, name, task?.name);
@@ -52,6 +55,7 @@ export function createSandbox(
     artifactSources: s.options.artifactSources,
     ...(order.kind === 'revision' && order.isExtra && { isExtra: true }),
     ...(order.kind === 'revision' && order.isOptional && { isOptional: true }),
+    ...(sizeMiB !== undefined && { sizeMiB }),
     ...(task && { task }),
   });
   if (seq === 0) return undefined;
@@ -63,6 +67,8 @@ export function createSandbox(
       ? addServer(s, { id, worker, state: 'pending', quotas, revision, resources, owner, graceMs })
       : addTask(s, { id, worker, state: 'pending', quotas }, task);
   edit(worker).starting.add(placed);
+  // An unmeasured start counts with its reservation, so that a guess does not hold back many small functions.
+  if (worker.view.room !== undefined) worker.hostStarts.add(placed, sizeMiB ?? resources.memoryMiB);
   edit(worker).unseen.set(placed, { seq, version: undefined });
   claimCreated(worker, resources);
   return placed;

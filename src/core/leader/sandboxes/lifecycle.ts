@@ -47,6 +47,7 @@ export function followStatus(
   edit(worker).unseen.delete(placed);
   if (state === 'starting' && reason !== HELD) edit(worker).starting.add(placed);
   else edit(worker).starting.delete(placed);
+  if (state !== 'starting') worker.hostStarts.delete(placed);
   edit(placed).pid = pid;
   if (state === 'paused' || state === 'gone' || isEnding(placed)) return false;
   if (PREDECESSORS[state].includes(placed.state)) transition(s, placed, state);
@@ -126,6 +127,7 @@ export function removeSandbox(s: LeaderState, placed: Sandbox): void {
   edit(worker).placed.delete(id);
   edit(worker).unseen.delete(placed);
   edit(worker).starting.delete(placed);
+  worker.hostStarts.delete(placed);
   take(worker.reserved, resources, -1);
   for (const quota of placed.quotas) quota.count(placed, -1);
   if (placed.kind === 'server') return removeServer(s, placed);

@@ -1,6 +1,7 @@
 /** Applies the statuses that a worker reports to the leader's records of its sandboxes (WL1). */
 import type { SandboxChange } from '../../fleet/worker-view.ts';
 import { exitOf } from '../../model/exit.ts';
+import { isFullHost } from '../../model/memory.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
 import { HELD } from '../../model/task.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type Sandbox,
   type WorkerNode,
 } from '../nodes.ts';
+import { repeatCanaryStep } from '../rollouts/canaries.ts';
 import { publish } from '../rollouts/handover.ts';
 import { proceed, settleTrial } from '../rollouts/trials.ts';
 import { decideAfterReport, watchScale } from '../scaling/agenda.ts';
@@ -135,12 +137,14 @@ function gone(s: LeaderState, placed: Sandbox, status: SandboxStatus | undefined
   const node = s.revisions.get(placed.revision);
   if (placed.state === 'pending' || placed.state === 'starting') {
     const log = status?.log === undefined || status.log === '' ? '' : `: ${status.log}`;
-    // A lack of CPU is no fault of the host or of the revision.
-    if (status?.busyCores === undefined) startFailed(s, placed, `${reason}${log}`);
+    // A lack of CPU or memory is no fault of the host or of the revision.
+    if (isFullHost(reason)) node?.size.onKilledStart(placed.worker.view.room?.lastMiB ?? 0, s.nowMs);
+    else if (status?.busyCores === undefined) startFailed(s, placed, `${reason}${log}`);
     const message = `on ${placeOf(placed.worker)}: ${withNextTry(s, node, reason)}${log}`;
     if (node !== undefined) s.sandboxEvent('start-failed', placed, message);
   } else if (placed.state === 'ready' || placed.state === 'unconfirmed') {
-    endedByItself(s, placed, reason);
+    if (!isFullHost(reason)) endedByItself(s, placed, reason);
+    else if (node !== undefined) repeatCanaryStep(s, node.record.uid);
     const exit = exitOf(reason, (node?.backoffUntilMs ?? 0) - s.nowMs);
     s.sandboxEvent('sandbox-gone', placed, withNextTry(s, node, reason), exit);
   }

@@ -3,6 +3,7 @@ import { isSlowToFetch, type FunctionRecord } from '../../model/function.ts';
 import { explainNoRoom, type FitRequest } from '../../placement/filter.ts';
 import type { PlacementRequest, Turn } from '../../placement/placement.ts';
 import type { Spread } from '../../placement/spread.ts';
+import { inReserve } from '../capacity/memory.ts';
 import { holdersOfParts } from '../cluster/code-copies.ts';
 import {
   fitRequestOf,
@@ -97,6 +98,15 @@ export function placeNext(s: LeaderState, node: RevisionNode): WorkerNode | stri
   if (resuming === undefined) return booting;
   // Only a further host is worth a boot.
   return typeof booting !== 'string' && spread?.isShared(booting) === false ? booting : resuming;
+}
+
+/** The same for an essential start that has found no room beyond the reserve (MM2). */
+export function placeInReserve(s: LeaderState, node: RevisionNode): WorkerNode | string {
+  return place(s, inReserve(s, node, node.size.leastMiB(s.nowMs)), node.turn, {
+    troubles: troublesFor(s, node.name, node.spec),
+    spread: spreadOf(s, node),
+    record: node.record,
+  });
 }
 
 /** The same for a start that only the load asks for (CL2). */

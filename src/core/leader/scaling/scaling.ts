@@ -15,6 +15,7 @@ import type { SandboxOwner } from '../../model/sandbox.ts';
 import { blockedBy, mayExceed, workerToExceed } from '../capacity/chains.ts';
 import { evictIdle } from '../capacity/idle.ts';
 import { noteChained } from '../capacity/marks.ts';
+import { mayUseReserve } from '../capacity/memory.ts';
 import { preempt, takePromisedQuota, takePromisedRoom } from '../capacity/preemption.ts';
 import { awaitsCount, endWaits, quotaLack, takesOver } from '../capacity/quotas.ts';
 import { isAwaitingWorkers } from '../cluster/roster.ts';
@@ -53,7 +54,7 @@ import {
   withoutMoves,
 } from './draining.ts';
 import { edit } from './edit.ts';
-import { awaitsHolder, overtakenStart, placeNext, placeOptional } from './placing.ts';
+import { awaitsHolder, overtakenStart, placeInReserve, placeNext, placeOptional } from './placing.ts';
 import { scaleOf } from './scale.ts';
 import { scheduleNext } from './sleep.ts';
 import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } from './spares.ts';
@@ -310,8 +311,9 @@ function commandStart(
 ): Placed | string {
   const { name, spec, isLimited } = node;
   const { number, generation } = node.revision;
-  const fitting =
+  const usual =
     chosen ?? takePromisedRoom(s, node) ?? (isOptional ? placeOptional(s, node) : placeNext(s, node));
+  const fitting = typeof usual === 'string' && mayUseReserve(s, node) ? placeInReserve(s, node) : usual;
   const worker = typeof fitting === 'string' ? (workerToExceed(s, node, blocked) ?? fitting) : fitting;
   if (typeof worker === 'string') return worker;
   const placed = createSandbox(s, worker, {
@@ -324,6 +326,7 @@ function commandStart(
     spec: spec.sandbox,
     isLimited,
     owner,
+    sizeMiB: node.size.usualMiB === undefined ? undefined : node.sizeMiB,
     isExtra: worker !== fitting,
     isOptional,
   });

@@ -9,11 +9,20 @@ import { revisionId, type FunctionName, type SandboxId } from '../../../lib/ids.
 import { limits } from '../../../lib/limits.ts';
 import { CAPABILITIES } from '../../model/capabilities.ts';
 import type { EnvVar, FunctionRecord, FunctionSpec } from '../../model/function.ts';
+import { unmeasuredMiB } from '../../model/memory.ts';
 import { HELD, type Task } from '../../model/task.ts';
 import { Spread } from '../../placement/spread.ts';
 import { evictIdleFor } from '../capacity/idle.ts';
+import { inReserve, lastSizeMiB } from '../capacity/memory.ts';
 import { quotaLack } from '../capacity/quotas.ts';
-import { fitRequestOf, isEnding, type PlacedTask, type QuotaNode, type WorkerNode } from '../nodes.ts';
+import {
+  fitRequestOf,
+  isEnding,
+  type NamedSpec,
+  type PlacedTask,
+  type QuotaNode,
+  type WorkerNode,
+} from '../nodes.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { removeSandbox, transition } from '../sandboxes/lifecycle.ts';
 import { noteFailure, provenHosts, troublesFor } from '../scaling/avoidance.ts';
@@ -44,8 +53,19 @@ export interface TaskLack {
   readonly isEnding: boolean;
 }
 
+/** A command usually loads the same application as its function's sandboxes. */
+function sizedOf(s: LeaderState, { task, spec }: TaskPlan): NamedSpec {
+  const sizeMiB = lastSizeMiB(s, s.revisions.function(task.uid)) ?? unmeasuredMiB(spec.sandbox);
+  return { name: task.function, spec, sizeMiB };
+}
+
 /** The worker that the task would get. */
-export function workerFor(s: LeaderState, { task, spec }: TaskPlan): WorkerNode | string {
+export function workerFor(
+  s: LeaderState,
+  plan: TaskPlan,
+  named: NamedSpec = sizedOf(s, plan),
+): WorkerNode | string {
+  const { task, spec } = plan;
   const { placed, turn } = tasksOf(s, task.function);
   const isSibling = (one: PlacedTask): boolean =>
     one.task.name === task.name && !isEnding(one) && !one.worker.view.draining;
@@ -60,7 +80,7 @@ export function workerFor(s: LeaderState, { task, spec }: TaskPlan): WorkerNode 
     task.kind === 'release' ? 'release' : `process ${task.name}`,
   );
   const proven = provenHosts(s, record, task.number, task.kind === 'process');
-  return place(s, { name: task.function, spec }, turn, {
+  return place(s, named, turn, {
     troubles,
     proven,
     version: CAPABILITIES.tasks.worker,
@@ -76,8 +96,13 @@ export function startTask(s: LeaderState, plan: TaskPlan): PlacedTask | TaskLack
   // A full quota must not block every deployment (QT2).
   const lack = quotaLack(s, s.quotasOf(task.function), resources, task.kind === 'release');
   if (lack !== undefined) return makeRoom(s, plan, lackText(lack, task.name), lack.quota);
-  const worker = workerFor(s, plan);
-  if (typeof worker === 'string') return makeRoom(s, plan, lackText({ why: worker }, task.name), undefined);
+  let worker = workerFor(s, plan);
+  if (typeof worker === 'string') {
+    const noRoom = makeRoom(s, plan, lackText({ why: worker }, task.name), undefined);
+    // The size is only a guess, so it refuses no task (MM2).
+    if (!noRoom.isEnding) worker = workerFor(s, plan, inReserve(s, sizedOf(s, plan), 0));
+    if (typeof worker === 'string') return noRoom;
+  }
   const placed = createSandbox(s, worker, {
     kind: 'task',
     task,
@@ -94,14 +119,9 @@ export function startTask(s: LeaderState, plan: TaskPlan): PlacedTask | TaskLack
   return placed;
 }
 
-function makeRoom(
-  s: LeaderState,
-  { task, spec }: TaskPlan,
-  why: string,
-  quota: QuotaNode | undefined,
-): TaskLack {
-  const node = tasksOf(s, task.function);
-  const request = { ...fitRequestOf({ name: task.function, spec }), specVersion: CAPABILITIES.tasks.worker };
+function makeRoom(s: LeaderState, plan: TaskPlan, why: string, quota: QuotaNode | undefined): TaskLack {
+  const node = tasksOf(s, plan.task.function);
+  const request = { ...fitRequestOf(sizedOf(s, plan)), specVersion: CAPABILITIES.tasks.worker };
   if (s.nowMs - node.evictedMs >= EVICTION_MS && evictIdleFor(s, request, quota))
     edit(node).evictedMs = s.nowMs;
   edit(s.tasks).supervised.add(node);

@@ -7,6 +7,7 @@ import type { Lack, RevisionNode } from '../nodes.ts';
 import { isDoubted } from '../cluster/suspicions.ts';
 import type { LeaderState } from '../state.ts';
 import type { DecisionView, ScaleView } from '../types.ts';
+import { isLimitedByMemory } from './memory.ts';
 
 const RECONCILING = 'no scale-down until the new leader has rebuilt its state';
 const FOLLOWERS = 'serving until every data plane uses the new routes';
@@ -52,9 +53,13 @@ export function waitedFor(s: LeaderState, node: RevisionNode, starting: number):
   return parts;
 }
 
-/** Undefined: neither the CPU nor `max` keeps it below the scale that its present load needs. */
+/** Undefined: neither the CPU, the memory nor `max` keeps it below the scale that its present load needs. */
 export function limitOf(s: LeaderState, node: RevisionNode): string | undefined {
   const { id, spec, load, desired, queuedSinceMs = s.nowMs } = node;
+  if (isLimitedByMemory(s, node)) {
+    const size = node.size.usualMiB === undefined ? 'another sandbox' : `a sandbox of ${node.sizeMiB} MiB`;
+    return `limited by memory: no host has room for ${size}`;
+  }
   const saturated = s.scaling.cpuLimits.get(id)?.workers;
   if (saturated !== undefined) {
     const [first] = saturated.keys();
@@ -87,6 +92,7 @@ export function scaleView(
     reason: reasonOf(s, node, starting),
     decision: decision && decisionView(decision.why, s.nowMs, msAgo),
     beginsWith: rolloutFloor,
+    sandboxMiB: node.size.usualMiB,
     waitingFor: [
       ...(node.obstacle?.kind === 'reconciling' ? [RECONCILING] : []),
       ...waitedFor(s, node, starting),

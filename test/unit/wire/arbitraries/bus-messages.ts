@@ -297,6 +297,7 @@ const heartbeat: Arbitrary<WorkerHeartbeat> = fc.record({
   isolates: fc.boolean(),
   hostPorts: fc.string(),
   hostId: fc.string(),
+  room: fc.record({ totalMiB: uint32, usedMiB: uint32, freeMiB: fc.integer(), lastMiB: fc.integer() }),
   labels,
   fence,
   lastCommand: uint64,

@@ -75,7 +75,11 @@ export interface CreateSandbox {
     | Task
     | undefined;
   /** Only the load asks for it, so the worker may hold it back while the revision's sandboxes use all its cores. */
-  readonly isOptional?: boolean | undefined;
+  readonly isOptional?:
+    | boolean
+    | undefined;
+  /** The measured size of its revision's sandboxes. */
+  readonly sizeMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -293,7 +297,20 @@ export interface WorkerHeartbeat {
     | boolean
     | undefined;
   /** The same for all workers on one machine or Kubernetes node. */
-  readonly hostId?: string | undefined;
+  readonly hostId?:
+    | string
+    | undefined;
+  /** Absent if the worker cannot measure the memory of its host. */
+  readonly room?: MemoryRoom | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** See core/model/memory.ts. */
+export interface MemoryRoom {
+  readonly totalMib: number;
+  readonly usedMib: number;
+  readonly freeMib: number;
+  readonly lastMib: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -402,6 +419,12 @@ export interface ReportedCertificate {
 export interface MemoryUsage {
   readonly revisions: readonly number[];
   readonly mebibytes: readonly number[];
+  /** Their number. */
+  readonly sandboxes: readonly number[];
+  /** The MiB of the largest one. */
+  readonly largest: readonly number[];
+  /** The lowest MiB of a ready one, with its template; 0: none is ready. */
+  readonly least: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -992,6 +1015,7 @@ function createBaseCreateSandbox(): CreateSandbox {
     isExtra: undefined,
     task: undefined,
     isOptional: undefined,
+    sizeMib: undefined,
     _unknownFields: {},
   };
 }
@@ -1045,6 +1069,9 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
     }
     if (message.isOptional !== undefined) {
       writer.uint32(8880).bool(message.isOptional);
+    }
+    if (message.sizeMib !== undefined) {
+      writer.uint32(9680).uint32(message.sizeMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1196,6 +1223,14 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
             }
 
             message.isOptional = reader.bool();
+            continue;
+          }
+          case 1210: {
+            if (tag !== 9680) {
+              break;
+            }
+
+            message.sizeMib = reader.uint32();
             continue;
           }
         }
@@ -3086,6 +3121,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     info: undefined,
     stopping: undefined,
     hostId: undefined,
+    room: undefined,
     _unknownFields: {},
   };
 }
@@ -3163,6 +3199,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.hostId !== undefined) {
       writer.uint32(202).string(message.hostId);
+    }
+    if (message.room !== undefined) {
+      MemoryRoom.encode(message.room, writer.uint32(9682).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3378,6 +3417,109 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
             }
 
             message.hostId = reader.string();
+            continue;
+          }
+          case 1210: {
+            if (tag !== 9682) {
+              break;
+            }
+
+            message.room = MemoryRoom.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMemoryRoom(): MemoryRoom {
+  return { totalMib: 0, usedMib: 0, freeMib: 0, lastMib: 0, _unknownFields: {} };
+}
+
+export const MemoryRoom: MessageFns<MemoryRoom> = {
+  encode(message: MemoryRoom, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.totalMib !== 0) {
+      writer.uint32(8).uint32(message.totalMib);
+    }
+    if (message.usedMib !== 0) {
+      writer.uint32(16).uint32(message.usedMib);
+    }
+    if (message.freeMib !== 0) {
+      writer.uint32(24).sint32(message.freeMib);
+    }
+    if (message.lastMib !== 0) {
+      writer.uint32(32).sint32(message.lastMib);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemoryRoom {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemoryRoom() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.totalMib = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.usedMib = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.freeMib = reader.sint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.lastMib = reader.sint32();
             continue;
           }
         }
@@ -4391,7 +4533,7 @@ export const ReportedCertificate: MessageFns<ReportedCertificate> = {
 };
 
 function createBaseMemoryUsage(): MemoryUsage {
-  return { revisions: [], mebibytes: [], _unknownFields: {} };
+  return { revisions: [], mebibytes: [], sandboxes: [], largest: [], least: [], _unknownFields: {} };
 }
 
 export const MemoryUsage: MessageFns<MemoryUsage> = {
@@ -4406,6 +4548,27 @@ export const MemoryUsage: MessageFns<MemoryUsage> = {
     if (message.mebibytes.length !== 0) {
       writer.uint32(18).fork();
       for (const v of message.mebibytes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.sandboxes.length !== 0) {
+      writer.uint32(9682).fork();
+      for (const v of message.sandboxes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.largest.length !== 0) {
+      writer.uint32(9690).fork();
+      for (const v of message.largest) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.least.length !== 0) {
+      writer.uint32(9698).fork();
+      for (const v of message.least) {
         writer.uint32(v);
       }
       writer.join();
@@ -4463,6 +4626,60 @@ export const MemoryUsage: MessageFns<MemoryUsage> = {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
                 message.mebibytes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 1210: {
+            if (tag === 9680) {
+              message.sandboxes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 9682) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.sandboxes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 1211: {
+            if (tag === 9688) {
+              message.largest.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 9690) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.largest.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 1212: {
+            if (tag === 9696) {
+              message.least.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 9698) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.least.push(reader.uint32());
               }
 
               continue;

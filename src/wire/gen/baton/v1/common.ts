@@ -344,6 +344,10 @@ export interface SandboxStatus {
   readonly busyCores?:
     | number
     | undefined;
+  /** Its start is held, because its host lacks the memory. */
+  readonly lacksMemory?:
+    | boolean
+    | undefined;
   /** Data files that it has written outside its volumes. */
   readonly written?: WrittenFiles | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -2725,6 +2729,7 @@ function createBaseSandboxStatus(): SandboxStatus {
     secretsStamp: undefined,
     task: undefined,
     busyCores: undefined,
+    lacksMemory: undefined,
     written: undefined,
     _unknownFields: {},
   };
@@ -2791,6 +2796,9 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
     }
     if (message.busyCores !== undefined) {
       writer.uint32(8952).uint32(message.busyCores);
+    }
+    if (message.lacksMemory !== undefined) {
+      writer.uint32(9680).bool(message.lacksMemory);
     }
     if (message.written !== undefined) {
       WrittenFiles.encode(message.written, writer.uint32(10002).fork()).join();
@@ -2977,6 +2985,14 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
             }
 
             message.busyCores = reader.uint32();
+            continue;
+          }
+          case 1210: {
+            if (tag !== 9680) {
+              break;
+            }
+
+            message.lacksMemory = reader.bool();
             continue;
           }
           case 1250: {

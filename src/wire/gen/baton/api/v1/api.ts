@@ -258,7 +258,7 @@ export interface DiskUse {
 }
 
 export interface Problem {
-  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, volume, receiver or backup. */
+  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, memory, headroom, volume, receiver or backup. */
   readonly kind: string;
   /** critical: calls or deployments fail, or data is at risk. Otherwise warning. */
   readonly severity: string;
@@ -927,6 +927,10 @@ export interface ScaleReport {
     | undefined;
   /** Number of sandboxes that a new revision starts with, regardless of load; 0 once they have started. */
   readonly beginsWith: number;
+  /** The memory of one sandbox, as measured. It rises at once, and falls slowly. Absent until a sandbox has run. */
+  readonly sandboxMib?:
+    | number
+    | undefined;
   /** Reasons why the desired scale is not reached yet. */
   readonly waitingFor: readonly string[];
   /** Absent if the desired scale has not changed in this term. */
@@ -1473,7 +1477,15 @@ export interface Worker {
     | CertificateExpiry
     | undefined;
   /** Builds target it. Absent if its release does not report it. */
-  readonly machine?: Machine | undefined;
+  readonly machine?:
+    | Machine
+    | undefined;
+  /** The memory of its host, or of its cgroup if that has less. Absent if the worker does not measure it. */
+  readonly hostMemoryMib?:
+    | number
+    | undefined;
+  /** The part of it that all programs use, without cached files. */
+  readonly usedMemoryMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -10096,7 +10108,14 @@ export const Revision: MessageFns<Revision> = {
 };
 
 function createBaseScaleReport(): ScaleReport {
-  return { decision: undefined, beginsWith: 0, waitingFor: [], change: undefined, _unknownFields: {} };
+  return {
+    decision: undefined,
+    beginsWith: 0,
+    sandboxMib: undefined,
+    waitingFor: [],
+    change: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const ScaleReport: MessageFns<ScaleReport> = {
@@ -10106,6 +10125,9 @@ export const ScaleReport: MessageFns<ScaleReport> = {
     }
     if (message.beginsWith !== 0) {
       writer.uint32(16).uint32(message.beginsWith);
+    }
+    if (message.sandboxMib !== undefined) {
+      writer.uint32(9680).uint32(message.sandboxMib);
     }
     for (const v of message.waitingFor) {
       writer.uint32(26).string(v!);
@@ -10151,6 +10173,14 @@ export const ScaleReport: MessageFns<ScaleReport> = {
             }
 
             message.beginsWith = reader.uint32();
+            continue;
+          }
+          case 1210: {
+            if (tag !== 9680) {
+              break;
+            }
+
+            message.sandboxMib = reader.uint32();
             continue;
           }
           case 3: {
@@ -14716,6 +14746,8 @@ function createBaseWorker(): Worker {
     version: undefined,
     certificate: undefined,
     machine: undefined,
+    hostMemoryMib: undefined,
+    usedMemoryMib: undefined,
     _unknownFields: {},
   };
 }
@@ -14781,6 +14813,12 @@ export const Worker: MessageFns<Worker> = {
     }
     if (message.machine !== undefined) {
       Machine.encode(message.machine, writer.uint32(5122).fork()).join();
+    }
+    if (message.hostMemoryMib !== undefined) {
+      writer.uint32(9680).uint32(message.hostMemoryMib);
+    }
+    if (message.usedMemoryMib !== undefined) {
+      writer.uint32(9688).uint32(message.usedMemoryMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -14967,6 +15005,22 @@ export const Worker: MessageFns<Worker> = {
             }
 
             message.machine = Machine.decode(reader, reader.uint32());
+            continue;
+          }
+          case 1210: {
+            if (tag !== 9680) {
+              break;
+            }
+
+            message.hostMemoryMib = reader.uint32();
+            continue;
+          }
+          case 1211: {
+            if (tag !== 9688) {
+              break;
+            }
+
+            message.usedMemoryMib = reader.uint32();
             continue;
           }
         }

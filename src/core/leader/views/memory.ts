@@ -1,0 +1,97 @@
+/** The functions that wait for memory, and those whose minimum would not fit after the loss of a host. */
+import type { FunctionName } from '../../../lib/ids.ts';
+import { lacksOnlyFreeMemory } from '../../placement/filter.ts';
+import { fitRequestOf, sizeMiBOf, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import { scaleOf } from '../scaling/scale.ts';
+import type { LeaderState } from '../state.ts';
+import type { MemoryView } from '../types.ts';
+
+/** A worker could take the revision's next sandbox, if its host had more free memory. */
+export function isLimitedByMemory(s: LeaderState, node: RevisionNode): boolean {
+  const { obstacle } = node;
+  if ((obstacle?.kind !== 'room' && obstacle?.kind !== 'move') || obstacle.quota !== undefined) return false;
+  const request = fitRequestOf(node);
+  return s.cluster.roster.some((worker) => lacksOnlyFreeMemory(worker, request));
+}
+
+/** Empty during reconstruction. */
+export function memoryView(s: LeaderState, isShown: (name: FunctionName) => boolean): MemoryView {
+  if (!s.closed) return { waiting: [], hostLoss: undefined };
+  const waiting = [...s.scaling.unschedulable].flatMap((id) => {
+    const node = s.revisions.peek(id);
+    if (node === undefined || !isShown(node.name)) return [];
+    const { ready, starting } = scaleOf(s, node);
+    if (ready + starting >= Math.max(1, node.min) || !isLimitedByMemory(s, node)) return [];
+    return [{ function: node.name, sizeMiB: node.size.usualMiB }];
+  });
+  return { waiting, hostLoss: worstHostLoss(s, isShown) };
+}
+
+/** A sandbox that `min` keeps. */
+interface Kept {
+  readonly node: RevisionNode;
+  readonly placed: Placed;
+}
+
+/** The memory that kept sandboxes could get if all others stopped. */
+interface Spare {
+  /** By host. Infinite: its workers do not measure it. */
+  readonly measured: ReadonlyMap<string, number>;
+  readonly reservable: ReadonlyMap<WorkerNode, number>;
+}
+
+function worstHostLoss(s: LeaderState, isShown: (name: FunctionName) => boolean): MemoryView['hostLoss'] {
+  const workers = s.cluster.roster.filter(({ availability }) => availability === 'available');
+  if (workers.every(({ view }) => view.room === undefined)) return undefined;
+  const keptByHost = new Map<string, Kept[]>();
+  const measured = new Map(workers.map(({ host, lastMiB }) => [host, lastMiB]));
+  const reservable = new Map(workers.map((one) => [one, one.capacity.memoryMiB - one.used.memoryMiB]));
+  for (const node of s.revisions.touched())
+    for (const [i, placed] of [...node.placed].filter(({ state }) => state === 'ready').entries()) {
+      const { worker, resources } = placed;
+      if (i < node.min) {
+        const kept = keptByHost.get(worker.host) ?? [];
+        keptByHost.set(worker.host, kept);
+        kept.push({ node, placed });
+      } else if (reservable.has(worker)) {
+        add(measured, worker.host, sizeMiBOf(placed));
+        add(reservable, worker, resources.memoryMiB);
+      }
+    }
+  let worst: MemoryView['hostLoss'];
+  for (const [host, kept] of keptByHost) {
+    const homeless = homelessAfterLoss(host, kept, { measured, reservable });
+    const missingMiB = Math.ceil(homeless.reduce((sum, { placed }) => sum + sizeMiBOf(placed), 0));
+    const [first] = homeless;
+    if (first === undefined || missingMiB < (worst?.missingMiB ?? 0)) continue;
+    const functions = [...new Set(homeless.map(({ node }) => node.name))].filter(isShown);
+    worst = { worker: first.placed.worker.id, functions, missingMiB };
+  }
+  return worst;
+}
+
+/** First fit, the largest first. A function that no other host suits, as by its volumes, lacks no memory. */
+function homelessAfterLoss(lost: string, kept: readonly Kept[], { measured, reservable }: Spare): Kept[] {
+  const taken = new Map<string | WorkerNode, number>();
+  const leftOf = <Key extends string | WorkerNode>(spare: ReadonlyMap<Key, number>, key: Key): number =>
+    (spare.get(key) ?? 0) - (taken.get(key) ?? 0);
+  const isHomeless = ({ node, placed }: Kept): boolean => {
+    const request = fitRequestOf(node);
+    let isSuited = false;
+    for (const worker of reservable.keys()) {
+      if (worker.host === lost || !worker.couldTake(request)) continue;
+      isSuited = true;
+      if (leftOf(measured, worker.host) < sizeMiBOf(placed)) continue;
+      if (leftOf(reservable, worker) < placed.resources.memoryMiB) continue;
+      add(taken, worker.host, sizeMiBOf(placed));
+      add(taken, worker, placed.resources.memoryMiB);
+      return false;
+    }
+    return isSuited;
+  };
+  return kept.toSorted((a, b) => sizeMiBOf(b.placed) - sizeMiBOf(a.placed)).filter(isHomeless);
+}
+
+function add<Key>(sums: Map<Key, number>, key: Key, mebibytes: number): void {
+  sums.set(key, (sums.get(key) ?? 0) + mebibytes);
+}

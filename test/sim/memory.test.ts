@@ -1,0 +1,218 @@
+/** Functions that use more memory than they reserve, on hosts of 1,500 MiB. The chaos scenario `memory` does the same with real jails. */
+import { describe, expect, it } from 'vitest';
+import type { WrittenDocument } from '../../src/api/resources/spec.ts';
+import { CallCluster } from './calls/cluster.ts';
+
+/** After this time, the kernel kills a function's only sandbox last. */
+const SETTLED_MS = 61_000;
+
+class Hosts extends CallCluster {
+  /** The functions whose sandboxes the kernel has killed. */
+  readonly killed: string[] = [];
+
+  constructor(workers = 1, replicas = 1) {
+    super(1, { replicas, workers, dataPlanes: 1, lyingDisks: false, startMs: 10 });
+    this.world.sandboxes.host = { totalMiB: 1_500, onKill: (name) => this.killed.push(name) };
+  }
+
+  async add(
+    name: string,
+    mebibytes: number,
+    keys: Partial<WrittenDocument> = {},
+    trial = true,
+  ): Promise<string> {
+    const env = { MIB: `${mebibytes}`, ...keys.env };
+    return (await this.deploy(name, { ...keys, env }, trial)).trialSkipped;
+  }
+
+  async call(name: string): Promise<number> {
+    return (await this.send(`/function/${name}`, { plan: [{ takesMs: 500 }], patienceMs: 40_000 })).status;
+  }
+
+  /** @returns the status of each response */
+  async burst(name: string, callers: number, ms: number): Promise<number[]> {
+    const endMs = this.world.nowMs + ms;
+    const statuses: number[] = [];
+    const caller = async (): Promise<void> => {
+      while (this.world.nowMs < endMs) statuses.push(await this.call(name));
+    };
+    await Promise.all(Array.from({ length: callers }, caller));
+    return statuses;
+  }
+
+  async ready(): Promise<string[]> {
+    const { rows } = await this.api('listSandboxes', {});
+    return rows.flatMap((row) => (row.state === 'ready' ? row.function : [])).sort();
+  }
+
+  async scaleOf(name: string) {
+    return (await this.api('getFunction', { name })).scale;
+  }
+
+  async problems(): Promise<string[]> {
+    const { problems } = await this.api('getStatus', {});
+    return problems.flatMap(({ kind, message }) => (/memory|headroom/.test(kind) ? message : []));
+  }
+
+  async events(kind: string, name: string): Promise<string[]> {
+    const { rows } = await this.api('listEvents', { kinds: [kind], function: name, after: 0, afterTerm: 0 });
+    return rows.map(({ message }) => message);
+  }
+}
+
+describe('a burst', () => {
+  it.each([true, false])(
+    'gets the sandboxes that fit, and the others wait (measured before: %s)',
+    async (trial) => {
+      const hosts = new Hosts();
+      await hosts.run(async () => {
+        await hosts.add('shop', 300, { min: 1 });
+        await hosts.add('report', 200, { concurrency: 1 }, trial);
+        const burst = hosts.burst('report', 24, 15_000);
+        await hosts.sleep(10_000);
+        expect((await hosts.ready()).filter((name) => name === 'report')).toHaveLength(5);
+        expect(await hosts.scaleOf('report')).toMatchObject({
+          sandboxMib: 200,
+          waitingFor: expect.arrayContaining([
+            'limited by memory: no host has room for a sandbox of 200 MiB',
+          ]) as unknown,
+        });
+        expect([...new Set(await burst), ...hosts.killed]).toEqual([200]);
+      });
+    },
+  );
+
+  it('uses another host, and a new leader learns the size again', async () => {
+    const hosts = new Hosts(2, 3);
+    await hosts.run(async () => {
+      await hosts.add('report', 400, { concurrency: 1 }, false);
+      const burst = hosts.burst('report', 24, 20_000);
+      await hosts.sleep(300);
+      hosts.world.leader()?.process?.kill();
+      await hosts.sleep(15_000);
+      expect(await hosts.ready()).toHaveLength(6);
+      expect((await hosts.scaleOf('report'))?.sandboxMib).toBe(400);
+      expect([...new Set(await burst), ...hosts.killed]).toEqual([200]);
+    });
+  });
+
+  it('gives a sandbox to another function’s first request, and to its own next revision', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await hosts.add('page', 300, { initial: 0 }, false);
+      await hosts.add('report', 300, { concurrency: 1 });
+      const burst = hosts.burst('report', 24, 30_000);
+      await hosts.sleep(10_000);
+      expect(await hosts.call('page')).toBe(200);
+      await hosts.add('report', 301, { concurrency: 1 });
+      expect([...new Set(await burst), ...hosts.killed]).toEqual([200]);
+    });
+  });
+});
+
+describe('idle sandboxes', () => {
+  it('make room for trials, the longest idle first', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await hosts.add('shop', 300, { min: 1 });
+      for (const name of 'abcdefg')
+        expect([await hosts.add(name, 300), await hosts.call(name)]).toEqual(['', 200]);
+      expect(await hosts.ready()).toEqual(['e', 'f', 'g', 'shop']);
+      expect(hosts.killed).toEqual([]);
+    });
+  });
+
+  it('make more room for a trial that was larger than expected, and that the kernel has killed', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      for (const name of 'abc') await hosts.add(name, 300);
+      await hosts.sleep(3_000);
+      expect([await hosts.add('large', 800), await hosts.call('large')]).toEqual(['', 200]);
+      expect(hosts.killed).toEqual(['large']);
+    });
+  });
+
+  it('stop after the paused ones when a running one grows, and then the kernel kills that', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await hosts.add('shop', 500, { min: 1 });
+      await hosts.add('paused', 200, { keepPausedMs: 600_000, stableWindowMs: 6_000, scaleToZeroGraceMs: 0 });
+      await hosts.sleep(SETTLED_MS);
+      await hosts.add('idle', 200);
+      await hosts.add('leak', 20, { min: 1, env: { LEAK_MIB: '40' }, memoryLimitMiB: 2_000 });
+      const running = () =>
+        [...hosts.world.sandboxes.served.keys()].map((address) => /:([a-z]+)-\d/.exec(address)?.[1]);
+      await hosts.until('the paused one to stop', () => !running().includes('paused'));
+      expect(running()).toEqual(['shop', 'idle', 'leak']);
+      await hosts.until('a kill', () => hosts.killed.length > 0);
+      expect(await hosts.events('withdrawn', 'idle')).toEqual([
+        'it is idle, and its host is short of memory',
+      ]);
+      expect(hosts.killed).toEqual(['leak']);
+      // Its peak does not keep it from starting again, and it has no failure.
+      await hosts.until('the next start', () => running().includes('leak'), 2_000);
+      expect(await hosts.events('sandbox-gone', 'leak')).toEqual(['SIGKILL: its host ran out of memory']);
+    });
+  });
+});
+
+describe('on a host that minimums have filled', () => {
+  const fill = async (hosts: Hosts): Promise<void> => {
+    for (const name of 'ab') await hosts.add(name, 700, { min: 1 });
+    await hosts.sleep(SETTLED_MS);
+  };
+
+  it('a small function starts, and stops nothing', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await fill(hosts);
+      expect([await hosts.add('small', 20), await hosts.call('small')]).toEqual(['', 200]);
+      expect([
+        await hosts.events('withdrawn', 'a'),
+        await hosts.events('withdrawn', 'b'),
+        hosts.killed,
+      ]).toEqual([[], [], []]);
+    });
+  });
+
+  it('a deployment that does not fit beside its predecessor fails, and its hint works', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await fill(hosts);
+      await expect(hosts.add('a', 701, { min: 1 })).rejects.toThrow(/host ran out of memory.* --stop-first/);
+      expect(await hosts.events('withdrawn', 'a')).toEqual([]);
+      expect(await hosts.add('a', 701, { min: 1, stopFirst: true })).toBe('');
+    });
+  });
+
+  it('a function of unknown size that does not fit is not started again and again', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await fill(hosts);
+      await hosts.add('late', 300, { min: 1 }, false);
+      await hosts.sleep(120_000);
+      expect(hosts.killed).toEqual(['late']);
+      expect(await hosts.problems()).toEqual(['late waits for memory: no host has room for a sandbox']);
+    });
+  });
+});
+
+it('after the loss of a host, the functions that fit move, and status names the others', async () => {
+  const hosts = new Hosts(3);
+  await hosts.run(async () => {
+    for (const name of 'abc') await hosts.add(name, 800, { min: 1 });
+    await hosts.add('small', 50, { min: 3 });
+    await hosts.sleep(5_000);
+    expect(await hosts.problems()).toEqual([
+      expect.stringMatching(/is lost, 800 MiB .* will not fit .* \([abc]\)$/),
+    ]);
+    hosts.world.workers[0]?.process?.kill();
+    await hosts.sleep(30_000);
+    const ready = await hosts.ready();
+    const homeless = ['a', 'b', 'c'].find((name) => !ready.includes(name));
+    expect([ready.length, hosts.killed]).toEqual([5, []]);
+    expect(await hosts.problems()).toContain(
+      `${homeless} waits for memory: no host has room for a sandbox of 800 MiB`,
+    );
+  });
+});

@@ -1,0 +1,139 @@
+/** A simulated host with a fixed amount of memory. Its driver queues starts as the real one does, and its kernel kills when it is full. */
+import { FULL_HOST } from '../../src/core/model/memory.ts';
+import { roomOf } from '../../src/core/worker/host-room.ts';
+import { KILLED_FIRST, killScoreOf } from '../../src/core/worker/kill-score.ts';
+import type { HostMemory } from '../../src/core/worker/types.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import type { SandboxId } from '../../src/lib/ids.ts';
+import { sleep } from '../../src/lib/waiting.ts';
+import type { ResumeRequest, StartedSandbox, StartRequest } from '../../src/ports/sandbox-driver.ts';
+import type { Clock } from '../../src/ports/system.ts';
+import { StartGate } from '../../src/sandbox/process/start-gate.ts';
+import { SimulatedDriver, type SimulatedOptions } from '../../src/sandbox/simulated/simulated.ts';
+
+const CORES = 2;
+const LOAD_MS = 200;
+const LOOK_EVERY_MS = 250;
+const SMALLEST_MIB = 20;
+
+interface Sized {
+  readonly request: StartRequest;
+  readonly cancel: () => void;
+  usedMiB: number;
+  /** Undefined: it is starting. */
+  readyMs?: number;
+}
+
+export interface SimHost {
+  readonly totalMiB: number;
+  /** Called with the name of each function whose sandbox the kernel kills. */
+  readonly onKill: (name: string) => void;
+}
+
+const variableOf = ({ spec }: StartRequest, name: string): number =>
+  Number(spec.env.find((one) => one.name === name)?.value ?? 0);
+
+/** A sandbox allocates its function's variable `MIB` as it loads, and then `LEAK_MIB` each second. */
+export class SizedDriver extends SimulatedDriver {
+  readonly #clock: Clock;
+  readonly #host: SimHost;
+  readonly #gate: StartGate;
+  readonly #sized = new Map<SandboxId, Sized>();
+  #onMemory: (sandbox: SandboxId, usedMiB: number) => void = () => undefined;
+  #onHostMemory: (memory: HostMemory) => void = () => undefined;
+
+  constructor(options: SimulatedOptions, host: SimHost) {
+    super(options);
+    this.#clock = options.clock;
+    this.#host = host;
+    this.#gate = new StartGate(options.clock, CORES, {
+      freeMiB: () => roomOf(this.#memory).freeMiB,
+      usedMiB: (sandbox) => this.#sized.get(sandbox)?.usedMiB,
+    });
+  }
+
+  get #memory(): HostMemory {
+    const { totalMiB } = this.#host;
+    const sandboxesMiB = [...this.#sized.values()].reduce((sum, { usedMiB }) => sum + usedMiB, 0);
+    return { totalMiB, sandboxesMiB, availableMiB: totalMiB - sandboxesMiB };
+  }
+
+  override onMemory(handler?: (sandbox: SandboxId, usedMiB: number) => void): void {
+    if (handler !== undefined) this.#onMemory = handler;
+  }
+
+  onHostMemory(handler: (memory: HostMemory) => void): void {
+    this.#onHostMemory = handler;
+    this.#look();
+  }
+
+  override async start(request: StartRequest): Promise<StartedSandbox> {
+    const { sandbox } = request;
+    let cancel = (): void => undefined;
+    const killed = new Promise<never>((_, reject) => {
+      cancel = () => reject(new BatonError('canceled', 'killed during startup'));
+    });
+    const sized: Sized = { request, cancel, usedMiB: 0 };
+    this.#sized.set(sandbox, sized);
+    try {
+      await Promise.race([killed, this.#gate.enter(request, () => true)]);
+      await Promise.race([killed, sleep(this.#clock, LOAD_MS)]);
+      const starting = super.start(request);
+      sized.usedMiB = variableOf(request, 'MIB') || SMALLEST_MIB;
+      this.#killWhileFull();
+      const started = await starting;
+      sized.readyMs = this.#clock.now();
+      this.#gate.addServing(request, () => 0);
+      this.#onMemory(sandbox, sized.usedMiB);
+      this.#onHostMemory(this.#memory);
+      return started;
+    } finally {
+      this.#gate.leave(request);
+    }
+  }
+
+  override async resume(paused: SandboxId, request: ResumeRequest): Promise<StartedSandbox> {
+    const started = await super.resume(paused, request);
+    const sized = this.#sized.get(paused);
+    this.#sized.delete(paused);
+    if (sized !== undefined) this.#sized.set(request.sandbox, sized);
+    return started;
+  }
+
+  override crash(sandbox: SandboxId, reason: string, exitStatus?: number): void {
+    const sized = this.#sized.get(sandbox);
+    this.#sized.delete(sandbox);
+    if (sized !== undefined) this.#gate.removeServing(sized.request);
+    if (sized?.usedMiB === 0) sized.cancel();
+    this.#onHostMemory(this.#memory);
+    super.crash(sandbox, reason, exitStatus);
+  }
+
+  #look(): void {
+    for (const sized of this.#sized.values())
+      if (sized.readyMs !== undefined)
+        sized.usedMiB += (variableOf(sized.request, 'LEAK_MIB') * LOOK_EVERY_MS) / 1_000;
+    this.#killWhileFull();
+    for (const [sandbox, { usedMiB }] of this.#sized) if (usedMiB > 0) this.#onMemory(sandbox, usedMiB);
+    this.#onHostMemory(this.#memory);
+    this.#clock.after(LOOK_EVERY_MS, () => this.#look());
+  }
+
+  #killWhileFull(): void {
+    while (this.#memory.availableMiB < 0) {
+      const running = [...this.#sized].filter(([, { usedMiB }]) => usedMiB > 0);
+      const [victim] = running.sort(([, a], [, b]) => this.#badnessOf(b) - this.#badnessOf(a));
+      if (victim === undefined) return;
+      this.#host.onKill(victim[1].request.name);
+      this.crash(victim[0], FULL_HOST);
+    }
+  }
+
+  /** As `oom_badness` in Linux' mm/oom_kill.c. */
+  #badnessOf({ request, usedMiB, readyMs }: Sized): number {
+    const standing = { isFurther: this.#gate.isFurther(request), isOptional: request.isOptional === true };
+    const score =
+      readyMs === undefined ? KILLED_FIRST : killScoreOf({ ageMs: this.#clock.now() - readyMs, ...standing });
+    return score + (1_000 * usedMiB) / this.#host.totalMiB;
+  }
+}

@@ -1,0 +1,48 @@
+/** The size of a revision's sandboxes, by the workers' reports. */
+import { expect, it } from 'vitest';
+import { RevisionSize } from '../../../src/core/leader/capacity/revision-size.ts';
+
+const MINUTE_MS = 60_000;
+const sizeOf = (memoryMiB = 64, memoryLimitMiB?: number): RevisionSize =>
+  new RevisionSize({ resources: { cpuMillis: 50, memoryMiB }, ...(memoryLimitMiB && { memoryLimitMiB }) });
+
+it('before a measurement, is the declared memory, or else that of a large application within its limit', () => {
+  expect([sizeOf(200), sizeOf(), sizeOf(64, 128)].map((size) => size.expectedMiB(true))).toEqual([
+    200, 400, 128,
+  ]);
+});
+
+it('rises at once, and loses half of a peak in ten minutes of running', () => {
+  const size = sizeOf();
+  size.observe(100, 100, 0);
+  size.observe(500, 100, 1_000);
+  expect(size.usualMiB).toBe(500);
+  for (let nowMs = 4_000; nowMs <= 10 * MINUTE_MS + 1_000; nowMs += 3_000) size.observe(100, 100, nowMs);
+  expect(size.usualMiB).toBeCloseTo(300, -1);
+});
+
+it('is kept while no sandbox runs, but the least size fades', () => {
+  const size = sizeOf();
+  size.observe(500, 200, 0);
+  expect(size.leastMiB(20 * MINUTE_MS)).toBe(50);
+  size.observe(30, 30, 600 * MINUTE_MS);
+  expect(size.usualMiB).toBeGreaterThan(490);
+});
+
+it('is not lowered by a sandbox that is still loading', () => {
+  const size = sizeOf();
+  size.observe(15, 0, 0);
+  expect(size.usualMiB).toBeUndefined();
+});
+
+it('of a first clone includes its template', () => {
+  const size = sizeOf();
+  size.observe(10, 210, 0);
+  expect([size.expectedMiB(true), size.expectedMiB(false)]).toEqual([210, 10]);
+});
+
+it('of a new revision begins with that of the last one, which never refuses its first start', () => {
+  const size = sizeOf();
+  size.inherit(300);
+  expect([size.usualMiB, size.leastMiB(0)]).toEqual([300, 0]);
+});
