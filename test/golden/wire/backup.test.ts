@@ -9,7 +9,7 @@ import { commandVersionOf } from '../../../src/core/metadata/command-version.ts'
 import { versionOfRelease } from '../../../src/core/model/capabilities.ts';
 import type { BackupEntry } from '../../../src/core/model/metadata.ts';
 import { decodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
-import { oldFunctionSpec } from '../../fixtures/functions.ts';
+import { functionSpec, oldFunctionSpec } from '../../fixtures/functions.ts';
 import { artifactOf, put } from '../../unit/metadata/commands.ts';
 
 const FILE = new URL('format-1.backup', import.meta.url);

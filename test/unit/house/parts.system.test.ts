@@ -108,7 +108,7 @@ it('a part that skipped all its tests fails no run, but is missing', async () =>
 
 it('a pass outlasts a change of the manual, but no change of the code', async () => {
   await run(ALL);
-  repository.commit('docs/page.md', 'text');
+  repository.commit('docs/README.md', 'text');
   expect(chosen({ missing: true })).toEqual([]);
   writeFileSync(join(checkout, 'src/a.ts'), '2');
   expect(chosen({ missing: true })).toEqual(ALL);
