@@ -13,6 +13,7 @@ import { FORMAT_5 } from '../fixtures/format-5/written.ts';
 import { FORMAT_6 } from '../fixtures/format-6/written.ts';
 import { Servers } from '../fixtures/format-7/servers.ts';
 import { FORMAT_7 } from '../fixtures/format-7/written.ts';
+import { FORMAT_8 } from '../fixtures/format-8/written.ts';
 import { isPreview, type CallName, type Format } from '../fixtures/formats/written.ts';
 import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
 
@@ -92,11 +93,18 @@ async function assertFunctions(
   });
 }
 
+/** The list of volumes has the absolute path at which the fixture was written. */
+function moveVolume({ dir }: TestCluster): void {
+  const file = join(dir, 'volumes.json');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('/tmp/baton-format-8/cluster', dir));
+}
+
 /** Starts a cluster on the fixture's directory, and compares its state hash, its functions and its backup. */
 async function open(format: Format): Promise<TestCluster> {
   const cluster = clusterInThePast(format);
   cpSync(format.cluster, cluster.dir, { recursive: true });
   await moveToFreePorts(join(cluster.dir, 'cluster.json'));
+  if (format === FORMAT_8) moveVolume(cluster);
   await cluster.start('n1');
   await loadQueue(cluster, format);
   await cluster.up();
@@ -179,6 +187,15 @@ async function assertSiteIsWhole(cluster: TestCluster): Promise<void> {
   expect([await read('site--first/'), await read('site/')]).toEqual(['first', 'second']);
   for (const name of ['site--first', 'site'])
     for (const letter of 'ab') expect(await read(`${name}/${letter}.txt`)).toBe(letter.repeat(800_000));
+}
+
+/** The function `notes` continues the file in its volume, also after a rollback. */
+async function assertVolumeIsMounted(cluster: TestCluster): Promise<void> {
+  const append = async (body: string): Promise<string> =>
+    (await http(`${cluster.view.dataPlanes[0]?.url}/function/notes`, { method: 'POST', body })).body;
+  expect(await append('third ')).toBe('first second third ');
+  await cluster.json('rollback', 'notes');
+  expect(await append('fourth')).toBe('first second third fourth');
 }
 
 async function openServers(): Promise<Servers> {
@@ -282,7 +299,14 @@ it(
   },
 );
 
-it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7])(
+it('opens the data directory of 0.8, and also mounts its volume', { timeout: LONG_MS }, async () => {
+  const cluster = await open(FORMAT_8);
+  expect(await cluster.json('audit')).toMatchObject(FORMAT_8.reported.audit);
+  await assertCallsRun(cluster, FORMAT_8);
+  await assertVolumeIsMounted(cluster);
+});
+
+it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8])(
   'restores the backup of $release into a new cluster that has the key for secrets',
   { timeout: LONG_MS },
   async (format) => {
@@ -299,6 +323,12 @@ it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7])(
       const servers = await openServers();
       for (const paused of ['alerts', 'backups']) await cluster.json(paused, 'resume');
       await assertUpkeepWorks(cluster, servers);
+    }
+    if (format === FORMAT_8) {
+      // A backup omits the data of volumes, so the operator copies it with its marker.
+      cpSync(join(format.cluster, 'volumes'), join(cluster.dir, 'volumes'), { recursive: true });
+      await cluster.json('volume', 'add', 'notes', '--for', 'notes');
+      await assertVolumeIsMounted(cluster);
     }
   },
 );

@@ -130,6 +130,7 @@ it.for([
   ['0.5', 'auto', AWKWARD_PROGRAMS],
   ['0.6', 'auto', AWKWARD_PROGRAMS],
   ['0.7', 'auto', AWKWARD_PROGRAMS],
+  ['0.8', 'auto', AWKWARD_PROGRAMS],
   ['0.5', 'none', { writing: WRITING_PROGRAM }],
 ] as const)(
   'programs of %s behave as before, with isolation %s',
