@@ -468,7 +468,7 @@ export interface PutFunctionRequest {
     | undefined;
   /** Start the new version once before it is registered. */
   readonly trial: boolean;
-  /** Where it is deployed from, for people. */
+  /** Where it is deployed from. HOST:/PATH marks a command line, which chooses the defaults of a new function itself. */
   readonly origin?:
     | string
     | undefined;
