@@ -100,6 +100,7 @@ export class Parts {
       health: this.#dispatcher.health,
       upstream: ports.upstream,
       run: () => this.run(),
+      computing: () => this.tables.computing,
       onEjected: ({ phase }) => {
         this.#metrics.ejections.inc(phase);
         this.reporter?.soon();

@@ -98,6 +98,10 @@ export const DEFAULTS = {
     release: '0.9',
     text: 'under gVisor, only one sandbox at a time may write to a volume',
   },
+  cpuScaling: {
+    release: '0.9',
+    text: 'without a target or concurrency, sandboxes that each fill a core get a further one',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

@@ -30,6 +30,8 @@ export interface StartRequest
   readonly onQueued?: (() => void) | undefined;
   /** Called when the start lacks CPU, with the number of the worker's cores, and with undefined when that ends. */
   readonly onBusyCores?: ((cores: number | undefined) => void) | undefined;
+  /** Whether a synchronous caller waits for it. That may change while the start is queued. */
+  readonly hasWaitingCaller?: (() => boolean) | undefined;
   /** Called when the start is held because its host lacks the memory, and with false if it begins after all. */
   readonly onLacksMemory?: ((isLacking: boolean) => void) | undefined;
 }
@@ -92,6 +94,8 @@ export interface SandboxDriver {
   readonly isolates: boolean;
   /** The host ports that its jails may reach, as `hostPortsText` writes them; known after `prepare`. Undefined: it has no jails. */
   readonly hostPorts?: string | undefined;
+  /** The cores that its sandboxes can use. Undefined: they need none. */
+  readonly cores?: number | undefined;
   /** Whether `artifactDir` must be unpacked before a start. */
   readonly needsArtifacts: boolean;
   readonly compileCaches?: CompiledRevisions | undefined;
@@ -128,6 +132,8 @@ export interface SandboxDriver {
   onLog(handler: (line: LogLine) => void): void;
   /** Called about once a second for each sandbox, if the driver measures memory. */
   onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void;
+  /** The same for the CPU time that each sandbox has used so far. */
+  onCpu?(handler: (sandbox: SandboxId, usedMs: number) => void): void;
   /** Called at least once a second, if the driver can measure the host's memory. On a nearly full host, also before a start or an exit is reported. */
   onHostMemory?(handler: (memory: HostMemory) => void): void;
   /** Ends everything that this driver started, children of arbitrary programs included. */

@@ -48,6 +48,9 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       ...(Number.isFinite(beacon.wallMs) && { wallMs: beacon.wallMs }),
       ...(beacon.quotas && { quotas: { rows: reachedFrom(beacon.quotas) } }),
       ...(beacon.missingVolumes && { missingVolumes: beacon.missingVolumes }),
+      ...(beacon.computing && {
+        computing: { revisions: beacon.computing.revisions.map((id) => revisionId(id)) },
+      }),
     };
   });
 }

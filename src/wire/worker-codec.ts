@@ -31,6 +31,8 @@ function commandTo(command: WorkerCommand): Command {
       return { $case: 'adopt', value: command };
     case 'drain':
       return { $case: 'drain', value: command };
+    case 'hasten':
+      return { $case: 'hasten', value: command };
     case 'kill':
       return { $case: 'kill', value: command };
     case 'cordon':
@@ -69,6 +71,7 @@ function commandFrom(command: Command): WorkerCommand {
         ...(value.isExtra === true && { isExtra: true }),
         ...(value.sizeMib !== undefined && { sizeMiB: value.sizeMib }),
         ...(value.isOptional === true && { isOptional: true }),
+        ...(value.isAwaited === true && { isAwaited: true }),
         ...(value.task !== undefined && { task: taskFrom(value.task) }),
       };
     }
@@ -92,8 +95,9 @@ function commandFrom(command: Command): WorkerCommand {
         ...(withdrawSeq !== undefined && { withdrawSeq }),
       };
     }
+    case 'hasten':
     case 'kill':
-      return { kind: 'kill', sandbox: sandboxId(command.value.sandbox) };
+      return { kind: command.$case, sandbox: sandboxId(command.value.sandbox) };
     case 'cordon':
       return { kind: 'cordon', on: command.value.on, drain: command.value.drain };
     case 'prefetch': {
@@ -233,6 +237,9 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     ...(message.sealingKey === undefined ? {} : { sealingKey: message.sealingKey }),
     ...(message.room && { room: roomFrom(message.room) }),
     ...(message.info && { info: infoFrom(message.info) }),
+    ...(message.cpu && {
+      cpu: { ...message.cpu, revisions: message.cpu.revisions.map((id) => revisionId(id)) },
+    }),
     ...(message.memory && {
       memory: {
         revisions: message.memory.revisions.map((id) => revisionId(id)),

@@ -132,6 +132,7 @@ export class Worker {
         isolation: driver.isolation,
         isolates: driver.isolates,
         hostPorts: driver.hostPorts,
+        cores: driver.cores,
         sealingKey: this.#ports.opener?.sealingKey,
         hostId: this.#config.hostId,
         labels: this.#config.labels,
@@ -166,6 +167,7 @@ export class Worker {
       this.#core?.onMemory(sandbox, usedMiB);
       this.#runner?.noteWritten(sandbox);
     });
+    driver.onCpu?.((sandbox, usedMs) => this.#core?.onCpu(sandbox, usedMs, clock.now()));
     driver.onHostMemory?.((memory) => {
       this.#core?.onHostMemory(memory, clock.now());
       this.#flushSoon();

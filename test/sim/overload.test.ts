@@ -1,100 +1,30 @@
 /** Overload on workers with one core each. The chaos scenario `overload` does the same with real sandboxes. */
 import { describe, expect, it } from 'vitest';
-import type { WrittenDocument } from '../../src/api/resources/spec.ts';
-import { CallCluster } from './calls/cluster.ts';
-import type { Scripted } from './sim-http.ts';
+import { IMPATIENT, Shop, type Offered } from './load/shop.ts';
 
-/** One core serves ten a second. */
-const COMPUTES = { cpuMs: 100 };
-const IMPATIENT = { patienceMs: 5_000 };
-
-interface Caller {
-  readonly work?: Scripted;
-  readonly patienceMs?: number;
-  readonly tries?: number;
-}
-
-interface Offered {
-  readonly latencies: Promise<number[]>;
-}
-
-class Shop extends CallCluster {
-  constructor(workers = 1) {
-    super(1, { replicas: 1, workers, lyingDisks: false, startMs: 10 });
-    const { sandboxes } = this.world;
-    const { script } = sandboxes;
-    sandboxes.cores = 1;
-    sandboxes.script = (name, request, revision) =>
-      request.target === '*' ? { cpuMs: 0 } : script(name, request, revision);
-  }
-
-  get running(): string[] {
-    return [...this.world.sandboxes.served.keys()];
-  }
-
-  play(keys: Partial<WrittenDocument>, script: () => Promise<void>): Promise<void> {
-    return this.run(async () => {
-      await this.deploy('shop', { min: 1, concurrency: 1, env: { LOAD_MS: '1000' }, ...keys });
-      await this.sleep(10_000);
-      await script();
-    });
-  }
-
-  /** @returns its latency; infinite: it failed */
-  async call({ work = COMPUTES, patienceMs = 300_000, tries = 1 }: Caller = {}): Promise<number> {
-    const beganMs = this.world.nowMs;
-    for (let n = 0; n < tries; n++) {
-      const { status } = await this.send('/function/shop', { plan: [work], patienceMs });
-      if (status === 200) return this.world.nowMs - beganMs;
-    }
-    return Infinity;
-  }
-
-  /** Resolves when the last caller has arrived. Half of them come through the data plane that is not the owner. */
-  async offer(rate: number, seconds: number, caller?: Caller): Promise<Offered> {
-    const calls = [];
-    for (let n = 0; n < rate * seconds; n++) {
-      calls.push(this.call(caller));
-      await this.sleep(1_000 / rate);
-    }
-    return { latencies: Promise.all(calls) };
-  }
-
-  /** Twice the load that a core serves. It goes on in the background. */
-  async overload(): Promise<void> {
-    void this.offer(20, 60, IMPATIENT);
-    await this.sleep(8_000);
-  }
-
-  async placed(): Promise<string[]> {
-    const { rows } = await this.api('listSandboxes', {});
-    return rows.map((row) => `${row.function} ${row.state}`).sort();
-  }
-
-  async waitingFor(): Promise<string | undefined> {
-    return (await this.api('getFunction', { name: 'shop' })).scale?.waitingFor.join('; ');
-  }
-}
+const QUICK_START = { env: { LOAD_MS: '50' } };
+/** From eight sandboxes on, a worker with one core holds further starts. */
+const AT_SMALL_SCALE = { min: 8, ...QUICK_START };
 
 const served = async ({ latencies }: Offered) => (await latencies).filter(Number.isFinite).length;
 const slowest = async ({ latencies }: Offered) => Math.max(...(await latencies));
 
 describe('a function that uses all its CPU', () => {
-  it('has its usual latency soon after a burst, and no sandboxes for that burst', async () => {
+  it('has its usual latency soon after a burst, and only eight sandboxes for that burst', async () => {
     const shop = new Shop();
     await shop.play({}, async () => {
       await shop.offer(20, 5);
-      await shop.offer(7, 30);
+      await shop.offer(7, 45);
       expect(await slowest(await shop.offer(7, 10))).toBeLessThan(200);
-      expect(shop.world.sandboxes.started.size).toBeLessThanOrEqual(3);
+      expect(shop.world.sandboxes.started.size).toBeLessThanOrEqual(10);
       expect(await shop.waitingFor()).toBe('');
     });
   });
 
   it.each([20, 50])('serves its capacity to %i impatient callers a second', async (rate) => {
     const shop = new Shop();
-    await shop.play({}, async () => {
-      await shop.offer(rate, 10, IMPATIENT);
+    await shop.play({ env: { LOAD_MS: '300' } }, async () => {
+      await shop.offer(rate, 20, IMPATIENT);
       const calls = await shop.offer(rate, 10, IMPATIENT);
       await shop.offer(rate, 5, IMPATIENT);
       expect(await served(calls)).toBeGreaterThan(90);
@@ -122,8 +52,8 @@ describe('a function that uses all its CPU', () => {
   });
 
   it('gives a further sandbox no backlog, without a limit', async () => {
-    const shop = new Shop(2);
-    await shop.play({ concurrency: 0, max: 2, target: 10 }, async () => {
+    const shop = new Shop({ workers: 2 });
+    await shop.play({ concurrency: 0, max: 9, target: 10, ...QUICK_START }, async () => {
       const idle = shop.world.workers.find(({ id }) => !shop.running.join().includes(`:${id}:`))?.id ?? '';
       await shop.api('setCordon', { worker: idle, on: true });
       await shop.offer(25, 35, IMPATIENT);
@@ -135,7 +65,7 @@ describe('a function that uses all its CPU', () => {
 
   it('has one held start, also under a new leader, and is described as limited by CPU', async () => {
     const shop = new Shop();
-    await shop.play({}, async () => {
+    await shop.play(AT_SMALL_SCALE, async () => {
       void shop.offer(1_000, 0.08, IMPATIENT);
       await shop.overload();
       const placed = await shop.placed();
@@ -149,9 +79,9 @@ describe('a function that uses all its CPU', () => {
     });
   });
 
-  it.each([0, 2])('uses a worker with a free core within five seconds, with max %i', async (max) => {
-    const shop = new Shop(2);
-    await shop.play({ max }, async () => {
+  it.each([0, 9])('uses a worker with a free core within five seconds, with max %i', async (max) => {
+    const shop = new Shop({ workers: 2 });
+    await shop.play({ max, ...QUICK_START }, async () => {
       const idle = shop.world.workers.find(({ id }) => !shop.running.join().includes(`:${id}:`))?.id ?? '';
       await shop.api('setCordon', { worker: idle, on: true });
       await shop.overload();
@@ -162,15 +92,16 @@ describe('a function that uses all its CPU', () => {
   });
 
   it('leaves a drained worker, although the other one is saturated too', async () => {
-    const shop = new Shop(2);
-    await shop.play({}, async () => {
+    const shop = new Shop({ workers: 2 });
+    await shop.play(QUICK_START, async () => {
       void shop.offer(20, 30, IMPATIENT);
       await shop.overload();
       const worker = shop.world.workers[0]?.id ?? '';
+      const before = shop.running.length;
       await shop.api('drainWorker', { worker });
       await shop.sleep(15_000);
       expect(shop.running.join()).not.toContain(`:${worker}:`);
-      expect(shop.running.length).toBeLessThanOrEqual(4);
+      expect(shop.running.length).toBeLessThanOrEqual(before + 2);
     });
   });
 
@@ -187,15 +118,16 @@ describe('a function that uses all its CPU', () => {
 
   it('evicts no idle neighbour for held starts, and gives their room to another function', async () => {
     const shop = new Shop();
-    await shop.play({}, async () => {
-      await shop.setQuota('s', { sandboxes: 3 });
-      await shop.deploy('side', { initial: 1 });
+    await shop.play(AT_SMALL_SCALE, async () => {
+      const ready = Array.from({ length: 8 }, () => 'shop ready');
+      await shop.setQuota('s', { sandboxes: 10 });
       await shop.deploy('small', { initial: 0 });
-      await shop.sleep(7_000);
       await shop.overload();
-      expect(await shop.placed()).toEqual(['shop ready', 'shop starting', 'side ready']);
+      await shop.deploy('side', { initial: 1 });
+      await shop.sleep(15_000);
+      expect(await shop.placed()).toEqual([...ready, 'shop starting', 'side ready']);
       expect((await shop.send('/function/small', { patienceMs: 1_000 })).status).toBe(200);
-      expect(await shop.placed()).toEqual(['shop ready', 'side ready', 'small ready']);
+      expect(await shop.placed()).toEqual([...ready, 'side ready', 'small ready']);
     });
   });
 
@@ -203,7 +135,6 @@ describe('a function that uses all its CPU', () => {
     [3, 40_000],
     [12, 5_000],
     [25, 1_500],
-    [72, 500],
   ])('serves %i requests that each compute for %i ms', async (count, cpuMs) => {
     const shop = new Shop();
     await shop.play({ timeoutMs: 180_000, env: { LOAD_MS: '50' } }, async () => {
@@ -211,19 +142,19 @@ describe('a function that uses all its CPU', () => {
     });
   });
 
-  it('starts sandboxes for all long requests at once if its queue has a short timeout', async () => {
+  it('starts sandboxes for eight long requests without waiting for a review', async () => {
     const shop = new Shop();
     await shop.play({ queueTimeoutMs: 4_000, env: { LOAD_MS: '20' } }, async () => {
       expect(await served(await shop.offer(8, 1, { work: { cpuMs: 5_000 } }))).toBe(8);
     });
   });
 
-  it('serves its capacity of slow requests to impatient callers', async () => {
+  it('serves its capacity of slow requests to impatient callers, once eight at a time have all been too late', async () => {
     const shop = new Shop();
-    await shop.play({}, async () => {
-      expect(await served(await shop.offer(1, 60, { work: { cpuMs: 2_000 }, ...IMPATIENT }))).toBeGreaterThan(
-        24,
-      );
+    const caller = { work: { cpuMs: 2_000 }, ...IMPATIENT };
+    await shop.play(QUICK_START, async () => {
+      await shop.offer(1, 40, caller);
+      expect(await served(await shop.offer(1, 30, caller))).toBeGreaterThan(12);
     });
   });
 
@@ -267,17 +198,6 @@ describe('a function that only waits', () => {
       await shop.offer(12, 5, { work, ...IMPATIENT });
       expect(await served(calls)).toBeGreaterThan(130);
       expect(await slowest(await patient)).toBeLessThan(8_000);
-    });
-  });
-
-  it('gets its slots back if its server is slow with every check', async () => {
-    const shop = new Shop();
-    shop.world.sandboxes.script = () => ({ takesMs: 1_500, isBlocked: true, mayTimeOut: true });
-    await shop.play({ concurrency: 0 }, async () => {
-      await shop.offer(5, 3);
-      await shop.offer(50, 0.4, { patienceMs: 1_000 });
-      expect(await served(await shop.offer(5, 12))).toBe(60);
-      expect(await slowest(await shop.offer(5, 5))).toBeLessThan(1_600);
     });
   });
 

@@ -1,4 +1,6 @@
-/** The cores of a simulated worker, which its starts and requests share equally, and a driver that queues starts as the real one does. */
+/** The cores of a simulated worker, which its starts and requests share by weight, and a driver that queues starts as the real one does. */
+import { DEFAULT_CPU_MILLIS, DEFAULT_MEMORY_MIB } from '../../src/core/model/resources.ts';
+import { CpuWeights, type Weight } from '../../src/core/worker/cpu-weights.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { SandboxId } from '../../src/lib/ids.ts';
 import type { StartedSandbox, StartRequest } from '../../src/ports/sandbox-driver.ts';
@@ -7,6 +9,9 @@ import { StartGate } from '../../src/sandbox/process/start-gate.ts';
 import { SimulatedDriver, type SimulatedOptions } from '../../src/sandbox/simulated/simulated.ts';
 
 const PRECISION_MS = 1e-3;
+const LOOK_EVERY_MS = 1_000;
+
+type Measure = (sandbox: SandboxId, amount: number) => void;
 
 interface Job {
   leftMs: number;
@@ -18,6 +23,10 @@ export class SimCpu {
   readonly #clock: Clock;
   /** By sandbox. Each has one thread, which works on its first job. */
   readonly #jobs = new Map<string, Job[]>();
+  readonly #weights = new Map<string, number>();
+  readonly #usedMs = new Map<string, number>();
+  /** The part of a core that each sandbox with a job gets. */
+  #speeds = new Map<string, number>();
   #sinceMs = 0;
   #timer: Timer | undefined;
 
@@ -44,34 +53,87 @@ export class SimCpu {
     this.#advance(() => this.#jobs.delete(sandbox));
   }
 
-  get #speed(): number {
-    return Math.min(1, this.cores / this.#jobs.size);
+  weigh(weights: readonly Weight[]): void {
+    this.#advance(() => weights.forEach(({ jail, weight }) => this.#weights.set(jail, weight)));
+  }
+
+  usedMs(sandbox: string): number {
+    if (this.#sinceMs < this.#clock.now()) this.#advance();
+    return this.#usedMs.get(sandbox) ?? 0;
+  }
+
+  /** A thread gets at most one core, and the others share the rest. */
+  #divide(): Map<string, number> {
+    const weightOf = (sandbox: string): number => this.#weights.get(sandbox) ?? DEFAULT_CPU_MILLIS;
+    const heaviestFirst = [...this.#jobs.keys()].sort((a, b) => weightOf(b) - weightOf(a));
+    const speeds = new Map<string, number>();
+    let weights = heaviestFirst.reduce((sum, sandbox) => sum + weightOf(sandbox), 0);
+    let cores = this.cores;
+    for (const sandbox of heaviestFirst) {
+      const speed = Math.min(1, (cores * weightOf(sandbox)) / weights);
+      speeds.set(sandbox, speed);
+      cores -= speed;
+      weights -= weightOf(sandbox);
+    }
+    return speeds;
   }
 
   #advance(change?: () => void): void {
-    const usedMs = (this.#clock.now() - this.#sinceMs) * this.#speed;
+    const passedMs = this.#clock.now() - this.#sinceMs;
     this.#sinceMs = this.#clock.now();
     for (const [sandbox, jobs] of this.#jobs) {
+      const usedMs = passedMs * (this.#speeds.get(sandbox) ?? 0);
+      this.#usedMs.set(sandbox, (this.#usedMs.get(sandbox) ?? 0) + usedMs);
       if (jobs[0] !== undefined && (jobs[0].leftMs -= usedMs) < PRECISION_MS) jobs.shift()?.done();
       if (jobs.length === 0) this.#jobs.delete(sandbox);
     }
     change?.();
+    this.#speeds = this.#divide();
     this.#timer?.cancel();
-    const nextMs = Math.min(...Array.from(this.#jobs.values(), ([first]) => first?.leftMs ?? 0));
-    if (this.#jobs.size > 0) this.#timer = this.#clock.after(nextMs / this.#speed, () => this.#advance());
+    const endsMs = Array.from(
+      this.#speeds,
+      ([one, speed]) => (this.#jobs.get(one)?.[0]?.leftMs ?? 0) / speed,
+    );
+    if (endsMs.length > 0) this.#timer = this.#clock.after(Math.min(...endsMs), () => this.#advance());
   }
 }
 
 /** A start computes for as long as its function's variable `LOAD_MS` says. */
 export class SharedCpuDriver extends SimulatedDriver {
+  readonly cores: number;
   readonly #cpu: SimCpu;
   readonly #gate: StartGate;
+  readonly #clock: Clock;
+  readonly #weights = new CpuWeights();
   readonly #onEnd = new Map<SandboxId, () => void>();
+  #onMemory: Measure = () => undefined;
+  #onCpu: Measure = () => undefined;
 
   constructor(options: SimulatedOptions, cpu: SimCpu) {
     super(options);
+    this.cores = cpu.cores;
     this.#cpu = cpu;
     this.#gate = new StartGate(options.clock, cpu.cores);
+    this.#clock = options.clock;
+    this.#look();
+  }
+
+  override onMemory(handler?: Measure): void {
+    this.#onMemory = handler ?? this.#onMemory;
+  }
+
+  onCpu(handler: Measure): void {
+    this.#onCpu = handler;
+  }
+
+  #look(): void {
+    this.#cpu.weigh(this.#weights.review((sandbox) => this.#cpu.usedMs(sandbox)));
+    for (const sandbox of this.#onEnd.keys()) {
+      const usedMs = this.#cpu.usedMs(sandbox);
+      if (usedMs > 0) this.#onMemory(sandbox, DEFAULT_MEMORY_MIB);
+      this.#onCpu(sandbox, usedMs);
+    }
+    this.#clock.after(LOOK_EVERY_MS, () => this.#look());
   }
 
   override async start(request: StartRequest): Promise<StartedSandbox> {
@@ -82,6 +144,8 @@ export class SharedCpuDriver extends SimulatedDriver {
     });
     try {
       await Promise.race([killed, this.#gate.enter(request, () => this.#cpu.isComputing(sandbox))]);
+      const weight = this.#weights.add(sandbox, request.name, spec.resources.cpuMillis);
+      this.#cpu.weigh([{ jail: sandbox, weight }]);
       await Promise.race([killed, this.#cpu.compute(sandbox, loadMs)]);
       const started = await super.start(request);
       this.#gate.addServing(request, () => Number(this.#cpu.isComputing(sandbox)));
@@ -96,6 +160,7 @@ export class SharedCpuDriver extends SimulatedDriver {
     this.#onEnd.get(sandbox)?.();
     this.#onEnd.delete(sandbox);
     this.#cpu.kill(sandbox);
+    this.#cpu.weigh(this.#weights.remove(sandbox));
     super.crash(sandbox, reason, exitStatus);
   }
 }

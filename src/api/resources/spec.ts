@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import {
+  DEFAULT_TARGET,
   EGRESS,
   FUNCTION_RUNTIMES,
   LOAD_BALANCING,
@@ -298,7 +299,7 @@ function part<Shape extends object>(parsed: Parsed, shape: Shape): Pick<Parsed, 
 
 /** The concurrency limit is the default target. Without a limit the default is Knative's. */
 export function defaultTarget(concurrency: number): number {
-  return concurrency > 0 ? concurrency : 100;
+  return concurrency > 0 ? concurrency : DEFAULT_TARGET;
 }
 
 type Problem = readonly [path: string, message: string, hint: string];

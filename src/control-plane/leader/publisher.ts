@@ -189,6 +189,7 @@ export class Publisher implements LeaderService {
     const silent = leader.silentPeers();
     const quotas = leader.reachedQuotas();
     const missing = leader.missingVolumes();
+    const computing = leader.computingRevisions();
     const beacon = encodeBeacon({
       fence,
       endpointSeq: leader.endpointSeq,
@@ -206,6 +207,7 @@ export class Publisher implements LeaderService {
       silent: silent.length === 0 ? undefined : { rows: silent },
       quotas: quotas.length === 0 ? undefined : { rows: quotas },
       missingVolumes: missing.length === 0 ? undefined : { rows: missing },
+      computing: computing.length === 0 ? undefined : { revisions: computing },
       complete: leader.isReconciled,
       http: self.http,
       grpc: self.grpc,

@@ -32,12 +32,8 @@ export class EndpointState {
   isOwn = false;
   /** How many requests it takes at a time. */
   slots: number = limits.requestsPerSandbox;
-  /** Without a concurrency limit: its slots while it has a backlog of its own. */
+  /** Without a concurrency limit: its slots while requests pile up inside it (throttle.ts). */
   throttle: number | undefined = undefined;
-  /** Checks in a row that were late although it had no backlog. */
-  lateAlone = 0;
-  /** The time that its checks get after that. */
-  slowCheckMs = 0;
   /** Index in the revision's list of ready endpoints, and in that of endpoints with a free slot; -1: not in the list. */
   readyIndex = -1;
   freeIndex = -1;

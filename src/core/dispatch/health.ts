@@ -5,7 +5,7 @@ import type { EjectedEndpoints } from './ejected.ts';
 import type { EndpointState } from './endpoint.ts';
 import type { Outcome, Outcomes } from './outliers.ts';
 import { Results } from './results.ts';
-import { nextThrottle, type BacklogCheck } from './throttle.ts';
+import { nextThrottle } from './throttle.ts';
 import type { Ticket } from './ticket.ts';
 
 /**
@@ -84,10 +84,10 @@ export class Health {
     return isEjected;
   }
 
-  /** Applies the result of a check for a backlog. */
-  throttle(endpoint: EndpointState, check: BacklogCheck, nowMs: number): void {
+  /** Adjusts the sandbox's slots after a check (throttle.ts). */
+  throttle(endpoint: EndpointState, isBehind: boolean, nowMs: number): void {
     const isUsed = endpoint.phase !== 'withdrawing';
-    endpoint.throttle = isUsed ? nextThrottle(endpoint, check) : undefined;
+    endpoint.throttle = isUsed ? nextThrottle(endpoint, isBehind) : undefined;
     if (isUsed) this.#owner.refresh(endpoint, nowMs);
   }
 

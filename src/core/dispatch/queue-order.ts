@@ -2,7 +2,8 @@
  * Adaptive LIFO (Ben Maurer, "Fail at Scale", ACM Queue 13(8), 2015). In a queue that is longer than its callers' patience, each request
  * reaches a slot just before its caller leaves, and none is served.
  *
- *   QO1  the newest request goes first once two callers who waited at the same time have left from the head of the queue;
+ *   QO1  the newest request goes first once callers have kept leaving the head of a moving queue for as long as each of
+ *        them waited. A closed page cancels its requests at once, and a queue behind one long request does not move;
  *   QO2  a request that has waited longer than those callers has a patient one, and goes before all newer requests;
  *   QO3  the order of arrival returns when the queue is empty, or no request has left it unserved for as long as those callers waited.
  */
@@ -16,6 +17,9 @@ export class QueueOrder {
   /** The longest wait of the callers who have left. 0: the order of arrival applies. */
   #patienceMs = 0;
   #leftMs = Number.NEGATIVE_INFINITY;
+  /** QO1: when callers began to leave, and whether a request has got a slot since. */
+  #leavingSinceMs = 0;
+  #hasMoved = false;
 
   /** A caller has left before its response. */
   onAbandoned(arrivedMs: number, headArrivedMs: number, nowMs: number): void {
@@ -24,9 +28,17 @@ export class QueueOrder {
     if (waitedMs > NEAR_HEAD * headWaitedMs || headWaitedMs > NEAR_HEAD * waitedMs) return;
     if (!this.#isReversed(nowMs)) this.#patienceMs = 0;
     // A single caller may send its retry a moment before its first request is seen to end.
-    const isSecond = nowMs - this.#leftMs < waitedMs / PATIENCE_MARGIN;
-    if (isSecond) this.#patienceMs = Math.max(this.#patienceMs, waitedMs);
+    if (this.#patienceMs === 0 && nowMs - this.#leftMs >= waitedMs / PATIENCE_MARGIN) {
+      this.#leavingSinceMs = nowMs;
+      this.#hasMoved = false;
+    }
+    if (this.#hasMoved && nowMs - this.#leavingSinceMs >= waitedMs)
+      this.#patienceMs = Math.max(this.#patienceMs, waitedMs);
     this.#leftMs = nowMs;
+  }
+
+  onDispatched(): void {
+    this.#hasMoved = true;
   }
 
   /** QO3. A request with its caller's deadline is rejected before that caller leaves. */

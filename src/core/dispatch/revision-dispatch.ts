@@ -222,6 +222,7 @@ export class RevisionDispatch<T> {
       if (isFull && ++waiters <= limits.affinityWaiters) continue;
       const endpoint = named === undefined || isFull ? this.#pick(ticket) : named;
       this.leave(ticket, deadlines);
+      this.order?.onDispatched();
       ticket.state = 'dispatched';
       ticket.endpoint = endpoint;
       this.take(endpoint);

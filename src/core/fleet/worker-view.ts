@@ -70,6 +70,9 @@ export class WorkerView {
   /** The same for one sandbox. Empty: the worker is older than release 0.9. */
   sandboxMiB: ReadonlyMap<RevisionId, number> = NO_MEMORY;
   room: MemoryRoom | undefined;
+  /** Its cores, and those that each revision uses. Undefined: it has reported none. */
+  cores: number | undefined;
+  usedCores: ReadonlyMap<RevisionId, number> = new Map();
   /** Ready and starting by revision, from the hello; used until the inventory arrives. */
   counts: readonly RevisionCounts[] = [];
   readonly sandboxes: Map<SandboxId, SandboxStatus> = new Map();
@@ -159,8 +162,12 @@ export class WorkerView {
       this.labels = heartbeat.labels;
       this.natsServer = heartbeat.natsServer;
       this.room = heartbeat.room;
-      const { memory } = heartbeat;
+      const { memory, cpu } = heartbeat;
       if (memory !== undefined && memory.sandboxes.length > 0) this.sandboxMiB = meansOf(memory);
+      if (cpu !== undefined) {
+        this.cores = cpu.cores;
+        this.usedCores = new Map(cpu.revisions.map((id, i) => [id, (cpu.millis[i] ?? 0) / 1_000]));
+      }
       if (memory !== undefined)
         this.memoryMiB = new Map(memory.revisions.map((id, i) => [id, memory.mebibytes[i] ?? 0]));
     }

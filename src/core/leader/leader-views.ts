@@ -62,6 +62,7 @@ import {
   workerRows,
 } from './views/rows.ts';
 import { memoryView } from './views/memory.ts';
+import { computingRevisions } from './scaling/cpu-use.ts';
 import { unspreadRows } from './views/unspread.ts';
 import {
   missingVolumes,
@@ -126,6 +127,10 @@ export class LeaderViews {
 
   hasOnlyPinned(worker: WorkerId): boolean {
     return hasOnlyPinned(this.#s, worker);
+  }
+
+  computingRevisions(): RevisionId[] {
+    return computingRevisions(this.#s);
   }
 
   missingVolumes(): MissingVolume[] {

@@ -46,6 +46,8 @@ export interface Beacon {
   readonly quotas?: { readonly rows: readonly ReachedQuota[] } | undefined;
   /** Undefined: no start waits for a volume. */
   readonly missingVolumes?: { readonly rows: readonly MissingVolume[] } | undefined;
+  /** Revisions without a concurrency limit that compute, and whose callers leave. Undefined: none. */
+  readonly computing?: { readonly revisions: readonly RevisionId[] } | undefined;
   /** Reconciliation has closed: snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */

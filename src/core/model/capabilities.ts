@@ -72,6 +72,7 @@ export const CAPABILITIES = {
   defaults08: { release: '0.8', replica: 12, worker: 12, dataPlane: 12 }, // a leader accepts the defaults of 0.8
   defaults09: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a leader accepts the defaults of 0.9
   volumeIds: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a revision stores the ids of its volumes' data
+  hasten: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a worker accepts the command hasten
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

@@ -39,6 +39,8 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly isOptional?: true | undefined;
   /** The measured size of its revision's sandboxes. Undefined: the leader knows none. */
   readonly sizeMiB?: number | undefined;
+  /** A synchronous caller waits for it, so it goes first (SQ8 of worker/start-queue.ts). */
+  readonly isAwaited?: true | undefined;
   /** It has no port, and runs `spec.command`, whatever its runtime. */
   readonly task?: Task | undefined;
 }
@@ -79,6 +81,8 @@ export type WorkerCommand =
       readonly pause?: true;
       readonly withdrawSeq?: number;
     }
+  /** A synchronous caller has begun to wait for this start, as with `isAwaited`. */
+  | { readonly kind: 'hasten'; readonly sandbox: SandboxId }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
   | ({ readonly kind: 'cordon' } & Cordon)
   /** Deletes artifacts that no function uses any more. */

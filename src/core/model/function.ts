@@ -181,6 +181,9 @@ export function needsIsolation({
 
 export const MEMORY_LIMIT_MIB = 1_024;
 
+/** The `target` of a function without a concurrency limit, as in Knative. */
+export const DEFAULT_TARGET = 100;
+
 /**
  * The part that the leader needs for scaling and placement: the settings of Knative's KPA. Percentages are 0–100; `panicThresholdPct` may
  * exceed 100.

@@ -28,6 +28,14 @@ export interface MemoryUsage {
   readonly least: readonly number[];
 }
 
+/** The sandboxes of `revisions[i]` use `millis[i]` thousandths of a core together. Idle revisions are missing. */
+export interface CpuUsage {
+  /** All that the worker's sandboxes can use. */
+  readonly cores: number;
+  readonly revisions: readonly RevisionId[];
+  readonly millis: readonly number[];
+}
+
 /** Sent periodically, and at once on a change. */
 export interface WorkerHeartbeat {
   readonly kind: 'heartbeat';
@@ -57,6 +65,8 @@ export interface WorkerHeartbeat {
   readonly sealingKey?: string | undefined;
   /** Sent every few seconds while it has measured sandboxes, in a hello, and when a sandbox has grown. */
   readonly memory?: MemoryUsage | undefined;
+  /** Sent with `memory`, since release 0.9. */
+  readonly cpu?: CpuUsage | undefined;
   /** Undefined: the worker cannot measure its host, or is older than release 0.9. */
   readonly room?: MemoryRoom | undefined;
   /** Sent in a hello, and every few seconds. Earlier releases do not send it. */

@@ -1,12 +1,14 @@
 /**
- * The CPU weights of jails whose functions have the default `cpu`. The jails of one function share one weight, so that it takes no CPU from
- * its neighbours by scaling. Only its busy jails count: idle ones must not cost it its share.
+ * The CPU weights of a worker's jails. Jails of one function with the default `cpu` share one weight, so that it takes
+ * no CPU from its neighbours by scaling. Only its busy jails count: idle ones must not cost it its share.
+ *
+ * A counter of CPU time does not show how long a jail has waited for a core. But the kernel gives all jails that wait
+ * the same time per unit of weight. So a jail counts as busy in proportion to the one that got the most.
  */
 import { DEFAULT_CPU_MILLIS } from '../model/resources.ts';
 
-/** For each review, besides the jails that were busy. A sample reads one file for each thread. */
-const IDLE_SAMPLED = 24;
-const BUSY_SAMPLED = 64;
+/** CPU time per unit of weight between two reviews. The timers of idle servers use far less. */
+const LEAST_BUSY_MS = 0.5;
 
 export interface Weight {
   readonly jail: string;
@@ -15,68 +17,64 @@ export interface Weight {
 
 interface Member {
   readonly jail: string;
-  readonly name: string;
-  isBusy: boolean;
+  readonly group: string;
   weight: number;
+  /** Its counter at the last review, and the counter's rise per unit of weight. */
+  usedMs: number;
+  gotMs: number;
 }
 
 export class CpuWeights {
-  /** By jail, in the order of their last samples. */
   readonly #members = new Map<string, Member>();
-  readonly #byFunction = new Map<string, Set<Member>>();
+  readonly #groups = new Map<string, Set<Member>>();
 
-  /** Otherwise a review changes nothing. */
+  /** Whether any jails share a weight. If not, no review is needed. */
   get hasSiblings(): boolean {
-    return this.#members.size > this.#byFunction.size;
+    return this.#members.size > this.#groups.size;
   }
 
-  /** The jail is starting, so it is busy. Its siblings follow at the next review. @returns its weight */
-  add(jail: string, name: string): number {
-    const siblings = this.#byFunction.get(name) ?? new Set();
+  /** @param name of its function @returns its weight. Its siblings follow at the next review */
+  add(jail: string, name: string, cpuMillis: number): number {
+    const group = cpuMillis === DEFAULT_CPU_MILLIS ? name : `${name}/${jail}`;
+    const siblings = this.#groups.get(group) ?? new Set();
     const [sibling] = siblings;
-    const member = { jail, name, isBusy: true, weight: sibling?.weight ?? DEFAULT_CPU_MILLIS };
+    const member = { jail, group, weight: sibling?.weight ?? cpuMillis, usedMs: Infinity, gotMs: 0 };
     this.#members.set(jail, member);
-    this.#byFunction.set(name, siblings.add(member));
+    this.#groups.set(group, siblings.add(member));
     return member.weight;
   }
 
   /** @returns the weights that change */
   remove(jail: string): Weight[] {
     const member = this.#members.get(jail);
-    const siblings = member && this.#byFunction.get(member.name);
+    const siblings = member && this.#groups.get(member.group);
     if (member === undefined || siblings === undefined) return [];
     this.#members.delete(jail);
     siblings.delete(member);
-    if (siblings.size === 0) this.#byFunction.delete(member.name);
-    return siblings.size === 1 ? divide(siblings) : [];
+    if (siblings.size === 0) this.#groups.delete(member.group);
+    // The next review may be hours away, so these counters would be too old for it.
+    if (!this.hasSiblings) for (const other of this.#members.values()) other.usedMs = Infinity;
+    return siblings.size === 1 ? divide(siblings, Infinity) : [];
   }
 
-  /** @param isBusy whether a thread of the jail uses a core or waits for one @returns the weights that change */
-  review(isBusy: (jail: string) => boolean): Weight[] {
-    const shared = [...this.#members.values()].filter(({ name }) => this.#byFunction.get(name)?.size !== 1);
-    const sampled = [
-      ...shared.filter((one) => one.isBusy).slice(0, BUSY_SAMPLED),
-      ...shared.filter((one) => !one.isBusy).slice(0, IDLE_SAMPLED),
-    ];
-    for (const member of sampled) {
-      member.isBusy = isBusy(member.jail);
-      this.#members.delete(member.jail);
-      this.#members.set(member.jail, member);
+  /** Call this once a second. @param usedMsOf reads a jail's counter @returns the weights that change */
+  review(usedMsOf: (jail: string) => number): Weight[] {
+    let mostMs = LEAST_BUSY_MS;
+    for (const member of this.#members.values()) {
+      const usedMs = usedMsOf(member.jail);
+      member.gotMs = Math.max(0, usedMs - member.usedMs) / Math.max(1, member.weight);
+      member.usedMs = usedMs;
+      mostMs = Math.max(mostMs, member.gotMs);
     }
-    return [...this.#byFunction.values()].filter(({ size }) => size > 1).flatMap(divide);
+    return [...this.#groups.values()].filter(({ size }) => size > 1).flatMap((all) => divide(all, mostMs));
   }
 }
 
-/** Weights are whole numbers, so the first busy jails get the remainder. An idle jail may get the next request, and has the same weight. */
-function divide(members: ReadonlySet<Member>): Weight[] {
-  const busy = Math.max(1, [...members].filter(({ isBusy }) => isBusy).length);
-  let remainder = DEFAULT_CPU_MILLIS % busy;
-  const changed: Weight[] = [];
-  for (const member of members) {
-    const extra = member.isBusy && remainder-- > 0 ? 1 : 0;
-    const weight = Math.floor(DEFAULT_CPU_MILLIS / busy) + extra;
-    if (weight !== member.weight) changed.push({ jail: member.jail, weight });
-    member.weight = weight;
-  }
-  return changed;
+/** An idle jail may get the next request, so it has the same weight as the busy ones. */
+function divide(members: ReadonlySet<Member>, mostMs: number): Weight[] {
+  const busy = Math.round([...members].reduce((sum, { gotMs }) => sum + gotMs / mostMs, 0));
+  const weight = Math.round(DEFAULT_CPU_MILLIS / Math.max(1, busy));
+  const changed = [...members].filter((member) => member.weight !== weight);
+  for (const member of changed) member.weight = weight;
+  return changed.map(({ jail }) => ({ jail, weight }));
 }

@@ -6,6 +6,7 @@ import type { MemoryRoom } from '../model/memory.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { RevisionCounts, WorkerHeartbeat, WorkerReport } from '../model/worker-report.ts';
 import { NO_ARTIFACT_CHANGES, type ArtifactChanges, type HeldArtifacts } from './held-artifacts.ts';
+import { SandboxCpu } from './sandbox-cpu.ts';
 import { SandboxMemory } from './sandbox-memory.ts';
 import type { WorkerCoreOptions, WorkerEffect } from './types.ts';
 
@@ -39,6 +40,7 @@ const NOTABLE_LOSS_MIB = 16;
 export class Reporter {
   natsServer = '';
   readonly memory: SandboxMemory = new SandboxMemory();
+  readonly cpu: SandboxCpu = new SandboxCpu();
   readonly #options: WorkerCoreOptions;
   readonly #worker: Reported;
   readonly #artifacts: HeldArtifacts;
@@ -170,7 +172,10 @@ export class Reporter {
 
   #withUsage(heartbeat: WorkerHeartbeat, nowMs: number): WorkerHeartbeat {
     const memory = this.memory.takeUsage(this.#worker.sandboxes, nowMs);
-    return memory === undefined ? heartbeat : { memory, ...heartbeat };
+    if (memory === undefined) return heartbeat;
+    const { cores } = this.#options;
+    const cpu = cores === undefined ? undefined : this.cpu.usage(this.#worker.sandboxes, cores);
+    return { memory, ...(cpu && { cpu }), ...heartbeat };
   }
 
   #sent(nowMs: number): void {

@@ -2,10 +2,10 @@
 import type { SandboxId } from '../../lib/ids.ts';
 
 const MAX_SAMPLES = 16;
-/** So little unused CPU is worth no start. A sandbox with a concurrency limit is idle for a moment between two requests, and samples hit some of those. */
-const UNUSED = { share: 0.15, leastCores: 0.3 } as const;
 /** Of the sandboxes. With fewer, a long computation uses the cores, and the other requests only wait: further sandboxes help those. */
 const COMPUTING_SHARE = 0.6;
+/** Below this many sandboxes for each core, cheap requests get sandboxes of their own beside dear ones. */
+const SMALL_SCALE = 8;
 
 export class RevisionCpu {
   /** In the order of their last samples. */
@@ -21,6 +21,10 @@ export class RevisionCpu {
   /** Undefined: a further sandbox could get CPU. */
   get saturatedSinceMs(): number | undefined {
     return this.#saturatedSinceMs;
+  }
+
+  get isSmall(): boolean {
+    return this.sandboxes.size < SMALL_SCALE * this.#cores;
   }
 
   /** @param threadsOf counts the threads of a sandbox that use a core or wait for one */
@@ -43,10 +47,6 @@ export class RevisionCpu {
     const { length } = this.#samples;
     const computing = this.#samples.filter((threads) => threads > 0);
     const meanThreads = computing.reduce((sum, threads) => sum + threads, 0) / length;
-    return (
-      computing.length >= COMPUTING_SHARE * length &&
-      meanThreads * this.sandboxes.size >=
-        this.#cores - Math.max(UNUSED.leastCores, UNUSED.share * this.#cores)
-    );
+    return computing.length >= COMPUTING_SHARE * length && meanThreads * this.sandboxes.size >= this.#cores;
   }
 }

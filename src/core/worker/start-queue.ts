@@ -6,9 +6,12 @@
  *   SQ3  a start that only waits, as for a database, gives up its slot, and counts again when it computes;
  *   SQ4  a start that computes for long, or for ever, counts for less as it ages, and one revision never holds all slots;
  *   SQ5  work that no request waits for may begin only while no start is queued;
- *   SQ6  an optional start is held while the sandboxes of its revision use all the CPU that they can get: it would only take theirs;
- *   SQ7  a start is held while its host lacks the memory for it (start-memory.ts).
+ *   SQ6  an optional start is held while the sandboxes of its revision use all the CPU that they can get: it would take theirs.
+ *        Below a small scale, such starts begin one at a time, so that cheap requests need not wait behind dear ones;
+ *   SQ7  a start is held while its host lacks the memory for it (start-memory.ts);
+ *   SQ8  a start that a synchronous caller waits for takes the next slot. The others keep a share of the slots.
  */
+import { assert } from '../../lib/assert.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { CreateSandbox } from '../model/command.ts';
 import { RevisionCpu } from './revision-cpu.ts';
@@ -27,10 +30,14 @@ const AGEING = -1 / 4;
 const REVISIONS_SAMPLED = 4;
 /** SQ6: a shorter hold is not worth a report. Each new sandbox computes for a moment at its first request. */
 const LASTING_HOLD_MS = 500;
+/** SQ8: the other starts get the slot after this many have passed them. */
+const MAX_PASSES = 3;
 
 const UNMEASURED: MemoryProbe = { freeMiB: () => undefined, usedMiB: () => undefined };
 
-export type Start = SizedStart & Pick<CreateSandbox, 'name' | 'number'>;
+export interface Start extends SizedStart, Pick<CreateSandbox, 'name' | 'number'> {
+  readonly hasWaitingCaller?: (() => boolean) | undefined;
+}
 
 /** A trial has no revision id yet, but it has its number. */
 const revisionOf = ({ name, number }: Start): string => `${name}/${number}`;
@@ -55,6 +62,7 @@ export class StartQueue {
   readonly #serving = new Map<string, RevisionCpu>();
   /** Those of them whose optional starts have had their turn, in the order of their last samples. */
   readonly #sampled = new Map<string, RevisionCpu>();
+  #passes = 0;
 
   /** @param threadsOf counts the threads of a serving sandbox that use a core or wait for one */
   constructor(cores: number, threadsOf: (sandbox: SandboxId) => number, memory: MemoryProbe = UNMEASURED) {
@@ -153,11 +161,12 @@ export class StartQueue {
   /** @returns the starts that begin now */
   admit(nowMs: number): readonly SandboxId[] {
     const admitted: SandboxId[] = [];
-    // A revision that is moved to the end of the map is visited again.
-    for (const [revision, queued] of this.#queued) {
-      if (!this.#hasSlot(nowMs)) break;
-      const start = this.#nextOf(revision, queued, nowMs);
-      if (start === undefined || this.#hasItsShare(revision)) continue;
+    while (this.#hasSlot(nowMs)) {
+      const start = this.#next(nowMs);
+      if (start === undefined) break;
+      const revision = revisionOf(start);
+      const queued = this.#queued.get(revision);
+      assert(queued !== undefined, 'the next start is queued');
       const { sandbox } = start;
       this.#memory.begin(revision, start, nowMs);
       queued.delete(sandbox);
@@ -175,23 +184,42 @@ export class StartQueue {
     return this.isEmpty && this.#running.size < this.#cores;
   }
 
+  /** SQ2 and SQ8. Undefined: no start may begin. */
+  #next(nowMs: number): Start | undefined {
+    let awaited: Start | undefined;
+    let other: Start | undefined;
+    for (const [revision, queued] of this.#queued) {
+      const [oldest] = queued.values();
+      const isAwaited = oldest?.hasWaitingCaller?.() === true;
+      if ((isAwaited ? awaited : other) !== undefined) continue;
+      const start = this.#nextOf(revision, queued, nowMs);
+      if (this.#runningOf(revision) >= this.#cores) continue;
+      if (isAwaited) awaited = start;
+      else other = start;
+    }
+    if (other === undefined) return awaited;
+    this.#passes = awaited !== undefined && this.#passes < MAX_PASSES ? this.#passes + 1 : 0;
+    return this.#passes > 0 ? awaited : other;
+  }
+
   /** Undefined: all its starts are held. */
   #nextOf(revision: string, queued: ReadonlyMap<SandboxId, Start>, nowMs: number): Start | undefined {
     let areOptionalHeld = false;
     for (const start of queued.values()) {
       if (start.isOptional !== true) return this.#memory.allows(revision, start, nowMs) ? start : undefined;
-      areOptionalHeld ||= this.#isSaturated(revision, nowMs) || !this.#memory.allows(revision, start, nowMs);
+      areOptionalHeld ||= this.#lacksCpu(revision, nowMs) || !this.#memory.allows(revision, start, nowMs);
       if (!areOptionalHeld) return start;
     }
     return undefined;
   }
 
-  #isSaturated(revision: string, nowMs: number): boolean {
+  /** SQ6. */
+  #lacksCpu(revision: string, nowMs: number): boolean {
     const cpu = this.#serving.get(revision);
     if (cpu === undefined) return false;
     if (!this.#sampled.has(revision)) cpu.sample(this.#threadsOf, nowMs);
     this.#sampled.set(revision, cpu);
-    return cpu.saturatedSinceMs !== undefined;
+    return cpu.saturatedSinceMs !== undefined && (!cpu.isSmall || this.#runningOf(revision) > 0);
   }
 
   #endSampling(revision: string): void {
@@ -206,9 +234,9 @@ export class StartQueue {
     return load + 1 <= this.#slots;
   }
 
-  #hasItsShare(revision: string): boolean {
+  #runningOf(revision: string): number {
     let count = 0;
     for (const start of this.#running.values()) if (start.revision === revision) count++;
-    return count >= this.#cores;
+    return count;
   }
 }

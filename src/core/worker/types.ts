@@ -13,6 +13,7 @@ export interface WorkerCoreOptions {
   readonly isolation: string;
   readonly isolates: boolean;
   readonly hostPorts?: string | undefined;
+  readonly cores?: number | undefined;
   readonly sealingKey?: string | undefined;
   readonly hostId?: string | undefined;
   readonly labels: readonly Label[];

@@ -43,6 +43,7 @@ export class WorkerCore {
   /** The artifact of each sandbox, also of evicted ones until they have exited. */
   readonly #sources = new Map<SandboxId, Digest>();
   #effects: WorkerEffect[] = [];
+  readonly #awaited = new Set<SandboxId>();
   #fence: Fence;
   #cordoned: boolean;
   #draining: boolean;
@@ -289,6 +290,11 @@ export class WorkerCore {
     if (status !== undefined && this.#reporter.memory.measured(status, usedMiB)) this.#reporter.hurry();
   }
 
+  /** @param usedMs the counter of its CPU time */
+  onCpu(id: SandboxId, usedMs: number, nowMs: number): void {
+    if (this.#sandboxes.has(id)) this.#reporter.cpu.measured(id, usedMs, nowMs);
+  }
+
   onHostMemory(memory: HostMemory, nowMs: number): void {
     this.#cache.host = memory;
     this.#evict(this.#cache.takeForHost(nowMs));
@@ -302,6 +308,11 @@ export class WorkerCore {
     if (this.#trialDeadlines.has(id))
       this.#trialDeadlines.set(id, nowMs + (this.#trialLifetimes.get(id) ?? 0));
     this.#change({ ...status, reason });
+  }
+
+  /** Whether a synchronous caller waits for its start. */
+  isAwaited(id: SandboxId): boolean {
+    return this.#awaited.has(id);
   }
 
   onBusyCores(id: SandboxId, busyCores: number | undefined): void {
@@ -341,6 +352,7 @@ export class WorkerCore {
     if (template !== undefined && this.#sandboxes.get(template)?.trial === true)
       this.#end(template, 'kill', 0);
     this.#trialLifetimes.delete(id);
+    this.#awaited.delete(id);
     this.#cache.delete(id);
     this.#trialDeadlines.delete(id);
     this.#sandboxes.delete(id);
@@ -402,10 +414,16 @@ export class WorkerCore {
     this.#effects.push({ kind: 'persist', change, fence, cordoned, draining });
   }
 
+  #hasten(id: SandboxId): void {
+    if (this.#sandboxes.has(id)) this.#awaited.add(id);
+  }
+
   #apply(command: WorkerCommand, nowMs: number): void {
     switch (command.kind) {
       case 'create':
-        return this.#create(command, nowMs);
+        this.#create(command, nowMs);
+        if (command.isAwaited) this.#hasten(command.sandbox);
+        return;
       case 'adopt': {
         const status = this.#sandboxes.get(command.sandbox);
         this.#trialDeadlines.delete(command.sandbox);
@@ -418,6 +436,8 @@ export class WorkerCore {
         if (command.withdrawSeq && this.#sandboxes.get(command.sandbox)?.address.startsWith('tcp:'))
           this.#withdrawnPorts.add(command.sandbox, command.withdrawSeq);
         return this.#end(command.sandbox, command.pause ? 'pause' : 'drain', command.graceMs);
+      case 'hasten':
+        return this.#hasten(command.sandbox);
       case 'kill':
         return this.#end(command.sandbox, 'kill', 0);
       case 'cordon':

@@ -5,20 +5,21 @@
  *   AB1  a sandbox is checked when it has had such a request for a whole timeout without any activity, as if the caller had waited;
  *   AB2  a single-threaded server that works through such requests is active, however long that takes;
  *   AB3  after its timeout, a request loses its slot if the sandbox has responded to a later one, or is not active;
- *   AB4  an active sandbox with several such requests may have a backlog (backlogs.ts).
+ *   AB4  an active sandbox may be overloaded (throttles.ts) if callers keep leaving it before it has finished such requests.
  */
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 import type { Exchange } from '../../ports/upstream.ts';
-import { Backlogs } from './backlogs.ts';
 import type { SandboxChecks, SentRequest } from './sandbox-check.ts';
+import { Throttles } from './throttles.ts';
 
 /** AB4. */
-const BACKLOG_REQUESTS = 4;
+const LASTING_MS = 2_000;
 
 interface Watch {
   readonly endpoint: EndpointState;
   readonly timeoutMs: number;
+  readonly beganMs: number;
   readonly requests: Map<SentRequest, Exchange>;
   timer: Timer | undefined;
 }
@@ -26,28 +27,28 @@ interface Watch {
 export class AbandonedRequests {
   readonly #clock: Clock;
   readonly #checks: Pick<SandboxChecks, 'inactive'>;
-  readonly backlogs: Backlogs;
+  readonly throttles: Throttles;
   readonly #watches = new Map<EndpointState, Watch>();
 
-  constructor(clock: Clock, checks: Pick<SandboxChecks, 'inactive' | 'backlog'>) {
+  constructor(clock: Clock, checks: Pick<SandboxChecks, 'inactive' | 'throttle' | 'isComputing'>) {
     this.#clock = clock;
     this.#checks = checks;
-    this.backlogs = new Backlogs(clock, checks);
+    this.throttles = new Throttles(clock, checks);
   }
 
   add(sent: SentRequest, exchange: Exchange, timeoutMs: number): void {
     const { endpoint } = sent;
     let watch = this.#watches.get(endpoint);
     if (watch === undefined) {
-      watch = { endpoint, timeoutMs, requests: new Map(), timer: undefined };
+      watch = { endpoint, timeoutMs, beganMs: this.#clock.now(), requests: new Map(), timer: undefined };
       this.#watches.set(endpoint, watch);
       this.#wakeAfter(watch, sent.sentMs);
     }
     watch.requests.set(sent, exchange);
     if (exchange.abandon === undefined) exchange.cancel();
     else exchange.abandon();
-    if (watch.requests.size >= BACKLOG_REQUESTS && endpoint.activeMs > sent.sentMs)
-      this.backlogs.suspect(endpoint);
+    if (this.#clock.now() - watch.beganMs >= LASTING_MS && endpoint.activeMs > sent.sentMs)
+      this.throttles.suspect(endpoint);
   }
 
   /** @param finished false: no reaction can be seen, as after an incomplete upload or a gRPC call. One such request is kept for AB1 */
@@ -59,7 +60,7 @@ export class AbandonedRequests {
   }
 
   stop(): void {
-    this.backlogs.stop();
+    this.throttles.stop();
     for (const watch of this.#watches.values()) this.#remove(watch);
   }
 

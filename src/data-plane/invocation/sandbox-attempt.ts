@@ -51,7 +51,8 @@ export class SandboxAttempt extends Attempt implements SentRequest {
       hidesLeaving: this.#isLimited && revision.isProgram,
       avoidsIdle: this.#isRepeatableWrite && revision.repeatsWrites !== true,
     });
-    if (endpoint.throttle !== undefined && endpoint.phase === 'serving') abandoned.backlogs.suspect(endpoint);
+    if (endpoint.throttle !== undefined && endpoint.phase === 'serving')
+      abandoned.throttles.suspect(endpoint);
   }
 
   override requeue(): void {

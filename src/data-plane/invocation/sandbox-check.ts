@@ -7,10 +7,10 @@
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { CheckResult, Health } from '../../core/dispatch/health.ts';
 import type { Outcome } from '../../core/dispatch/outliers.ts';
-import { checkTimeoutMs } from '../../core/dispatch/throttle.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
 import { isGrpcFault } from '../../core/requests/ended-request.ts';
+import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { holdsWithin, sleep } from '../../lib/waiting.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
@@ -33,6 +33,8 @@ const CHECK = {
 
 /** The sandbox gets no requests meanwhile. Those that wait for it should see its replacement within the default `queueTimeoutMs`. */
 const MAX_CHECK_MS = 20_000;
+/** TH3 of throttles.ts. */
+const LATE_MS = 1_000;
 const STOP_POLL_MS = 500;
 /** For the leader to withdraw a sandbox, possibly after a failover. */
 const WITHDRAWAL_MS = 10_000;
@@ -43,6 +45,8 @@ interface CheckOptions {
   readonly upstream: Upstream;
   /** Carries out the dispatcher's effects. */
   readonly run: () => void;
+  /** The revisions that compute, by the leader's last beacon. */
+  readonly computing: () => readonly RevisionId[];
   readonly onEjected: (endpoint: EndpointState) => void;
 }
 
@@ -104,19 +108,20 @@ export class SandboxChecks {
     this.#send(endpoint.address, timeoutMs, (failure) => onEnd(failure === undefined));
   }
 
+  isComputing({ endpoint }: EndpointState): boolean {
+    return this.#options.computing().includes(endpoint.revision);
+  }
+
   /** Sets the sandbox's throttle. The check needs a new connection, because an open one passes those that wait to be accepted. */
-  backlog(endpoint: EndpointState, onEnd: () => void): void {
+  throttle(endpoint: EndpointState, onEnd: () => void): void {
     const { health, clock, run } = this.#options;
-    const ahead = endpoint.inFlight - endpoint.streams;
-    const sentMs = clock.now();
     const end = (failure?: UpstreamFailure): void => {
-      const tookMs = failure === 'timeout' ? undefined : clock.now() - sentMs;
-      health.throttle(endpoint, { tookMs, ahead }, clock.now());
+      health.throttle(endpoint, failure === 'timeout' && this.isComputing(endpoint), clock.now());
       run();
       onEnd();
     };
     if (endpoint.phase === 'withdrawing') end();
-    else this.#send(endpoint.endpoint.address, checkTimeoutMs(endpoint), end, true);
+    else this.#send(endpoint.endpoint.address, LATE_MS, end, true);
   }
 
   /** Waits for the end of a quarantined sandbox. The leader stops it after its other requests, which take up to `timeoutMs`. */

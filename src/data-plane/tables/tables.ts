@@ -82,6 +82,7 @@ export class Tables {
   readonly quotas: ReachedQuotas = new ReachedQuotas();
   /** By the last beacon. */
   missingVolumes: readonly MissingVolume[] | undefined;
+  computing: readonly RevisionId[] = [];
   endpoints: EndpointReplica = new EndpointReplica();
   readonly #options: TablesOptions;
   readonly #pullSpecs: Puller;
@@ -187,6 +188,7 @@ export class Tables {
       this.#options.link.leaseMs = beacon.leaseMs;
       if (beacon.quotas !== undefined) this.quotas.onBeacon(beacon.quotas.rows, this.#options.clock.now());
       this.missingVolumes = beacon.missingVolumes?.rows;
+      this.computing = beacon.computing?.revisions ?? [];
       this.#options.onBeacon(beacon);
       if (beacon.certificateDigest !== undefined) this.#options.onCertificates?.(beacon.certificateDigest);
       const update = this.endpoints.onBeacon(beacon, this.#options.clock.now());

@@ -111,6 +111,10 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     return this.#parts.group.usedMiB();
   }
 
+  usedCpuMs(): number {
+    return this.#parts.group.usedCpuMs();
+  }
+
   get oomKiller(): OomKiller {
     return this.#parts.group.oomKiller;
   }

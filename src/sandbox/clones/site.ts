@@ -33,6 +33,7 @@ export interface CloneGroup {
   add(pid: number): Promise<void>;
   /** As in a place. */
   usedMiB(): number;
+  usedCpuMs(): number;
   readonly oomKiller: OomKiller;
   freeze(): void;
   thaw(): void;

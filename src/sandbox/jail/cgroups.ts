@@ -16,7 +16,6 @@ import { holdsWithin } from '../../lib/waiting.ts';
 import { cgroupMembers } from '../process/cgroup.ts';
 import { textOf } from '../../os/kernel-files.ts';
 import { send } from '../process/proc.ts';
-import { countComputing } from '../process/runnable.ts';
 import { sandboxesShareMiB } from '../process/worker-memory.ts';
 import { CGROUPS, CONTROLLERS, delegate, hierarchies, mountCgroups } from './cgroup-home.ts';
 import { Freezer } from './freezer.ts';
@@ -53,6 +52,10 @@ export class JailCgroups {
   /** The controllers of version 1. */
   readonly #mounted: readonly string[] = hierarchies().flatMap((names) => names.split(','));
   readonly #isUnified: boolean = this.#mounted.length === 0;
+  /** Those that each jail has a folder in. Version 1 counts CPU time in `cpuacct`, which may be mounted apart from `cpu`. */
+  readonly #joined: readonly string[] = hierarchies().includes('cpuacct')
+    ? [...CONTROLLERS, 'cpuacct']
+    : CONTROLLERS;
   readonly #weights = new CpuWeights();
   #review: NodeJS.Timeout | undefined;
 
@@ -99,11 +102,7 @@ export class JailCgroups {
 
   /** Weights count only among jails. @param share undefined: a stem cell, which has no function yet */
   weigh(jail: string, share: CpuShare | undefined): void {
-    const isShared = share?.cpuMillis === DEFAULT_CPU_MILLIS;
-    this.#setWeight(
-      jail,
-      isShared ? this.#weights.add(jail, share.name) : (share?.cpuMillis ?? DEFAULT_CPU_MILLIS),
-    );
+    this.#setWeight(jail, share ? this.#weights.add(jail, share.name, share.cpuMillis) : DEFAULT_CPU_MILLIS);
     this.#planReview();
   }
 
@@ -116,18 +115,15 @@ export class JailCgroups {
     if (this.#review !== undefined || !this.#weights.hasSiblings) return;
     this.#review = setTimeout(() => {
       this.#review = undefined;
-      this.#changeWeights(this.#weights.review((jail) => this.#isBusy(jail)));
+      this.#changeWeights(this.#weights.review((jail) => this.usedCpuMs(jail)));
       this.#planReview();
     }, REVIEW_WEIGHTS_MS).unref();
   }
 
-  #isBusy(jail: string): boolean {
-    const ids = textOf(join(this.#folder('cpu', jail), this.#isUnified ? 'cgroup.threads' : 'tasks'));
-    const threads = ids
-      .split('\n')
-      .filter(Boolean)
-      .map((id) => `/proc/${id}/task/${id}`);
-    return countComputing(threads, 1) > 0;
+  /** The CPU time of all its processes so far (https://docs.kernel.org/admin-guide/cgroup-v1/cpuacct.html). */
+  usedCpuMs(jail: string): number {
+    if (!this.#isUnified) return Number(textOf(this.#file(jail, 'cpuacct.usage'))) / 1e6;
+    return Number(/^usage_usec (\d+)/m.exec(textOf(this.#file(jail, 'cpu.stat')))?.[1] ?? 0) / 1e3;
   }
 
   #changeWeights(weights: readonly Weight[]): void {
@@ -171,7 +167,7 @@ export class JailCgroups {
 
   /** One for each hierarchy in which it has limits. */
   foldersOf(jail: string): readonly string[] {
-    return (this.#isUnified ? [''] : CONTROLLERS).map((controller) => this.#folder(controller, jail));
+    return (this.#isUnified ? [''] : this.#joined).map((controller) => this.#folder(controller, jail));
   }
 
   freezerOf(jail: string): Freezer {
@@ -182,7 +178,7 @@ export class JailCgroups {
   entry(jail: string): CgroupEntry {
     const path = this.pathOf(jail);
     if (this.#isUnified) return { folder: join(CGROUPS, path) };
-    return { hierarchies: CONTROLLERS.map((name) => join(CGROUPS, name)), path };
+    return { hierarchies: this.#joined.map((name) => join(CGROUPS, name)), path };
   }
 
   /** Kills its processes, and removes it when they have ended. */
@@ -217,7 +213,7 @@ done`;
   }
 
   #makeFolders(jail: string): void {
-    for (const controller of CONTROLLERS) mkdirSync(this.#folder(controller, jail), { recursive: true });
+    for (const controller of this.#joined) mkdirSync(this.#folder(controller, jail), { recursive: true });
   }
 
   #set(jail: string, key: string, value: number): void {

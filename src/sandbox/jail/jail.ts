@@ -394,6 +394,10 @@ export class Jail implements Place {
     return this.#site.cgroups.usedMiB(this.#id);
   }
 
+  usedCpuMs(): number {
+    return this.#site.cgroups.usedCpuMs(this.#id);
+  }
+
   explain(code: number | null, signal: NodeJS.Signals | null): string {
     const number = (code ?? 0) - ENDED_BY_SIGNAL;
     const inside = Object.entries(system.signals).find(([, value]) => value === number)?.[0];

@@ -53,6 +53,7 @@ interface LauncherOptions extends Pick<PlaceOptions, 'clock' | 'host'> {
   readonly memory: MemoryWatch;
   readonly compileCaches: CompileCaches;
   readonly onMeasured: (running: Running, usedMiB: number) => void;
+  readonly onCpu: (running: Running, usedMs: number) => void;
 }
 
 export class Launcher {
@@ -253,7 +254,9 @@ export class Launcher {
     const count = place?.usedMiB?.bind(place);
     const onMeasured = (usedMiB: number): void => this.#options.onMeasured(running, usedMiB);
     const isPaused = (): boolean => running.isPaused === true;
-    running.watched = { pid, limitMiB, count, onOver, onMeasured, isPaused };
+    const countCpuMs = place?.usedCpuMs?.bind(place);
+    const onCpu = (usedMs: number): void => this.#options.onCpu(running, usedMs);
+    running.watched = { pid, limitMiB, count, countCpuMs, onCpu, onOver, onMeasured, isPaused };
     void lifecycle.over.then(this.#options.memory.add(running.watched));
     if (!this.#places.isolates) this.#sharedLimit.add(pid, lifecycle);
   }

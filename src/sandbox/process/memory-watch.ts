@@ -1,9 +1,10 @@
-/** Measures the memory of sandboxes and of their host, and ends sandboxes that use more than their limit. */
+/** Measures the memory of sandboxes and of their host, and ends sandboxes that use more than their limit. It reads their CPU time too. */
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import { roomOf } from '../../core/worker/host-room.ts';
 import type { HostMemory } from '../../core/worker/types.ts';
 import { hostMemory } from './host-memory.ts';
 import { sharedOnce, usageOf } from './memory.ts';
+import { cpuMsOf } from './proc.ts';
 
 const LOOK_EVERY_MS = 1_000;
 /** Sandboxes looked at before other work gets its turn. */
@@ -21,6 +22,9 @@ export interface Watched {
   readonly count: (() => number) | undefined;
   readonly onOver: (usedMiB: number) => void;
   readonly onMeasured: (usedMiB: number) => void;
+  /** The kernel's count of its CPU time. Undefined: that of its processes is added up. */
+  readonly countCpuMs?: (() => number) | undefined;
+  readonly onCpu?: (usedMs: number) => void;
   /** Its memory cannot grow, so it is measured once more and then left out. */
   readonly isPaused: () => boolean;
 }
@@ -95,13 +99,14 @@ export class MemoryWatch {
     let looked = 0;
     for (const watched of due) {
       if (!this.#watched.has(watched)) continue;
-      const { pid, limitMiB, count, isPaused } = watched;
+      const { pid, limitMiB, count, countCpuMs, onCpu, isPaused } = watched;
       if (isPaused()) this.#paused.add(watched);
       else this.#paused.delete(watched);
       const found = usage?.get(pid);
       const usedMiB =
         count?.() ?? (found && found.residentMiB > limitMiB ? sharedOnce(found) : (found?.residentMiB ?? 0));
       this.#note(watched, usedMiB);
+      onCpu?.(countCpuMs?.() ?? cpuMsOf(found?.pids ?? []));
       if (++looked % SLICE === 0) await new Promise<void>((next) => setImmediate(next));
     }
     this.#isPlanned = false;

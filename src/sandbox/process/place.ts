@@ -170,6 +170,8 @@ export interface Enclosure {
   watch?(onHint: (text: string) => void): Hints;
   /** Its memory, if the kernel counts it. Infinite once the kernel has killed a process in it for want of memory. */
   usedMiB?(): number;
+  /** Its CPU time so far, if the kernel counts it. */
+  usedCpuMs?(): number;
   readonly oomKiller?: OomKiller;
   /** Why the process ended. */
   explain(code: number | null, signal: NodeJS.Signals | null): string;

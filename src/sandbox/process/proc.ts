@@ -7,6 +7,8 @@ import { psSync } from '../../os/ps.ts';
 const MAX_ROUNDS = 10;
 /** Processes looked at before other work gets its turn. */
 const SLICE = 64;
+/** USER_HZ is 100 on all architectures that Node supports. */
+const MS_PER_TICK = 10;
 
 /** Kills until a whole round finds no process: the next round finds those that were forked meanwhile. */
 export async function killWhere(
@@ -68,10 +70,20 @@ export function childrenOf(pid: number): readonly number[] {
 
 /** Undefined: the process has ended, also if it is still a zombie (proc_pid_stat(5)). */
 function statOf(pid: number): { readonly parent: number; readonly group: number } | undefined {
+  const [state, parent, group] = statFieldsOf(pid);
+  return state === '' || state === 'Z' ? undefined : { parent: Number(parent), group: Number(group) };
+}
+
+/** The fields after the name, which may contain anything. */
+function statFieldsOf(pid: number): string[] {
   const stat = textOf(`/proc/${pid}/stat`);
-  // These fields follow the name, which may contain anything.
-  const [state, parent, group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return stat === '' || state === 'Z' ? undefined : { parent: Number(parent), group: Number(group) };
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+}
+
+/** The CPU time of these processes, and of the children that they have waited for. 0 on a system without /proc. */
+export function cpuMsOf(pids: readonly number[]): number {
+  const ticks = pids.flatMap((pid) => statFieldsOf(pid).slice(11, 15));
+  return MS_PER_TICK * ticks.reduce((sum, field) => sum + Number(field), 0);
 }
 
 /** Undefined: the process has ended. */

@@ -72,6 +72,7 @@ export class ProcessDriver implements SandboxDriver {
   readonly isolation: string;
   readonly isolates: boolean;
   readonly needsArtifacts = true;
+  readonly cores: number = hostCores();
   readonly compileCaches: CompileCaches = new CompileCaches();
   readonly #options: ProcessDriverOptions;
   readonly #places: Places;
@@ -87,6 +88,7 @@ export class ProcessDriver implements SandboxDriver {
   #onExit: (exit: SandboxExit) => void = () => undefined;
   #onLog: (line: LogLine) => void = () => undefined;
   #onMemory: (sandbox: SandboxId, usedMiB: number) => void = () => undefined;
+  #onCpu: (sandbox: SandboxId, usedMs: number) => void = () => undefined;
 
   constructor(options: ProcessDriverOptions, places: Places) {
     this.#options = options;
@@ -94,7 +96,7 @@ export class ProcessDriver implements SandboxDriver {
     this.#places = places;
     this.isolation = places.isolation;
     this.isolates = places.isolates;
-    this.#gate = new StartGate(options.clock, hostCores(), {
+    this.#gate = new StartGate(options.clock, this.cores, {
       freeMiB: () => this.#memory.refresh(),
       usedMiB: (sandbox) => this.#measure(sandbox),
     });
@@ -113,9 +115,10 @@ export class ProcessDriver implements SandboxDriver {
     };
     const onMemory = (template: SandboxId, usedMiB: number): void => this.#onMemory(template, usedMiB);
     const onMeasured = (running: Running, usedMiB: number): void => this.#onMeasured(running, usedMiB);
+    const onCpu = ({ lifecycle }: Running, usedMs: number): void => this.#onCpu(lifecycle.id, usedMs);
     this.#templates = new Templates({ places, onExit: (exit) => this.#onExit(exit), onMemory, ...shared });
     this.#launcher = new Launcher(
-      { ...options, ...shared, onMeasured, compileCaches: this.compileCaches },
+      { ...options, ...shared, onMeasured, onCpu, compileCaches: this.compileCaches },
       places,
       this.#cells,
       this.#templates,
@@ -148,6 +151,10 @@ export class ProcessDriver implements SandboxDriver {
 
   onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void {
     this.#onMemory = handler;
+  }
+
+  onCpu(handler: (sandbox: SandboxId, usedMs: number) => void): void {
+    this.#onCpu = handler;
   }
 
   onHostMemory(handler: (memory: HostMemory) => void): void {

@@ -61,20 +61,37 @@ test('a queued start is reported when it is queued and when it begins', async ()
   expect(onQueued).toHaveBeenCalledTimes(2);
 });
 
-test.runIf(process.platform === 'linux')('an optional start is held while its siblings compute', async () => {
-  const spins = `import { spawn } from 'node:child_process';
+test.runIf(process.platform === 'linux')(
+  'an optional start is held while its siblings compute and another start runs',
+  async () => {
+    const spins = `import { spawn } from 'node:child_process';
     export default () => Array.from({ length: ${CORES} }, () => spawn('/bin/sh', ['-c', 'while :; do :; done']).pid);`;
-  const busy = await bench.start({ 'main.mjs': spins });
-  await call(busy.address);
-  await expect.poll(() => countComputing(threadsBelow(busy.pid), CORES)).toBe(CORES);
-  const onBusyCores = vi.fn<(cores: number | undefined) => void>();
-  const request = startRequest('further', program('/bin/sh', '-c', 'exit 1'), bench.directory);
-  const started = bench.driver.start({ ...request, isOptional: true, onBusyCores });
-  await expect.poll(() => onBusyCores.mock.calls).toEqual([[CORES]]);
-  bench.driver.kill(busy.id);
-  await expect(started).rejects.toThrow('exit 1');
-  expect(onBusyCores).toHaveBeenLastCalledWith(undefined);
-});
+    const busy = await bench.start({ 'main.mjs': spins });
+    await call(busy.address);
+    await expect.poll(() => countComputing(threadsBelow(busy.pid), CORES)).toBe(CORES);
+    const running = begin(COMPUTES, 600_000);
+    const onBusyCores = vi.fn<(cores: number | undefined) => void>();
+    const request = startRequest('further', program('/bin/sh', '-c', 'exit 1'), bench.directory);
+    const started = bench.driver.start({ ...request, isOptional: true, onBusyCores });
+    await expect.poll(() => onBusyCores.mock.calls).toEqual([[CORES]]);
+    bench.driver.kill(running.id);
+    await expect(started).rejects.toThrow('exit 1');
+    expect(onBusyCores).toHaveBeenLastCalledWith(undefined);
+  },
+);
+
+test.runIf(process.platform === 'linux')(
+  'the CPU time of a sandbox includes that of its children',
+  async () => {
+    const usedMs = new Map<string, number>();
+    bench.driver.onCpu?.((sandbox, ms) => usedMs.set(sandbox, ms));
+    const spins = `import { spawn } from 'node:child_process';
+    export default () => spawn('/bin/sh', ['-c', 'while :; do :; done']).pid;`;
+    const { id, address } = await bench.start({ 'main.mjs': spins });
+    await call(address);
+    await expect.poll(() => usedMs.get(id)).toBeGreaterThan(700);
+  },
+);
 
 test.runIf(existsSync('/proc/self/schedstat'))(
   'the wait for a processor is not part of the start timeout',

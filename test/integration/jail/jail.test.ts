@@ -354,9 +354,14 @@ describe.runIf(canIsolate)('a jail', () => {
     const start = () => bench.start(MODULE, { resources: { cpuMillis: 50, memoryMiB: 64 } });
     const all = await Promise.all([start(), start(), start()]);
     onTestFinished(() => all.forEach(({ id }) => bench.driver.kill(id)));
-    const [first, second] = all;
+    const [first, second, idle] = all;
+    const usedMs = new Map<string, number>();
+    bench.driver.onCpu?.((sandbox, ms) => usedMs.set(sandbox, ms));
     for (const own of [first, second]) attempt(own, '(() => { for (;;); })()').catch(() => undefined);
     await expect.poll(() => all.map(weightOf)).toEqual([25, 25, 25]);
+    await expect
+      .poll(() => (usedMs.get(first.id) ?? 0) - (usedMs.get(idle.id) ?? Infinity))
+      .toBeGreaterThan(300);
     bench.driver.kill(second.id);
     await expect.poll(() => weightOf(first)).toBe(50);
   });

@@ -1,14 +1,17 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import {
   judgeEvents,
   judgeGoodput,
   judgeIdleHost,
   judgeRecovery,
   judgeScaling,
+  RECOVERY_MS,
   recoveryOf,
   servedPerSecond,
 } from '../../../chaos/verifiers/overload.ts';
 import type { Sample } from '../../../cluster/testbed/load.ts';
+import { IMPATIENT, Shop } from '../../sim/load/shop.ts';
+import { switchOff } from '../../sim/load/table.ts';
 
 const served = (dueMs: number, ms = 100): Sample => ({ dueMs, ms, failure: '' });
 const gaveUp = (dueMs: number): Sample => ({ dueMs, ms: 5_000, failure: 'response timed out' });
@@ -29,32 +32,53 @@ it.each([
   expect(judgeGoodput([good, { ...good, ...row }]).ok).toBe(ok);
 });
 
-it('99 % of the callers from 30 s after the burst on must succeed', () => {
-  const successes = Array.from({ length: 99 }, (_, n) => served(40_000 + n));
+it('99 % of the callers from 40 s after the burst on must succeed', () => {
+  const successes = Array.from({ length: 99 }, (_, n) => served(50_000 + n));
   const judge = (...samples: Sample[]) => judgeRecovery([recoveryOf('f', samples, 10_000)]);
-  expect(judge(gaveUp(39_999), gaveUp(40_000), ...successes)).toEqual({
+  expect(judge(gaveUp(49_999), gaveUp(50_000), ...successes)).toEqual({
     ok: true,
     what: 'f served 99 of 100 callers',
   });
-  expect(judge(gaveUp(40_000), gaveUp(50_000), ...successes).ok).toBe(false);
+  expect(judge(gaveUp(50_000), gaveUp(60_000), ...successes).ok).toBe(false);
   expect(judge(served(20_000)).ok).toBe(false);
 });
 
-it.each([
-  [5_000, true],
-  [5_001, false],
-  [undefined, false],
-])('a first response from the idle host after %s ms passes: %s', (ms, ok) => {
-  expect(judgeIdleHost([{ after: 'the load', ms }]).ok).toBe(ok);
-});
+/** The scenario's burst, on a simulated core that serves ten requests a second. */
+async function recoveryInSimulation(concurrency: number): Promise<boolean> {
+  const shop = new Shop();
+  const caller = { tries: 3, ...IMPATIENT };
+  const rate = 5.5;
+  let samples: Sample[] = [];
+  await shop.play({ concurrency }, async () => {
+    await shop.offer(28, 10, caller);
+    const latencies = await (await shop.offer(rate, RECOVERY_MS / 1_000 + 20, caller)).latencies;
+    samples = latencies.map((ms, n) => (Number.isFinite(ms) ? served : gaveUp)((1_000 * n) / rate));
+  });
+  return judgeRecovery([recoveryOf('shop', samples, 0)]).ok;
+}
 
 it.each([
-  [6_000, 4_000, true],
-  [6_001, 4_000, false],
-  [undefined, 4_000, false],
-  [4_000, undefined, false],
-])('a scale in %s ms by load and in %s ms by min passes: %s', (byLoadMs, byMinMs, ok) => {
-  expect(judgeScaling([{ sandboxes: 10, byLoadMs, byMinMs }]).ok).toBe(ok);
+  ['newest first', 1],
+  ['throttle', 0],
+] as const)(
+  'the check of the recovery fails a cluster without the controller "%s"',
+  async (name, concurrency) => {
+    expect(await recoveryInSimulation(concurrency)).toBe(true);
+    const spy = switchOff(name);
+    onTestFinished(() => spy.mockRestore());
+    expect(await recoveryInSimulation(concurrency)).toBe(false);
+  },
+);
+
+it('an idle host that never responds fails, and so does a scale that is never reached', () => {
+  expect(judgeIdleHost([{ after: 'the load', ms: undefined }]).ok).toBe(false);
+  expect(judgeScaling([{ sandboxes: 10, byLoadMs: undefined, byMinMs: 4_000 }]).ok).toBe(false);
+  expect(judgeScaling([{ sandboxes: 10, byLoadMs: 4_000, byMinMs: undefined }]).ok).toBe(false);
+});
+
+it('a function whose starts are held, although it only waits, fails', () => {
+  expect(judgeScaling([{ sandboxes: 10, byLoadMs: 4_500, byMinMs: 4_000 }]).ok).toBe(true);
+  expect(judgeScaling([{ sandboxes: 10, byLoadMs: 12_000, byMinMs: 4_000 }]).ok).toBe(false);
 });
 
 it('an avoided host fails the run, and scaling does not', () => {

@@ -2,13 +2,14 @@ import { describe, expect, test } from 'vitest';
 import { StartQueue } from '../../../src/core/worker/start-queue.ts';
 import { functionName, sandboxId } from '../../../src/lib/ids.ts';
 
-/** A worker with two cores. The letter of a sandbox id is its function, and the suffix `-new` marks its second revision. */
+/** A worker with two cores. The letter of a sandbox id is its function, and the suffix `-new` marks its second revision. A caller waits for those with `-awaited`. */
 function queueOf(ids: string) {
   const queue = new StartQueue(2, () => 0);
   const startOf = (id: string) => ({
     sandbox: sandboxId(id),
     name: functionName(id.slice(0, 1)),
     number: id.endsWith('-new') ? 2 : 1,
+    hasWaitingCaller: () => id.endsWith('-awaited'),
   });
   const add = (more: string): void => more.split(' ').forEach((id) => queue.add(startOf(id)));
   const remove = (id: string): void => queue.remove(startOf(id));
@@ -40,6 +41,21 @@ describe('the queue of starts', () => {
   test('lets functions take turns', () => {
     const { runAll } = queueOf('a1 a2 a3 b1 b2 b3 c1 c2 d1');
     expect(runAll()).toBe('a1 b1 c1 d1 a2 b2 c2 a3 b3');
+  });
+
+  test('gives the next slot to a start that a caller waits for', () => {
+    const { add, admit, remove } = queueOf('a1 b1 c1 d1 e1');
+    admit();
+    add('v1-awaited');
+    remove('a1');
+    expect(admit()).toBe('v1-awaited');
+  });
+
+  test('leaves every fourth slot to the other starts', () => {
+    const { runAll } = queueOf(
+      'a1 b1 s1-awaited t1-awaited u1-awaited v1-awaited w1-awaited x1-awaited y1-awaited',
+    );
+    expect(runAll().replaceAll('-awaited', '')).toBe('s1 t1 u1 a1 v1 w1 x1 b1 y1');
   });
 
   test('keeps a slot for other functions while one scales out', () => {
@@ -119,6 +135,9 @@ describe('the queue of starts', () => {
 describe('an optional start on two cores', () => {
   const startOf = (id: string, number = 1) => ({ sandbox: sandboxId(id), name: functionName('a'), number });
 
+  /** Sixteen sandboxes end the small scale. */
+  const many = (threads: number): number[] => Array.from({ length: 16 }, () => threads);
+
   /** @param threads the computing threads of each serving sandbox */
   function beside(threads: number[]) {
     const queue = new StartQueue(2, (id) => threads[Number(id.slice(1))] ?? 0);
@@ -132,7 +151,7 @@ describe('an optional start on two cores', () => {
     return { queue, admitWithin };
   }
 
-  test.each([[[1, 1]], [[2]], [[1, 1, 1, 0]]])(
+  test.each([[many(1)], [many(2)], [[...many(1), 0, 0]]])(
     'is held beside sandboxes that compute with %j threads',
     (threads) => {
       const { queue, admitWithin } = beside(threads);
@@ -146,26 +165,34 @@ describe('an optional start on two cores', () => {
   });
 
   test('begins if most sandboxes only wait, although a few use the cores', () => {
-    expect(beside([1, 1, 0, 0, 0]).admitWithin(5)).toEqual(['optional']);
+    expect(beside([1, 1, ...many(0)]).admitWithin(5)).toEqual(['optional']);
   });
 
   test('begins when the sandboxes become idle', () => {
-    const threads = [1, 1];
+    const threads = many(1);
     const { admitWithin } = beside(threads);
     admitWithin(100);
     threads.fill(0);
-    expect(admitWithin(3)).toEqual(['optional']);
+    expect(admitWithin(8)).toEqual(['optional']);
   });
 
-  test('begins when the last sandbox has exited', () => {
-    const { queue, admitWithin } = beside([2]);
+  test('begins when a sandbox has exited', () => {
+    const { queue, admitWithin } = beside(many(1));
     admitWithin(100);
     queue.removeServing(startOf('s0'));
     expect(queue.admit(0)).toEqual(['optional']);
   });
 
+  test('begins below a small scale, but only one at a time', () => {
+    const { queue, admitWithin } = beside([1, 1]);
+    queue.add({ isOptional: true, ...startOf('second') });
+    expect(admitWithin(100)).toEqual(['optional']);
+    queue.remove(startOf('optional'));
+    expect(queue.admit(0)).toEqual(['second']);
+  });
+
   test('delays neither a required start nor another revision', () => {
-    const { queue } = beside([1, 1]);
+    const { queue } = beside(many(1));
     queue.add(startOf('required'));
     queue.add({ isOptional: true, ...startOf('new', 2) });
     expect(queue.admit(0)).toEqual(['required', 'new']);

@@ -56,6 +56,7 @@ export function createSandbox(
     ...(order.kind === 'revision' && order.isExtra && { isExtra: true }),
     ...(order.kind === 'revision' && order.isOptional && { isOptional: true }),
     ...(sizeMiB !== undefined && { sizeMiB }),
+    ...(node?.requestsSinceMs !== undefined && { isAwaited: true }),
     ...(task && { task }),
   });
   if (seq === 0) return undefined;

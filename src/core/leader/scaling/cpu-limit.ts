@@ -5,7 +5,7 @@
  *   CL1  only a start for load is optional: not one for the minimum, the activation, a rollout, a replacement or a spare;
  *   CL2  a saturated worker has at most one optional start of the revision, and none while another worker has room for it;
  *   CL3  a held start gives its room to any other revision, and nothing is evicted on a saturated worker;
- *   CL4  long requests would time out in the queue, so they get their sandboxes, and share the cores (long-requests.ts);
+ *   CL4  long requests get further sandboxes if their callers wait, and one for each core if all give up (long-requests.ts);
  *   CL5  when the limit ends, the scaler forgets its load: the queue showed a lack of CPU, and not of sandboxes.
  */
 import { capacityOf } from '../../autoscaler/kpa.ts';
@@ -23,8 +23,9 @@ import {
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy } from './avoidance.ts';
+import { workersWithFreeCore } from './cpu-use.ts';
 import { edit } from './edit.ts';
-import { progressOf, reviewLongRequests } from './long-requests.ts';
+import { LongRequests } from './long-requests.ts';
 import { scaleOf } from './scale.ts';
 import type { CpuLimit } from './tables.ts';
 
@@ -39,6 +40,9 @@ const isHeld = ({ id, state, worker }: Placed): boolean =>
 const cancel = (s: LeaderState, placed: Placed): void =>
   withdraw(s, placed, 0, `${placed.worker.id} has no free CPU for it`);
 
+const coresOf = ({ workers }: CpuLimit): number =>
+  [...workers.values()].reduce((sum, one) => sum + one.cores, 0);
+
 function countOf(s: LeaderState, node: RevisionNode): number {
   const { ready, starting } = scaleOf(s, node);
   return ready + starting;
@@ -50,8 +54,7 @@ export function noteHeld(s: LeaderState, start: Placed, cores: number): void {
   if (node === undefined) return;
   const limit: CpuLimit = s.scaling.cpuLimits.get(node.id) ?? {
     workers: new Map(),
-    floor: 0,
-    reviewed: progressOf(s, node),
+    longRequests: new LongRequests(node, s.nowMs),
   };
   edit(limit).workers.set(start.worker, { cores, start, seenMs: s.nowMs });
   edit(s.scaling).cpuLimits.set(node.id, limit);
@@ -59,7 +62,7 @@ export function noteHeld(s: LeaderState, start: Placed, cores: number): void {
 
 /** CL1: starts up to this scale are not optional. */
 export function requiredScale(s: LeaderState, node: RevisionNode): number {
-  const floor = s.scaling.cpuLimits.get(node.id)?.floor ?? 0;
+  const floor = s.scaling.cpuLimits.get(node.id)?.longRequests.floor ?? 0;
   return Math.max(1, node.min, node.spec.scaling.activation, node.rolloutFloor, floor);
 }
 
@@ -70,13 +73,15 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
   const held = [...node.placed].filter(isHeld);
   const { ready, starting } = scaleOf(s, node);
   const running = ready + starting - held.length;
-  reviewLongRequests(s, node, limit, ready);
+  limit.longRequests.review(node, ready, coresOf(limit), s.nowMs);
+  const isCapped = limit.longRequests.isCapped(s.nowMs);
   // A held start must not stand in for a replacement, or for a required one.
   const isInterrupted = isMoving || running < Math.min(node.desired, requiredScale(s, node));
   for (const [worker, saturation] of limit.workers) {
     const start = held.find((one) => one.worker === worker) ?? saturation.start;
     const isOpen = node.placed.has(start) && isStarting(start);
-    if (isOpen || isInterrupted) edit(limit).workers.set(worker, { ...saturation, start, seenMs: s.nowMs });
+    if (isOpen || isInterrupted || isCapped)
+      edit(limit).workers.set(worker, { ...saturation, start, seenMs: s.nowMs });
     else if (s.nowMs - saturation.seenMs > SATURATED_MS) edit(limit).workers.delete(worker);
   }
   const isOver = limit.workers.size === 0 || node.load <= ready * capacityOf(node.spec).target;
@@ -117,13 +122,19 @@ function openWorkers(s: LeaderState, node: RevisionNode, { workers }: CpuLimit):
 export function cpuCeiling(s: LeaderState, node: RevisionNode, have: number, isMoving: boolean): number {
   const limit = s.scaling.cpuLimits.get(node.id);
   if (limit === undefined || (!isMoving && freeWorkers(s, node, limit).length > 0)) return Infinity;
-  return Math.max(requiredScale(s, node), isMoving ? have : have + openWorkers(s, node, limit).length);
+  const most = limit.longRequests.isCapped(s.nowMs)
+    ? coresOf(limit)
+    : have + openWorkers(s, node, limit).length;
+  return Math.max(requiredScale(s, node), isMoving ? have : most);
 }
 
 /** CL2: the workers for an optional start. Undefined: all. */
 export function workersWithCpu(s: LeaderState, node: RevisionNode): WorkerNode[] | undefined {
   const limit = s.scaling.cpuLimits.get(node.id);
-  if (limit === undefined) return undefined;
+  if (limit === undefined) {
+    const free = (node.cpuScale?.scale ?? 0) > countOf(s, node) ? workersWithFreeCore(s, node) : [];
+    return free.length > 0 ? free : undefined;
+  }
   const request = fitRequestOf(node);
   const free = freeWorkers(s, node, limit).filter((worker) => fits(worker, request));
   return free.length > 0 ? free : openWorkers(s, node, limit);

@@ -19,6 +19,7 @@ export function edit(
   | 'rebalanceMs'
   | 'rebalancePauseMs'
   | 'desired'
+  | 'cpuScale'
   | 'queuedSinceMs'
   | 'requestsSinceMs'
   | 'calls'

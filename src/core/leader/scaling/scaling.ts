@@ -45,6 +45,7 @@ import type { LeaderState } from '../state.ts';
 import { lackText, whyOf } from '../views/reason.ts';
 import { takeStart, watchScale } from './agenda.ts';
 import { claimableOf, cpuCeiling, requiredScale, reviewCpuLimit, takeHeldRoom } from './cpu-limit.ts';
+import { cpuScaleOf } from './cpu-use.ts';
 import {
   cancelFailedMoves,
   leavingOf,
@@ -70,8 +71,9 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
   const scale = leaving.length === 0 ? all : withoutMoves(node, all, leaving);
   const have = scale.ready + scale.starting;
   const decision = node.scaler.decide(s.nowMs, scale, node.min);
+  const least = Math.max(node.rolloutFloor, cpuScaleOf(s, node, scale));
   // Calls that were queued for an earlier revision may still count as load.
-  let desired = node.spec.routing.web === false ? 0 : Math.max(decision.desired, node.rolloutFloor);
+  let desired = node.spec.routing.web === false ? 0 : Math.max(decision.desired, least);
   desired = Math.min(desired, cpuCeiling(s, node, have, leaving.length > 0));
   // Without a concurrency limit, any further sandbox serves as the spare.
   const spare = desired > 0 && (desired <= have || node.isLimited) ? nextSpare(s, node) : undefined;

@@ -5,16 +5,7 @@ import type { Readable } from '../editing.ts';
 import type { Placed, RevisionNode, WorkerNode } from '../nodes.ts';
 import { DueRevisions } from './due-revisions.ts';
 import type { HostRecord } from './host-record.ts';
-
-/** The totals of a revision's requests at one time. */
-export interface Progress {
-  readonly atMs: number;
-  readonly responses: number;
-  readonly abandoned: number;
-  readonly load: number;
-  /** The last review that found a new response. */
-  readonly respondedMs: number | undefined;
-}
+import type { LongRequests } from './long-requests.ts';
 
 interface Saturation {
   readonly cores: number;
@@ -25,9 +16,7 @@ interface Saturation {
 
 export interface CpuLimit {
   readonly workers: ReadonlyMap<WorkerNode, Saturation>;
-  /** CL4: the scale that long requests need. */
-  readonly floor: number;
-  readonly reviewed: Progress;
+  readonly longRequests: LongRequests;
 }
 
 export class ScalingTables {
@@ -60,6 +49,8 @@ export class ScalingTables {
   readonly nextReviewMs: number = 0;
   /** Of the revisions that are limited by CPU. */
   readonly cpuLimits: ReadonlyMap<RevisionId, CpuLimit> = new Map();
+  /** Revisions without a concurrency limit whose callers have recently left (cpu-use.ts). */
+  readonly abandoned: ReadonlySet<RevisionNode> = new Set();
   /** Sandboxes that were started as spares (XS3). */
   readonly spares: ReadonlySet<Placed> = new Set();
 }

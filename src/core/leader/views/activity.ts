@@ -6,6 +6,7 @@ import type { FunctionRecord } from '../../model/function.ts';
 import type { CallerOutcomes, RequestCounts } from '../../model/request-counts.ts';
 import type { RevisionTimes } from '../../model/timing.ts';
 import type { RevisionNode, WorkerNode } from '../nodes.ts';
+import { noteAbandoned } from '../scaling/cpu-use.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
@@ -66,6 +67,7 @@ export function countRequests(s: LeaderState, reported: readonly RequestCounts[]
     const node = s.revisions.get(counts.revision);
     if (node === undefined) continue;
     (edit(node).history ??= new RequestHistory()).add(counts, s.nowMs);
+    if (counts.abandoned > 0) noteAbandoned(s, node);
     edit(s.views).requested.delete(node);
     edit(s.views).requested.add(node);
   }

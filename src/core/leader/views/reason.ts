@@ -25,13 +25,15 @@ export function whyOf(s: LeaderState, node: RevisionNode): string {
         ? `initial scale ${rolloutFloor}`
         : `initial scale ${rolloutFloor}, for its share of the traffic`,
     );
+  const cpuScale = Math.min(desired, node.cpuScale?.scale ?? 0);
+  if (cpuScale > Math.max(1, decision.desired, rolloutFloor)) parts.push(`its use of CPU needs ${cpuScale}`);
   if (desired < decision.desired && s.scaling.cpuLimits.has(node.id)) parts.push('no CPU for more');
   if (obstacle?.kind === 'reconciling') parts.push(RECONCILING);
   if (obstacle?.kind === 'followers') parts.push(FOLLOWERS);
   const isHeld = obstacle?.kind === 'reconciling' || obstacle?.kind === 'followers';
   if (
     !isHeld &&
-    desired > Math.max(decision.desired, rolloutFloor) &&
+    desired > Math.max(decision.desired, rolloutFloor, cpuScale) &&
     [...placed].some(({ worker }) => isDoubted(s, worker))
   )
     parts.push('a spare, because a worker is suspect');

@@ -257,6 +257,7 @@ const command: Arbitrary<WorkerCommand> = fc.oneof(
     pause: fc.constant(true as const),
   }),
   fc.record({ kind: fc.constant('kill' as const), sandbox }),
+  fc.record({ kind: fc.constant('hasten' as const), sandbox }),
   fc.record({ kind: fc.constant('cordon' as const), on: bool, drain: bool }),
   fc.record({
     kind: fc.constant('prefetch' as const),

@@ -79,7 +79,11 @@ export interface CreateSandbox {
     | boolean
     | undefined;
   /** The measured size of its revision's sandboxes. */
-  readonly sizeMib?: number | undefined;
+  readonly sizeMib?:
+    | number
+    | undefined;
+  /** A synchronous caller waits for it, so it goes before other starts. */
+  readonly isAwaited?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -112,6 +116,12 @@ export interface DrainSandbox {
     | undefined;
   /** The endpoint batch that withdrew it. Absent or 0: its port must rest. */
   readonly withdrawSeq?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A synchronous caller has begun to wait for this start. */
+export interface HastenStart {
+  readonly sandbox: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -156,6 +166,7 @@ export interface CommandEnvelope {
     | { readonly $case: "cordon"; readonly value: Cordon }
     | { readonly $case: "forgetArtifacts"; readonly value: ForgetArtifacts }
     | { readonly $case: "prefetch"; readonly value: Prefetch }
+    | { readonly $case: "hasten"; readonly value: HastenStart }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -287,6 +298,10 @@ export interface WorkerHeartbeat {
   /** In a heartbeat every few seconds, while it has measured sandboxes. */
   readonly memory?:
     | MemoryUsage
+    | undefined;
+  /** Sent with `memory`. */
+  readonly cpu?:
+    | CpuUsage
     | undefined;
   /** In a hello, and in a heartbeat every few seconds. */
   readonly info?:
@@ -425,6 +440,14 @@ export interface MemoryUsage {
   readonly largest: readonly number[];
   /** The lowest MiB of a ready one, with its template; 0: none is ready. */
   readonly least: readonly number[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The sandboxes of revisions[i] use millis[i] thousandths of a core together, out of the worker's cores. */
+export interface CpuUsage {
+  readonly cores: number;
+  readonly revisions: readonly number[];
+  readonly millis: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -790,7 +813,16 @@ export interface Beacon {
     | number
     | undefined;
   /** Functions that wait for a volume. */
-  readonly missingVolumes?: MissingVolumes | undefined;
+  readonly missingVolumes?:
+    | MissingVolumes
+    | undefined;
+  /** Revisions without a concurrency limit that compute, and whose callers leave. */
+  readonly computing?: ComputingRevisions | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ComputingRevisions {
+  readonly revisions: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1016,6 +1048,7 @@ function createBaseCreateSandbox(): CreateSandbox {
     task: undefined,
     isOptional: undefined,
     sizeMib: undefined,
+    isAwaited: undefined,
     _unknownFields: {},
   };
 }
@@ -1072,6 +1105,9 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
     }
     if (message.sizeMib !== undefined) {
       writer.uint32(9680).uint32(message.sizeMib);
+    }
+    if (message.isAwaited !== undefined) {
+      writer.uint32(9768).bool(message.isAwaited);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1231,6 +1267,14 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
             }
 
             message.sizeMib = reader.uint32();
+            continue;
+          }
+          case 1221: {
+            if (tag !== 9768) {
+              break;
+            }
+
+            message.isAwaited = reader.bool();
             continue;
           }
         }
@@ -1567,6 +1611,68 @@ export const DrainSandbox: MessageFns<DrainSandbox> = {
             }
 
             message.withdrawSeq = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHastenStart(): HastenStart {
+  return { sandbox: "", _unknownFields: {} };
+}
+
+export const HastenStart: MessageFns<HastenStart> = {
+  encode(message: HastenStart, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sandbox !== "") {
+      writer.uint32(10).string(message.sandbox);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HastenStart {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHastenStart() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sandbox = reader.string();
             continue;
           }
         }
@@ -1949,6 +2055,9 @@ export const CommandEnvelope: MessageFns<CommandEnvelope> = {
       case "prefetch":
         Prefetch.encode(message.command.value, writer.uint32(82).fork()).join();
         break;
+      case "hasten":
+        HastenStart.encode(message.command.value, writer.uint32(9778).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2052,6 +2161,14 @@ export const CommandEnvelope: MessageFns<CommandEnvelope> = {
             }
 
             message.command = { $case: "prefetch", value: Prefetch.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 1222: {
+            if (tag !== 9778) {
+              break;
+            }
+
+            message.command = { $case: "hasten", value: HastenStart.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3118,6 +3235,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     hostPorts: undefined,
     sealingKey: undefined,
     memory: undefined,
+    cpu: undefined,
     info: undefined,
     stopping: undefined,
     hostId: undefined,
@@ -3190,6 +3308,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.memory !== undefined) {
       MemoryUsage.encode(message.memory, writer.uint32(1922).fork()).join();
+    }
+    if (message.cpu !== undefined) {
+      CpuUsage.encode(message.cpu, writer.uint32(9786).fork()).join();
     }
     if (message.info !== undefined) {
       ProcessInfo.encode(message.info, writer.uint32(2882).fork()).join();
@@ -3393,6 +3514,14 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
             }
 
             message.memory = MemoryUsage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 1223: {
+            if (tag !== 9786) {
+              break;
+            }
+
+            message.cpu = CpuUsage.decode(reader, reader.uint32());
             continue;
           }
           case 360: {
@@ -4680,6 +4809,118 @@ export const MemoryUsage: MessageFns<MemoryUsage> = {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
                 message.least.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCpuUsage(): CpuUsage {
+  return { cores: 0, revisions: [], millis: [], _unknownFields: {} };
+}
+
+export const CpuUsage: MessageFns<CpuUsage> = {
+  encode(message: CpuUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cores !== 0) {
+      writer.uint32(8).uint32(message.cores);
+    }
+    if (message.revisions.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.revisions) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.millis.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.millis) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CpuUsage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCpuUsage() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.cores = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.revisions.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.revisions.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.millis.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.millis.push(reader.uint32());
               }
 
               continue;
@@ -7863,6 +8104,7 @@ function createBaseBeacon(): Beacon {
     storedSeq: undefined,
     wallMs: undefined,
     missingVolumes: undefined,
+    computing: undefined,
     _unknownFields: {},
   };
 }
@@ -7925,6 +8167,9 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.missingVolumes !== undefined) {
       MissingVolumes.encode(message.missingVolumes, writer.uint32(9282).fork()).join();
+    }
+    if (message.computing !== undefined) {
+      ComputingRevisions.encode(message.computing, writer.uint32(9762).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -8101,6 +8346,90 @@ export const Beacon: MessageFns<Beacon> = {
 
             message.missingVolumes = MissingVolumes.decode(reader, reader.uint32());
             continue;
+          }
+          case 1220: {
+            if (tag !== 9762) {
+              break;
+            }
+
+            message.computing = ComputingRevisions.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseComputingRevisions(): ComputingRevisions {
+  return { revisions: [], _unknownFields: {} };
+}
+
+export const ComputingRevisions: MessageFns<ComputingRevisions> = {
+  encode(message: ComputingRevisions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revisions.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.revisions) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ComputingRevisions {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseComputingRevisions() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.revisions.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.revisions.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {

@@ -1,0 +1,53 @@
+/**
+ * The scale that a revision needs for its CPU. A single-threaded server fills one core long before it has the default
+ * target of 70 open requests, so the load alone would leave all other cores idle.
+ *
+ *   BC1  it gets a further sandbox when, for several seconds, its sandboxes each use about one core, have several
+ *        requests open, and respond. One long request, work without requests and a page load cause none;
+ *   BC2  it keeps the sandboxes that its CPU has needed within the stable window. A new leader needs no history for that.
+ */
+import { ScaleDownDelay } from './scale-down-delay.ts';
+
+/** BC1: the cores of one sandbox. A server that uses more has threads, and needs no second process. */
+const ONE_CORE = { least: 0.8, most: 1.5 } as const;
+const SEVERAL_REQUESTS = 3;
+/** BC1: this covers a whole report of a worker. */
+const LASTING_MS = 5_000;
+/** BC2: well below `ONE_CORE.least`, so that a removed sandbox is not needed again at once. */
+const TARGET_CORES = 0.7;
+
+export interface CpuUse {
+  /** Of all its sandboxes together. */
+  readonly cores: number;
+  readonly ready: number;
+  readonly starting: number;
+  /** Requests in flight and queued. */
+  readonly load: number;
+  /** Counts the requests that have ended. */
+  readonly ended: number;
+}
+
+export class CpuScale {
+  readonly #delay = new ScaleDownDelay();
+  /** When the evidence of BC1 began. */
+  #since: { readonly atMs: number; readonly ended: number } | undefined;
+  /** The last result. */
+  scale = 0;
+
+  /** @param hasFreeCore is called only if a further sandbox is needed */
+  decide(nowMs: number, use: CpuUse, windowMs: number, hasFreeCore: () => boolean): number {
+    const { cores, ready, starting, load } = use;
+    const kept = Math.min(Math.ceil(cores / TARGET_CORES), ready + starting, load);
+    const wanted = this.#isSaturated(nowMs, use) && hasFreeCore() ? ready + 1 : kept;
+    this.scale = this.#delay.apply(nowMs, wanted, windowMs);
+    return this.scale;
+  }
+
+  #isSaturated(nowMs: number, { cores, ready, starting, load, ended }: CpuUse): boolean {
+    const isFull = cores / ready >= ONE_CORE.least && cores / ready <= ONE_CORE.most;
+    const isSo = isFull && starting === 0 && load >= SEVERAL_REQUESTS * ready;
+    const since = isSo ? (this.#since ?? { atMs: nowMs, ended }) : undefined;
+    this.#since = since;
+    return since !== undefined && nowMs - since.atMs >= LASTING_MS && ended - since.ended >= SEVERAL_REQUESTS;
+  }
+}

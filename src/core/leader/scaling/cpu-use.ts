@@ -1,0 +1,70 @@
+/** Uses the CPU that workers report for each revision: for its scale, and as evidence for the data planes' throttle. */
+import { hasDefault } from '../../../lib/defaults.ts';
+import type { RevisionId } from '../../../lib/ids.ts';
+import { CpuScale } from '../../autoscaler/cpu-scale.ts';
+import type { CurrentScale } from '../../autoscaler/kpa.ts';
+import { DEFAULT_TARGET, type FunctionSpec } from '../../model/function.ts';
+import { fits } from '../../placement/filter.ts';
+import { fitRequestOf, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import type { LeaderState } from '../state.ts';
+import { avoidedBy } from './avoidance.ts';
+import { edit } from './edit.ts';
+
+/** A revision that uses this much of one worker computes. An overloaded sandbox on a small host gets little more. */
+const COMPUTING_CORES = 0.2;
+/** A further sandbox is worth its memory if it can get this much. */
+const FREE_CORES = 0.5;
+/** Bounds the size of a beacon. */
+const MAX_COMPUTING = 256;
+
+const sum = (numbers: Iterable<number>): number => [...numbers].reduce((a, b) => a + b, 0);
+
+/** The cores that the revision uses on each of its workers. */
+function coresOf({ id, placed }: RevisionNode): number[] {
+  const workers = new Set(Array.from(placed, ({ worker }) => worker));
+  return Array.from(workers, ({ view }) => view.usedCores.get(id) ?? 0);
+}
+
+/** A target of 100 counts as not set, because a stored function does not show who chose it. */
+const scalesByCpu = ({ routing, scaling, sandbox }: FunctionSpec): boolean =>
+  routing.concurrency === 0 &&
+  scaling.target === DEFAULT_TARGET &&
+  sandbox.volumes === undefined &&
+  hasDefault(sandbox.defaults, 'cpuScaling');
+
+/** The scale that its CPU needs (BC1, BC2), within its `max`. Call this for each decision. */
+export function cpuScaleOf(s: LeaderState, node: RevisionNode, scale: CurrentScale): number {
+  const { spec, load, history } = node;
+  if (node.cpuScale === undefined && (load <= 1 || !scalesByCpu(spec))) return 0;
+  const cpuScale = (edit(node).cpuScale ??= new CpuScale());
+  const use = { cores: sum(coresOf(node)), load, ended: history?.requests ?? 0, ...scale };
+  const hasFreeCore = (): boolean => workersWithFreeCore(s, node).length > 0;
+  const wanted = cpuScale.decide(s.nowMs, use, spec.scaling.stableWindowMs, hasFreeCore);
+  // Another rule keeps the last sandbox. An idle revision has no state here, so that it can sleep (IR1).
+  if (wanted <= 1 && load <= 1) edit(node).cpuScale = undefined;
+  return wanted <= 1 || node.percent === 0 ? 0 : Math.min(wanted, spec.scaling.max || Infinity);
+}
+
+/** Those that have room for the revision. A worker without sandboxes reports no use. */
+export function workersWithFreeCore(s: LeaderState, node: RevisionNode): WorkerNode[] {
+  const request = { avoided: avoidedBy(s, node), ...fitRequestOf(node) };
+  const isFree = ({ placed, view: { cores = Infinity, usedCores } }: WorkerNode): boolean =>
+    placed.size === 0 || cores - sum(usedCores.values()) >= FREE_CORES;
+  return s.cluster.roster.filter((worker) => isFree(worker) && fits(worker, request));
+}
+
+/** Callers of the revision have left before their responses. */
+export function noteAbandoned(s: LeaderState, node: RevisionNode): void {
+  if (!node.isLimited) edit(s.scaling).abandoned.add(node);
+}
+
+/** The revisions among those that compute (TH2 of data-plane/invocation/throttles.ts). */
+export function computingRevisions(s: LeaderState): RevisionId[] {
+  const computing: RevisionId[] = [];
+  for (const node of s.scaling.abandoned) {
+    if (node.placed.size === 0 || node.history?.recent(s.nowMs).abandoned === 0)
+      edit(s.scaling).abandoned.delete(node);
+    else if (coresOf(node).some((cores) => cores >= COMPUTING_CORES)) computing.push(node.id);
+  }
+  return computing.slice(0, MAX_COMPUTING);
+}

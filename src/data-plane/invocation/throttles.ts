@@ -1,0 +1,46 @@
+/**
+ * Without a concurrency limit, an overloaded sandbox queues requests itself, and works on them after their callers
+ * have left. Retries then keep it overloaded. Such a sandbox gets fewer slots for a while, so that the requests wait
+ * in the data plane (core/dispatch/queue-order.ts). That needs three pieces of evidence:
+ *
+ *   TH1  callers keep leaving it (AB4 of abandoned-requests.ts). A closed page cancels all its requests at once;
+ *   TH2  its revision computes, by the leader's beacon. A server that waits for a backend does not;
+ *   TH3  it is late with a check. A server that only keeps long polls open responds at once.
+ */
+import type { EndpointState } from '../../core/dispatch/endpoint.ts';
+import type { Clock, Timer } from '../../ports/system.ts';
+import type { SandboxChecks } from './sandbox-check.ts';
+
+/** The least time between two checks of a sandbox. */
+const PAUSE_MS = 500;
+
+export class Throttles {
+  readonly #clock: Clock;
+  readonly #checks: Pick<SandboxChecks, 'throttle' | 'isComputing'>;
+  readonly #watched = new Map<EndpointState, Timer | undefined>();
+
+  constructor(clock: Clock, checks: Pick<SandboxChecks, 'throttle' | 'isComputing'>) {
+    this.#clock = clock;
+    this.#checks = checks;
+  }
+
+  /** TH1 holds, or the sandbox began with a throttle. */
+  suspect(endpoint: EndpointState): void {
+    const isDue = endpoint.throttle !== undefined || this.#checks.isComputing(endpoint);
+    if (isDue && !this.#watched.has(endpoint)) this.#check(endpoint);
+  }
+
+  stop(): void {
+    for (const timer of this.#watched.values()) timer?.cancel();
+    this.#watched.clear();
+  }
+
+  #check(endpoint: EndpointState): void {
+    const next = (): void =>
+      endpoint.throttle === undefined ? void this.#watched.delete(endpoint) : this.#check(endpoint);
+    this.#watched.set(endpoint, undefined);
+    this.#checks.throttle(endpoint, () => {
+      if (this.#watched.has(endpoint)) this.#watched.set(endpoint, this.#clock.after(PAUSE_MS, next));
+    });
+  }
+}
