@@ -9,7 +9,7 @@ import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import { Throttles } from '../../../src/data-plane/invocation/throttles.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { Shop } from './shop.ts';
-import { WORKLOADS, } from './workloads.ts';
+import { WORKLOADS } from './workloads.ts';
 
 interface Controller {
   /** The row that justifies it. ARCHITECTURE.md names the same one. */

@@ -6,9 +6,8 @@
  *   CL2  a saturated worker has at most one optional start of the revision, and none while another worker has room for it;
  *   CL3  a held start gives its room to any other revision, and nothing is evicted on a saturated worker;
  *   CL4  long requests get further sandboxes if their callers wait, and one for each core if all give up (long-requests.ts);
- *   CL5  when the limit ends, the scaler forgets its load: the queue showed a lack of CPU, and not of sandboxes.
+ *   CL5  when the limit ends, its held starts and its load go too, as at the end of any queue (queue-end.ts).
  */
-import { capacityOf } from '../../autoscaler/kpa.ts';
 import { fits, type FitRequest } from '../../placement/filter.ts';
 import { noteRoomFor } from '../capacity/marks.ts';
 import { take } from '../capacity/room.ts';
@@ -26,6 +25,7 @@ import { avoidedBy } from './avoidance.ts';
 import { workersWithFreeCore } from './cpu-use.ts';
 import { edit } from './edit.ts';
 import { LongRequests } from './long-requests.ts';
+import { forgetQueue, isQueueGone } from './queue-end.ts';
 import { scaleOf } from './scale.ts';
 import type { CpuLimit } from './tables.ts';
 
@@ -84,22 +84,15 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
       edit(limit).workers.set(worker, { ...saturation, start, seenMs: s.nowMs });
     else if (s.nowMs - saturation.seenMs > SATURATED_MS) edit(limit).workers.delete(worker);
   }
-  const isOver = limit.workers.size === 0 || node.load <= ready * capacityOf(node.spec).target;
+  const isOver = limit.workers.size === 0 || isQueueGone(node, ready);
   const request = fitRequestOf(node);
   const keepsOne =
     !isOver && !isInterrupted && !freeWorkers(s, node, limit).some((one) => fits(one, request));
   for (const placed of held)
     if (!keepsOne || placed !== limit.workers.get(placed.worker)?.start) cancel(s, placed);
-  if (isOver) endLimit(s, node, ready);
-}
-
-/** CL5. */
-function endLimit(s: LeaderState, node: RevisionNode, scale: number): void {
-  const { load } = node;
+  if (!isOver) return;
   edit(s.scaling).cpuLimits.delete(node.id);
-  node.forgetLoad(s.nowMs);
-  node.scaler.observe(s.nowMs, load);
-  node.scaler.delayBelow(s.nowMs, scale);
+  forgetQueue(s, node, ready);
 }
 
 /** The workers that could run the revision, and are not saturated. They may be full. */

@@ -20,6 +20,7 @@ export function edit(
   | 'rebalancePauseMs'
   | 'desired'
   | 'cpuScale'
+  | 'startsDroppedMs'
   | 'queuedSinceMs'
   | 'requestsSinceMs'
   | 'calls'

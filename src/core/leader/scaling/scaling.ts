@@ -56,6 +56,7 @@ import {
 } from './draining.ts';
 import { edit } from './edit.ts';
 import { awaitsHolder, overtakenStart, placeInReserve, placeNext, placeOptional } from './placing.ts';
+import { dropUnneededStarts } from './queue-end.ts';
 import { scaleOf } from './scale.ts';
 import { scheduleNext } from './sleep.ts';
 import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } from './spares.ts';
@@ -66,6 +67,7 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
   if (isOrphaned(s, node)) ensureOwner(s, node);
   cancelFailedMoves(s, node);
   reviewCpuLimit(s, node, leavingOf(s, node).length > 0);
+  dropUnneededStarts(s, node, requiredScale(s, node));
   const all = scaleOf(s, node);
   const leaving = leavingOf(s, node);
   const scale = leaving.length === 0 ? all : withoutMoves(node, all, leaving);

@@ -1,0 +1,49 @@
+/**
+ * A queue orders a sandbox for each waiting request, but the first sandboxes often work it off long before the last
+ * ones start. Its length then showed slow starts or a lack of CPU, and not a lack of sandboxes.
+ *
+ *   QE1  when a queue is gone, the starts for its load that have not begun are canceled, and the scaler forgets that load;
+ *   QE2  a load that returns within a stable window comes in waves, and keeps its starts for the next one.
+ */
+import { capacityOf } from '../../autoscaler/kpa.ts';
+import { isStarting, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import { withdraw } from '../sandboxes/withdrawal.ts';
+import type { LeaderState } from '../state.ts';
+import { edit } from './edit.ts';
+import { scaleOf } from './scale.ts';
+
+/** Whether the ready sandboxes suffice for the present load. */
+export const isQueueGone = ({ load, spec }: RevisionNode, ready: number): boolean =>
+  load <= ready * capacityOf(spec).target;
+
+/** QE1. @param required the scale that it needs regardless of its load */
+export function dropUnneededStarts(s: LeaderState, node: RevisionNode, required: number): void {
+  const comesInWaves = s.nowMs - node.startsDroppedMs < node.spec.scaling.stableWindowMs;
+  if (!s.closed || node.queuedSinceMs !== undefined || comesInWaves) return;
+  const { ready, starting } = scaleOf(s, node);
+  if (starting <= 1 || !isQueueGone(node, ready)) return;
+  const surplus = Math.max(0, ready + starting - required);
+  const unneeded = unbegunStarts(s, node).reverse().slice(0, surplus);
+  if (unneeded.length === 0) return;
+  for (const placed of unneeded) withdraw(s, placed, 0, 'the requests that it was for are gone');
+  edit(node).startsDroppedMs = s.nowMs;
+  forgetQueue(s, node, ready);
+}
+
+/** QE1. The ready sandboxes were needed until now, so `scaleDownDelayMs` applies to them. */
+export function forgetQueue(s: LeaderState, node: RevisionNode, ready: number): void {
+  const { load } = node;
+  node.forgetLoad(s.nowMs);
+  node.scaler.observe(s.nowMs, load);
+  node.scaler.delayBelow(s.nowMs, ready);
+}
+
+/** A worker runs a revision's oldest starts, one for each core (SQ2 and SQ4 of core/worker/start-queue.ts). */
+function unbegunStarts({ scaling: { moves, spares } }: LeaderState, node: RevisionNode): Placed[] {
+  const counts = new Map<WorkerNode, number>();
+  return [...node.placed].filter(isStarting).filter((placed) => {
+    const ahead = counts.get(placed.worker) ?? 0;
+    counts.set(placed.worker, ahead + 1);
+    return ahead >= (placed.worker.view.cores ?? Infinity) && !moves.has(placed) && !spares.has(placed);
+  });
+}

@@ -1,0 +1,37 @@
+/** The starts that a queue has ordered, after the first sandboxes have worked it off. */
+import { describe, expect, it } from 'vitest';
+import { Shop } from './shop.ts';
+
+const KEYS = { env: { LOAD_MS: '300' } };
+const WAITS = { work: { takesMs: 200 } };
+
+describe('when a queue is gone', () => {
+  it('its starts that have not begun are canceled, and the others finish', async () => {
+    const shop = new Shop({ cores: 2 });
+    await shop.play(KEYS, async () => {
+      await shop.together(100, WAITS);
+      const served = shop.running.length;
+      await shop.offer(10, 20, WAITS);
+      expect(shop.running.length).toBeGreaterThan(served);
+      expect(shop.world.sandboxes.started.size).toBeLessThan(30);
+    });
+  });
+
+  it('the starts for its minimum go on', async () => {
+    const shop = new Shop({ cores: 2 });
+    await shop.play(KEYS, async () => {
+      await shop.deploy('side', { min: 30, concurrency: 1, ...KEYS });
+      await shop.together(40, { name: 'side', ...WAITS });
+      await shop.sleep(10_000);
+      expect(shop.running.filter((address) => address.includes('side'))).toHaveLength(30);
+    });
+  });
+
+  it('a load that comes in waves has a sandbox for each request from the third wave on', async () => {
+    const shop = new Shop({ cores: 2 });
+    await shop.play(KEYS, async () => {
+      for (let wave = 0; wave < 2; wave++) await shop.together(40, WAITS).then(() => shop.sleep(5_000));
+      expect(Math.max(...(await shop.together(40, WAITS)))).toBeLessThan(300);
+    });
+  });
+});
