@@ -17,7 +17,9 @@ export interface GrantedVolume extends VolumeMount {
 export interface StartRequest
   extends
     Pick<CreateSandbox, 'sandbox' | 'name' | 'number' | 'generation' | 'spec' | 'isLimited'>,
-    Partial<Pick<CreateSandbox, 'trial' | 'task' | 'isOptional' | 'sizeMiB' | 'uid' | 'revision'>> {
+    Partial<
+      Pick<CreateSandbox, 'trial' | 'task' | 'isOptional' | 'isOverloaded' | 'sizeMiB' | 'uid' | 'revision'>
+    > {
   /** The unpacked artifact, shared with others; empty for drivers that need none. */
   readonly artifactDir: string;
   /** The sandbox's `BATON_URL`. The driver adds it. */

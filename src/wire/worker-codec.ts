@@ -71,6 +71,7 @@ function commandFrom(command: Command): WorkerCommand {
         ...(value.isExtra === true && { isExtra: true }),
         ...(value.sizeMib !== undefined && { sizeMiB: value.sizeMib }),
         ...(value.isOptional === true && { isOptional: true }),
+        ...(value.isOverloaded === true && { isOverloaded: true }),
         ...(value.isAwaited === true && { isAwaited: true }),
         ...(value.task !== undefined && { task: taskFrom(value.task) }),
       };

@@ -23,7 +23,7 @@ describe('a function that uses all its CPU', () => {
 
   it.each([20, 50])('serves its capacity to %i impatient callers a second', async (rate) => {
     const shop = new Shop();
-    await shop.play({ env: { LOAD_MS: '300' } }, async () => {
+    await shop.play({}, async () => {
       await shop.offer(rate, 20, IMPATIENT);
       const calls = await shop.offer(rate, 10, IMPATIENT);
       await shop.offer(rate, 5, IMPATIENT);

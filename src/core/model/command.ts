@@ -37,6 +37,8 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly isExtra?: true | undefined;
   /** Only the load asks for it, so the worker may hold it back (SQ6 of worker/start-queue.ts). */
   readonly isOptional?: true | undefined;
+  /** With `isOptional`: callers give up in a long queue, so the worker may hold it even at a small scale. */
+  readonly isOverloaded?: true | undefined;
   /** The measured size of its revision's sandboxes. Undefined: the leader knows none. */
   readonly sizeMiB?: number | undefined;
   /** A synchronous caller waits for it, so it goes first (SQ8 of worker/start-queue.ts). */

@@ -5,7 +5,7 @@ const MAX_SAMPLES = 16;
 /** Of the sandboxes. With fewer, a long computation uses the cores, and the other requests only wait: further sandboxes help those. */
 const COMPUTING_SHARE = 0.6;
 /** Below this many sandboxes for each core, cheap requests get sandboxes of their own beside dear ones. */
-const SMALL_SCALE = 8;
+export const SMALL_SCALE = 8;
 
 export class RevisionCpu {
   /** In the order of their last samples. */

@@ -35,7 +35,7 @@ const MAX_PASSES = 3;
 
 const UNMEASURED: MemoryProbe = { freeMiB: () => undefined, usedMiB: () => undefined };
 
-export interface Start extends SizedStart, Pick<CreateSandbox, 'name' | 'number'> {
+export interface Start extends SizedStart, Pick<CreateSandbox, 'name' | 'number' | 'isOverloaded'> {
   readonly hasWaitingCaller?: (() => boolean) | undefined;
 }
 
@@ -207,19 +207,23 @@ export class StartQueue {
     let areOptionalHeld = false;
     for (const start of queued.values()) {
       if (start.isOptional !== true) return this.#memory.allows(revision, start, nowMs) ? start : undefined;
-      areOptionalHeld ||= this.#lacksCpu(revision, nowMs) || !this.#memory.allows(revision, start, nowMs);
+      areOptionalHeld ||=
+        this.#lacksCpu(revision, start, nowMs) || !this.#memory.allows(revision, start, nowMs);
       if (!areOptionalHeld) return start;
     }
     return undefined;
   }
 
   /** SQ6. */
-  #lacksCpu(revision: string, nowMs: number): boolean {
+  #lacksCpu(revision: string, { isOverloaded }: Start, nowMs: number): boolean {
     const cpu = this.#serving.get(revision);
     if (cpu === undefined) return false;
     if (!this.#sampled.has(revision)) cpu.sample(this.#threadsOf, nowMs);
     this.#sampled.set(revision, cpu);
-    return cpu.saturatedSinceMs !== undefined && (!cpu.isSmall || this.#runningOf(revision) > 0);
+    return (
+      cpu.saturatedSinceMs !== undefined &&
+      (!cpu.isSmall || isOverloaded === true || this.#runningOf(revision) > 0)
+    );
   }
 
   #endSampling(revision: string): void {

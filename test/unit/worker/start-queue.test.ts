@@ -191,6 +191,13 @@ describe('an optional start on two cores', () => {
     expect(queue.admit(0)).toEqual(['second']);
   });
 
+  test('is held below a small scale too, if the leader sees an overload', () => {
+    const { queue, admitWithin } = beside([1, 1]);
+    queue.remove(startOf('optional'));
+    queue.add({ isOptional: true, isOverloaded: true, ...startOf('further') });
+    expect(admitWithin(100)).toEqual([]);
+  });
+
   test('delays neither a required start nor another revision', () => {
     const { queue } = beside(many(1));
     queue.add(startOf('required'));

@@ -22,6 +22,7 @@ type ServerOrder = Common &
         readonly node: RevisionNode;
         readonly isExtra: boolean;
         readonly isOptional: boolean;
+        readonly isOverloaded: boolean;
       }
     | { readonly kind: 'trial' }
   );
@@ -55,6 +56,7 @@ export function createSandbox(
     artifactSources: s.options.artifactSources,
     ...(order.kind === 'revision' && order.isExtra && { isExtra: true }),
     ...(order.kind === 'revision' && order.isOptional && { isOptional: true }),
+    ...(order.kind === 'revision' && order.isOverloaded && { isOverloaded: true }),
     ...(sizeMiB !== undefined && { sizeMiB }),
     ...(node?.requestsSinceMs !== undefined && { isAwaited: true }),
     ...(task && { task }),

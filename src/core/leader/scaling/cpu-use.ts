@@ -2,9 +2,10 @@
 import { hasDefault } from '../../../lib/defaults.ts';
 import type { RevisionId } from '../../../lib/ids.ts';
 import { CpuScale } from '../../autoscaler/cpu-scale.ts';
-import type { CurrentScale } from '../../autoscaler/kpa.ts';
+import { capacityOf, type CurrentScale } from '../../autoscaler/kpa.ts';
 import { DEFAULT_TARGET, type FunctionSpec } from '../../model/function.ts';
 import { fits } from '../../placement/filter.ts';
+import { SMALL_SCALE } from '../../worker/revision-cpu.ts';
 import { fitRequestOf, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy } from './avoidance.ts';
@@ -51,6 +52,18 @@ export function workersWithFreeCore(s: LeaderState, node: RevisionNode): WorkerN
   const isFree = ({ placed, view: { cores = Infinity, usedCores } }: WorkerNode): boolean =>
     placed.size === 0 || cores - sum(usedCores.values()) >= FREE_CORES;
   return s.cluster.roster.filter((worker) => isFree(worker) && fits(worker, request));
+}
+
+/**
+ * Whether more requests are open than a small scale could take, and as many callers have recently left. Cheap requests
+ * would then queue at that scale too, so its starts are not worth their CPU (SQ6 of core/worker/start-queue.ts).
+ */
+export function isOverloaded(s: LeaderState, { placed, history, load, spec }: RevisionNode): boolean {
+  const abandoned = history?.recent(s.nowMs).abandoned ?? 0;
+  if (abandoned < SMALL_SCALE) return false;
+  const workers = new Set(Array.from(placed, ({ worker }) => worker));
+  const small = SMALL_SCALE * sum(Array.from(workers, ({ view }) => view.cores ?? 1));
+  return Math.min(abandoned, load) > small * capacityOf(spec).target;
 }
 
 /** Callers of the revision have left before their responses. */

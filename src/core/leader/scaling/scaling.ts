@@ -45,7 +45,7 @@ import type { LeaderState } from '../state.ts';
 import { lackText, whyOf } from '../views/reason.ts';
 import { takeStart, watchScale } from './agenda.ts';
 import { claimableOf, cpuCeiling, requiredScale, reviewCpuLimit, takeHeldRoom } from './cpu-limit.ts';
-import { cpuScaleOf } from './cpu-use.ts';
+import { cpuScaleOf, isOverloaded } from './cpu-use.ts';
 import {
   cancelFailedMoves,
   leavingOf,
@@ -333,6 +333,7 @@ function commandStart(
     sizeMiB: node.size.usualMiB === undefined ? undefined : node.sizeMiB,
     isExtra: worker !== fitting,
     isOptional,
+    isOverloaded: isOptional && isOverloaded(s, node),
   });
   if (placed === undefined) return `${worker.id} has too many pending commands`;
   if (blocked.size > 0) noteChained(s, placed);

@@ -83,7 +83,11 @@ export interface CreateSandbox {
     | number
     | undefined;
   /** A synchronous caller waits for it, so it goes before other starts. */
-  readonly isAwaited?: boolean | undefined;
+  readonly isAwaited?:
+    | boolean
+    | undefined;
+  /** Callers give up in a long queue, so the worker may hold it even at a small scale. */
+  readonly isOverloaded?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1049,6 +1053,7 @@ function createBaseCreateSandbox(): CreateSandbox {
     isOptional: undefined,
     sizeMib: undefined,
     isAwaited: undefined,
+    isOverloaded: undefined,
     _unknownFields: {},
   };
 }
@@ -1108,6 +1113,9 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
     }
     if (message.isAwaited !== undefined) {
       writer.uint32(9768).bool(message.isAwaited);
+    }
+    if (message.isOverloaded !== undefined) {
+      writer.uint32(9792).bool(message.isOverloaded);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1275,6 +1283,14 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
             }
 
             message.isAwaited = reader.bool();
+            continue;
+          }
+          case 1224: {
+            if (tag !== 9792) {
+              break;
+            }
+
+            message.isOverloaded = reader.bool();
             continue;
           }
         }
