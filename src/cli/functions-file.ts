@@ -6,6 +6,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, extname, join, relative, resolve } from 'node:path';
 import { canonicalDocument } from '../api/client/client.ts';
 import { readTextFile } from '../config/text.ts';
+import type { ProjectFacts } from '../lib/formats.ts';
 import { isMap } from '../lib/objects.ts';
 import type { Deployed } from '../packaging/kinds/project.ts';
 import { foreignFileError } from '../packaging/formats/foreign-files.ts';
@@ -42,6 +43,8 @@ export interface Described {
   readonly defaults?: ChosenDefaults;
   /** Its file lacks the key `volumes`, so that of the document has only the flags. Undefined: no flag was applied. */
   readonly omitsVolumes?: boolean;
+  /** Set for a function from the file of a Lambda project. The path of a gateway is that file. */
+  readonly imported?: { readonly facts: ProjectFacts; readonly goPackage: string | undefined };
   /** Prefix that names the place in errors. */
   readonly where: string;
 }

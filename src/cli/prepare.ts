@@ -70,6 +70,10 @@ async function packagedOf(
     return packageImage(image, commandOf(described), platform, base, options);
   }
   if (path === undefined) return undefined;
+  if (described.imported?.facts.isGateway === true) {
+    const { packageGateway } = await import('../packaging/formats/gateway.ts');
+    return packageGateway(originOf(path));
+  }
   const { packagePath } = await import('../packaging/package-path.ts');
   return packagePath(pathRequest(described, path, options));
 }
@@ -80,7 +84,8 @@ export function pathRequest(described: Described, path: string, options: Prepare
   locate(path);
   return {
     ...{ surroundings: () => localSurroundings(document), onLine: () => undefined },
-    ...{ ...options, ...buildKeys, path, settingFiles, formatKeys: formatKeysOf(document, where, base) },
+    ...{ ...options, ...buildKeys, path, settingFiles },
+    formatKeys: { ...formatKeysOf(document, where, base), imported: described.imported },
     command: commandOf(described),
     tasks: { own: commandsOf(document), web: document['web'] as boolean | undefined, ...described.tasks },
     env: document['env'],

@@ -2,6 +2,7 @@
 import type { ApiClient } from '../api/client/client.ts';
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { OnWork } from '../packaging/builds/build.ts';
+import { isLambdaImage, LAMBDA_IMAGE, LAMBDA_IMAGE_HINT, startFailureHint } from '../packaging/formats/start-failures.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Context } from './context.ts';
 import { byteCount } from './quantities.ts';
@@ -66,8 +67,7 @@ function isMissingPart(error: unknown): boolean {
 }
 
 /**
- * Uploads the code and calls `put`, within {@link working}. If code that was not built lacks a package, the error gets the flag that
- * installs it.
+ * Uploads the code and calls `put`, within {@link working}. A failed trial gets a hint if the code shows its cause.
  */
 export async function deploying<T>(
   context: Context,
@@ -96,9 +96,19 @@ export async function deploying<T>(
     context.uploads.push({ sentBytes, totalBytes: packaged?.keys.artifactBytes ?? 0 });
     return result;
   } catch (error) {
-    if (packaged?.isBuildable !== true || !isBatonError(error, 'trial-failed')) throw error;
-    if (!LACKS_PACKAGE.test(`${error.message} ${String(error.fields['log'])}`)) throw error;
-    const hint = [error.hint, '--build installs its packages and builds it'].filter(Boolean).join('; ');
-    throw new BatonError(error.code, error.message, { fields: error.fields, hint });
+    throw packaged !== undefined && isBatonError(error, 'trial-failed') ? explained(error, name, packaged) : error;
   }
+}
+
+function explained(error: BatonError, name: string, packaged: Packaged): BatonError {
+  const { code, message, fields } = error;
+  const output = `${message} ${String(fields['log'])}`;
+  // The worker's reason would suggest the port of AWS's emulator.
+  if (isLambdaImage(packaged, output))
+    return new BatonError(code, `${name}: ${LAMBDA_IMAGE}`, { hint: LAMBDA_IMAGE_HINT });
+  const ofPlatform = startFailureHint(packaged, output);
+  if (ofPlatform !== undefined) return new BatonError(code, message, { fields, hint: ofPlatform });
+  if (packaged.isBuildable !== true || !LACKS_PACKAGE.test(output)) return error;
+  const hint = [error.hint, '--build installs its packages and builds it'].filter(Boolean).join('; ');
+  return new BatonError(code, message, { fields, hint });
 }

@@ -5,8 +5,16 @@ import { buildKeysOf, type BuildFlags } from '../cli/build-keys.ts';
 import { defaultName } from '../cli/default-name.ts';
 import { dotenvFiles, readDotenv } from '../cli/dotenv.ts';
 import { functionsIn, type Described } from '../cli/functions-file.ts';
+import { importProject, lambdaFileAt } from '../cli/lambda-project/import.ts';
 import { placeholderWarnings } from '../cli/placeholders.ts';
-import { overridden, pathAndCommand, projectFunctions, targetOf, type Overrides } from '../cli/project.ts';
+import {
+  overridden,
+  pathAndCommand,
+  projectFunctions,
+  targetOf,
+  type Overrides,
+  type Target,
+} from '../cli/project.ts';
 import { listedSecrets } from '../cli/required-secrets.ts';
 import type { SettingFlags } from '../cli/setting-flags.ts';
 import { changedSettings, changesOf, variableChanges } from '../cli/settings.ts';
@@ -41,14 +49,20 @@ export class DevPlan {
   async read(): Promise<readonly DevFunction[]> {
     const { name, envFile = [] } = this.#flags;
     const { path, command } = this.#words;
-    const target = targetOf(path);
+    const lambdaFile = lambdaFileAt(path);
+    let target: Target = lambdaFile === undefined ? targetOf(path) : { kind: 'project', file: lambdaFile };
     const own = target.kind === 'project' ? [...envFile, target.file] : envFile;
     this.#files = own.map((file) => resolve(file));
     const overrides = { name, command, changes: changesOf(this.#flags), buildKeys: buildKeysOf(this.#flags) };
+    const imported = await importProject(path, overrides, undefined);
+    if (imported === undefined) target = targetOf(path);
     const described =
-      target.kind === 'project'
+      imported?.functions ??
+      (target.kind === 'project'
         ? await projectFunctions(target.file, overrides)
-        : [functionAt(target.path, overrides)];
+        : [functionAt(target.path, overrides)]);
+    // An import has given each function its own flags.
+    const changes = overrides.changes.filter(({ key }) => imported === undefined || key === 'env');
     const isImage = ({ document }: Described): boolean => document['image'] !== undefined;
     const functions = described.filter((one) => !isImage(one));
     const dotenv = [...new Set(functions.flatMap(dotenvFiles))];
@@ -74,10 +88,12 @@ export class DevPlan {
         ];
       }
     });
-    this.#notes = [...images, ...taken];
+    this.#notes = [...(imported?.notices ?? []), ...images, ...taken];
     // Also those of functions that --name leaves out.
     const project =
-      target.kind === 'project' && name !== undefined ? await functionsIn(target.file) : described;
+      target.kind === 'project' && name !== undefined && !imported
+        ? await functionsIn(target.file)
+        : described;
     const allSecrets = new Set(project.flatMap(({ document }) => listedSecrets(document) ?? []));
     return functions.map((one) => {
       // A file that the key envFile names keeps the precedence that it has in a deployment.
@@ -85,7 +101,7 @@ export class DevPlan {
         .filter((file) => one.envFiles?.includes(file) !== true)
         .flatMap((file) => variableChanges(variables.get(file) ?? {}));
       // Flags count more than files.
-      const document = changedSettings(one.document, [...beside, ...overrides.changes]);
+      const document = changedSettings(one.document, [...beside, ...changes]);
       this.#notes = [
         ...this.#notes,
         ...placeholderWarnings(document).map((line) => `${one.document.name}: ${line}`),

@@ -102,6 +102,10 @@ export const DEFAULTS = {
     release: '0.9',
     text: 'without a target or concurrency, sandboxes that each fill a core get a further one',
   },
+  watchdogUpstream: {
+    release: '0.9',
+    text: 'an OpenFaaS image gets requests only when the port of its upstream_url is open',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

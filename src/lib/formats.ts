@@ -69,6 +69,37 @@ export interface LambdaConfig {
   /** `FILE.FUNCTION` */
   readonly handler: string;
   readonly event: LambdaEvent;
+  /** Starts a client of the Runtime API. The function then has no module. */
+  readonly command?: readonly string[];
+}
+
+export interface LambdaRoute {
+  /** In upper case, or `ANY`. */
+  readonly method: string;
+  /** Such as `/notes/{id}`, `/{proxy+}` or `$default`. */
+  readonly path: string;
+  readonly event: Exclude<LambdaEvent, 'json'>;
+  /** It serves only callers whom the data plane has identified. */
+  readonly isProtected: boolean;
+  /** The function to which a gateway passes its requests. Undefined there: that function is not deployed. */
+  readonly target?: string | undefined;
+}
+
+/** Each function from the file of a Lambda project has this variable. Its value is {@link ProjectFacts}, as JSON. */
+export const PROJECT_VARIABLE = 'BATON_LAMBDA_PROJECT';
+/** After a project's name, it names the gateway for callers of protected routes. */
+export const PRIVATE_SUFFIX = '-private';
+
+/** Revisions store it, so its keys may not change. The adapters read the first two, and the next deployment the others. */
+export interface ProjectFacts {
+  readonly name: string;
+  /** The first that matches counts. Empty: the function takes JSON events. */
+  readonly routes: readonly LambdaRoute[];
+  /** The keys that came from the file, such as `env.TABLE`. They are removed when they leave it. */
+  readonly declared: readonly string[];
+  readonly isGateway?: boolean | undefined;
+  /** The user has made it public although the file protects all its routes. */
+  readonly isOpened?: boolean | undefined;
 }
 
 export interface AdapterConfig {
@@ -82,6 +113,8 @@ export interface AdapterConfig {
   /** The module gets the globals, the request and the context of a Cloudflare Worker. */
   readonly isWorker?: boolean;
   readonly lambda?: LambdaConfig;
+  /** The function is the gateway of a Lambda project, and has no module. */
+  readonly isGateway?: boolean;
 }
 
 /** The exit status of a sandbox that ends a call at its timeout, as that of timeout(1). The leader reads it, and `lambda.py` has a copy. */

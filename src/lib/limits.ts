@@ -138,8 +138,10 @@ export const limits = {
   unpackedFiles: 200_000,
   /** A file or directory that a function may not need is packaged up to this size. */
   unnamedBytes: 67_108_864,
-  /** A request body that becomes the event of a Lambda handler. API Gateway has the same limit. */
+  /** A request body that becomes the event of a Lambda handler, and a result over the Runtime API. API Gateway has the same limit. */
   lambdaBodyBytes: 10_485_760,
+  /** A SAM template or a serverless.yml. CloudFormation has the same limit. */
+  templateBytes: 1_048_576,
   envVars: 256,
   envBytes: 65_536,
   /** Of one function. */

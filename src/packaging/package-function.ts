@@ -146,5 +146,5 @@ export function fileStart(
       `${shown}: neither a module (${MODULE_EXTENSIONS.join(' ')}), a Python script nor an executable`,
       'make it executable, or give the start command after "--": baton deploy DIR -- ./serve --fast',
     );
-  return program(fileCommand(basename(path)));
+  return { ...program(fileCommand(basename(path))), mayBeClient: true };
 }

@@ -13,6 +13,7 @@ import { PYTHON_MANIFESTS } from './builds/python-requirements.ts';
 import { commandText, hasSteps, type WorkCopy } from './builds/step.ts';
 import { withStoredFacts } from './builds/stored-facts.ts';
 import { finishPlan, type Finish } from './finish/finish.ts';
+import { reasonToClose } from './formats/declared-access.ts';
 import { demandNoFormatKeys } from './formats/keys.ts';
 import { demandNoPlatformFunctions } from './formats/server-code.ts';
 import { localImage } from './images/local-image.ts';
@@ -101,7 +102,9 @@ async function packageWithWarnings(request: PathRequest): Promise<Packaged> {
     ? packaged.state
     : await signsOfState(code, () => surroundingsIfUniform(project ?? request));
   const affinity = packaged.kind === 'site' ? undefined : affinityHint(code);
-  return { ...packaged, notices, state, hints: { ...packaged.hints, affinity } };
+  const isDeclared = request.formatKeys?.imported !== undefined || packaged.kind === 'site';
+  const closedBecause = isDeclared ? undefined : reasonToClose(path, packaged.implied?.handler);
+  return { ...packaged, notices, state, closedBecause, hints: { ...packaged.hints, affinity } };
 }
 
 function secretWarnings({ buildSecrets = [] }: PathRequest, { isBuilt, kind }: Packaged): readonly string[] {

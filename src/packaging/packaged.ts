@@ -50,6 +50,8 @@ export interface Packaged extends Artifact {
   /** What the user should know about it, one line each. */
   readonly notices: readonly string[];
   readonly hints?: Hints;
+  /** Why a new function must not be public, according to another platform's file. */
+  readonly closedBecause?: string | undefined;
   readonly state?: readonly SignOfState[] | undefined;
 }
 

@@ -63,6 +63,34 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     rmSync(directory, { recursive: true });
   });
 
+  it('of OpenFaaS starts only when the function behind its watchdog listens', async () => {
+    const upstream = `socket(my $s, 2, 1, 0); bind($s, pack('Sna4x8', 2, 5000, "\\x7f\\0\\0\\1")); listen($s, 1); sleep`;
+    const deploy = async (name: string, child: string): Promise<Ran> => {
+      const Cmd = ['-e', `if (!fork) { sleep 1; ${child}; exit } do "/srv/server.pl"`];
+      const Env = ['mode=http', 'fprocess=index', 'upstream_url=http://127.0.0.1:5000'];
+      await registry.push(`${name}:1`, { config: { Cmd, Env } });
+      const timeout = child === '' ? '2s' : '30s';
+      return cluster.run('deploy', '--image', `${registry.address}/${name}:1`, '--start-timeout', timeout);
+    };
+    expect((await deploy('faas-late', '')).stderr).toContain('did not open port 5000 of its upstream_url');
+    expect((await deploy('faas', upstream)).code).toBe(0);
+    await cluster.run('delete', 'faas');
+  });
+
+  it('for AWS Lambda is named as that, without its emulator’s port', async () => {
+    const Cmd = ['-e', '$ENV{PORT} = 8080; do "/srv/server.pl"', 'aws-lambda-rie'];
+    await registry.push('rie:1', { config: { Cmd } });
+    const { stderr } = await cluster.run(
+      'deploy',
+      '--image',
+      `${registry.address}/rie:1`,
+      '--start-timeout',
+      '1s',
+    );
+    expect(stderr).toContain('an image for AWS Lambda');
+    expect(stderr).not.toContain('8080');
+  });
+
   it('whose command is a line of the shell gives its server SIGTERM and time to finish', async () => {
     const server = `perl -e '$SIG{TERM} = sub { select(undef, undef, undef, 0.3); print "finished\\n"; exit }; do "/srv/server.pl"'`;
     const config = {

@@ -14,6 +14,8 @@ import type { Context } from '../context.ts';
 import { defaultName, imageFunctionName } from '../default-name.ts';
 import { collect, duration, usage } from '../flags.ts';
 import { functionsIn, type Described } from '../functions-file.ts';
+import { lookUpIn, type LookUp } from '../lambda-project/existing.ts';
+import { importProject } from '../lambda-project/import.ts';
 import type { Prepared } from '../prepare.ts';
 import { processesOf } from '../process-keys.ts';
 import { overridden, projectFunctions, targetOf, type Overrides } from '../project.ts';
@@ -108,7 +110,7 @@ export async function deployPreview(
   overrides: Overrides,
   flags: Flags,
 ): Promise<readonly Deployed[]> {
-  const { functions, all, values } = await describe(path, overrides, flags);
+  const { functions, all, values } = await describe(context, path, overrides, flags);
   for (const { document } of functions) nameInPreview(String(document.name), name);
   const hosts = await context.withClient(
     (client) => previewHostsOf(client, name, [...all, ...functions], flags.keepHost ?? []),
@@ -199,14 +201,16 @@ const keyOf = ({ key, inner }: Change): string => (inner === undefined ? key : `
 
 /** Variables of flags apply to all functions. Those that the project lists as secrets become secrets. */
 async function describe(
+  context: Context,
   path: string | undefined,
   given: Overrides,
-  { image, envFile = [] }: Flags,
+  flags: Flags,
 ): Promise<{
   functions: readonly Described[];
   all: readonly Described[];
   values: ReadonlyMap<string, string>;
 }> {
+  const { image, envFile = [] } = flags;
   if (given.changes.some(({ key }) => key === 'triggers'))
     throw usage(
       '--set',
@@ -219,6 +223,18 @@ async function describe(
       `cannot be combined with the path ${path}`,
       'remove the path; put a command after --',
     );
+  const withFiles = (one: Described): Described => ({
+    ...one,
+    settingFiles: [...(one.settingFiles ?? []), ...envFile],
+  });
+  const imported =
+    image === undefined
+      ? await importProject(path, given, withoutSettings(lookUpIn(context, flags)))
+      : undefined;
+  if (imported !== undefined) {
+    for (const line of imported.notices) context.progress(line);
+    return { functions: imported.functions.map(withFiles), all: imported.functions, values: new Map() };
+  }
   const target = image === undefined ? targetOf(path) : undefined;
   const all = target?.kind === 'project' ? await functionsIn(target.file) : [];
   const values = secretValues(all, given.changes);
@@ -231,9 +247,18 @@ async function describe(
       ? await projectFunctions(target.file, overrides)
       : [overridden(withoutFile(target?.path, image ?? '', given.name), overrides)];
   return {
-    functions: functions.map((one) => ({ ...one, settingFiles: [...(one.settingFiles ?? []), ...envFile] })),
+    functions: functions.map(withFiles),
     all,
     values,
+  };
+}
+
+/** A preview gets production's access, but none of the variables and settings that flags have given production. */
+function withoutSettings(lookUp: LookUp): LookUp {
+  return async (name) => {
+    const existing = await lookUp(name);
+    const { access, jwt, callers } = existing?.settings ?? {};
+    return existing && { ...existing, settings: { access, jwt, callers }, secrets: [] };
   };
 }
 
@@ -270,7 +295,10 @@ async function memberOf(
   const document = { ...previewDocument({ ...one.document, ...kept, env }, preview) };
   const name = String(document['name']);
   // Production keeps its access when a deployment omits it, so the project may not show it.
-  const { access, jwt, callers } = (await currentFunction(client, original))?.spec?.settings ?? {};
+  const production = await currentFunction(client, original);
+  const { access, jwt, callers } = production?.spec?.settings ?? {};
+  if (production === undefined && one.base === undefined && one.packaged?.closedBecause !== undefined)
+    document['access'] ??= 'internal';
   if (document['access'] === undefined && access !== undefined)
     Object.assign(document, { access }, jwt && move(original, { jwt }), callers && { callers });
   const current = await currentFunction(client, name);

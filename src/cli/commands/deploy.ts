@@ -14,6 +14,8 @@ import { formatKeysOf, isFormatChange } from '../format-keys.ts';
 import type { Described } from '../functions-file.ts';
 import { hostUrl, inPrintedOrder } from '../host-url.ts';
 import { redeploy, djangoWarnings, missingHostWarnings } from '../host-warnings.ts';
+import { deployedNames, lookUpIn } from '../lambda-project/existing.ts';
+import { importProject, type Imported } from '../lambda-project/import.ts';
 import { withCacheUse, type CacheUse } from '../../packaging/builds/cache-use.ts';
 import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
@@ -58,7 +60,7 @@ interface DeployFlags extends SettingFlags, PutFlags, PreviewFlags, BuildFlags {
 }
 
 const DESCRIPTION =
-  'deploy a function: a JavaScript or TypeScript handler, a Node or Python server (Express, Flask, Django), a framework project (Next.js, Nuxt, SvelteKit, Astro), a static site, a Go module, a Lambda handler, a Cloudflare Worker, an executable, a Dockerfile or a container image';
+  'deploy a function: a JavaScript or TypeScript handler, a Node or Python server (Express, Flask, Django), a framework project (Next.js, Nuxt, SvelteKit, Astro), a static site, a Go module, a Lambda handler or project, a Cloudflare Worker, an executable, a Dockerfile or a container image';
 
 export function addDeployCommand(program: UserCommand): void {
   const command = program
@@ -271,6 +273,8 @@ async function deployTarget(
       await deployPackaged(context, await recall(context, given, recalling), { packaged }, overrides, flags),
     ];
   }
+  const imported = await importAndTell(context, path, overrides, flags);
+  if (imported !== undefined) return deployProject(context, imported.file, overrides, flags, imported);
   const target = targetOf(path);
   if (target.kind === 'project') return deployProject(context, target.file, overrides, flags);
   const described = await recall(context, codeAt(target.path, overrides, flags), recalling);
@@ -308,10 +312,23 @@ async function planTarget(
 ): Promise<void> {
   if (flags.image !== undefined)
     throw usage('--plan', 'an image has no plan', 'remove --plan, or give a directory instead of --image');
+  const imported = await importAndTell(context, path, overrides, flags);
+  if (imported !== undefined) return printPlans(context, imported.functions, flags.platform);
   const target = targetOf(path);
   if (target.kind === 'project')
     return printPlans(context, await projectFunctions(target.file, overrides), flags.platform);
   return printPlans(context, [codeAt(target.path, overrides, flags)], flags.platform, overrides.changes);
+}
+
+async function importAndTell(
+  context: Context,
+  path: string | undefined,
+  overrides: Overrides,
+  flags: DeployFlags,
+): Promise<Imported | undefined> {
+  const imported = await importProject(path, overrides, lookUpIn(context, flags));
+  for (const line of imported ? [`using ${imported.file}`, ...imported.notices] : []) context.progress(line);
+  return imported;
 }
 
 async function deployProject(
@@ -319,11 +336,12 @@ async function deployProject(
   file: string,
   overrides: Overrides,
   flags: DeployFlags,
+  imported?: Imported,
 ): Promise<readonly Deployed[]> {
-  if (dirname(file) !== '.') context.progress(`using ${file}`);
+  if (imported === undefined && dirname(file) !== '.') context.progress(`using ${file}`);
   const prepared = await prepareAll(
     context,
-    (await projectFunctions(file, overrides)).map((one) => ({
+    (imported?.functions ?? (await projectFunctions(file, overrides))).map((one) => ({
       ...one,
       settingFiles: [...(one.settingFiles ?? []), ...(flags.envFile ?? [])],
     })),
@@ -332,7 +350,10 @@ async function deployProject(
   );
   return context.withClient(async (client) => {
     const deployed = await putFunctions(context, client, prepared, flags, overrides.changes);
-    const left = overrides.name === undefined ? await undescribed(client, file, prepared) : [];
+    let left: readonly string[] = [];
+    if (imported !== undefined)
+      left = (await deployedNames(client, imported.name)).filter((name) => !imported.names.includes(name));
+    else if (overrides.name === undefined) left = await undescribed(client, file, prepared);
     for (const name of left)
       context.progress(
         `${name} was deployed from here, but is not in ${file}: baton delete ${name} removes it`,

@@ -2,6 +2,8 @@
 import { documentFromWire, type ApiClient, type PutFunctionReply } from '../../api/client/client.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { shellQuoted } from '../../lib/text.ts';
+import { isLambdaImage } from '../../packaging/formats/start-failures.ts';
+import type { Packaged } from '../../packaging/packaged.ts';
 import { LISTEN_ON_PORT } from '../../packaging/node/listen-on-port.ts';
 import { observedPort } from '../../sandbox/process/port-choice.ts';
 import type { Context } from '../context.ts';
@@ -20,6 +22,7 @@ export async function withObservedPort(
   client: ApiClient,
   document: Document,
   put: (document: Document) => Promise<PutFunctionReply>,
+  imageCommand?: Packaged['imageCommand'],
 ): Promise<PutFunctionReply> {
   try {
     return await put(document);
@@ -30,6 +33,9 @@ export async function withObservedPort(
     if (port === undefined || document['release'] !== undefined) throw error;
     const name = String(document['name']);
     const current = await currentFunction(client, name);
+    // That port is the emulator's.
+    if (current === undefined && imageCommand && isLambdaImage({ imageCommand }, String(error.fields['log'])))
+      throw error;
     // Only a worker with jails suggests the key.
     const remedy = error.message.includes('(--port') ? fixedPort(port) : movedServer(document);
     // A function that has served without it is only slow, and this port may be for its metrics.

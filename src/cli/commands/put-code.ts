@@ -1,4 +1,5 @@
 /** Puts code that no project file describes: settings in force stay as they are unless a flag changes them. */
+import { relative } from 'node:path';
 import {
   documentFromWire,
   type ApiClient,
@@ -10,6 +11,7 @@ import { isBatonError } from '../../lib/errors.ts';
 import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { authorshipOf } from '../authorship.ts';
+import { closedNotices } from '../closed-functions.ts';
 import type { Context } from '../context.ts';
 import { withDefaultConcurrency } from '../default-concurrency.ts';
 import { demandRepeatedKeys, withImplied, withoutFormatKeys } from '../format-keys.ts';
@@ -20,12 +22,14 @@ import { regionWarnings, replacedValueWarnings } from '../variable-warnings.ts';
 import { confirmReplacement } from '../origin.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { namesApp, variableFiles, variableValues } from '../../packaging/files/variable-files.ts';
+import { shellWord } from '../../packaging/files/source.ts';
 import { hasWsgiDefault, wsgiDefaults } from '../../packaging/python/wsgi.ts';
 import { defaultsKey, type ChosenDefaults } from '../function-defaults.ts';
 import { withTasks } from '../process-keys.ts';
 import { deploying } from '../progress.ts';
 import { changedSettings, type Change } from '../settings.ts';
 import { confirmStagedSecrets } from '../staged-secrets.ts';
+import { printable } from '../terminal.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
 import { removalNotices, withUsableDefaults } from './default-keys.ts';
@@ -84,6 +88,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
       tellNotices(context, name, [
         ...noticesOf(document, packaged),
         ...notices,
+        ...accessNotices(wanted, document),
         ...removalNotices(current, document),
         ...(await localPortWarnings(client, document)),
         ...(await volumeNotices(client, document, wanted.path)),
@@ -104,7 +109,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
         canary: flags.canary,
         stepMs: flags.step,
         waits: flags.wait !== false,
-        hints: packaged.hints,
+        packaged,
         ...authorship,
       };
       const reply = await deploying(context, client, { name, packaged }, () =>
@@ -123,6 +128,15 @@ async function withVariableFiles({ packaged, packageWith }: Wanted, env: unknown
   const mayMove = packaged.keys.runtime === 'program' && variableValues(env).some(namesApp);
   if (packaged.isBuilt === true || (variableFiles(env).length === 0 && !mayMove)) return packaged;
   return (await packageWith?.(env)) ?? packaged;
+}
+
+function accessNotices(
+  { name, path = '.', packaged, changes }: Wanted,
+  { access }: Put['document'],
+): readonly string[] {
+  if (packaged.closedBecause === undefined || isGiven(changes, 'access')) return [];
+  const again = `baton deploy ${shellWord(relative('.', path) || '.')} --name ${name}`;
+  return closedNotices(name, packaged.closedBecause, access, again).map(printable);
 }
 
 function isGiven(changes: readonly Change[], key: string): boolean {
@@ -151,6 +165,7 @@ function documentOf(
     packaging,
     ...defaultsKey(defaults, packaging),
   };
+  if (current === undefined && packaged.closedBecause !== undefined) document['access'] ??= 'internal';
   if (current !== undefined && isRouted(document)) demandRevisions(current);
   parseFunctionDocument(document);
   return document;

@@ -159,7 +159,8 @@ async function put(
     stepMs: step,
     waits: wait !== false,
     ...authorship,
-    ...(packaged && { origin: packaged.origin, hints: packaged.hints }),
+    packaged,
+    ...(packaged && { origin: packaged.origin }),
   };
   const sent = await withUsableDefaults(context, client, document, wsgi);
   return putDocument(context, client, sent, options);

@@ -21,7 +21,7 @@ import { demandRunningProcesses } from './processes.ts';
 import { withPulls } from './pulls.ts';
 import { withObservedPort } from './observed-port.ts';
 import { tellCauses } from '../hints.ts';
-import type { Hints } from '../../packaging/kinds/hints.ts';
+import type { Packaged } from '../../packaging/packaged.ts';
 
 const WAIT_EVERY_MS = 500;
 const LOST_FILES =
@@ -40,25 +40,27 @@ export async function putDocument(
   context: Context,
   client: ApiClient,
   document: Document,
-  given: PutOptions & { readonly waits: boolean; readonly hints?: Hints | undefined },
+  given: PutOptions & { readonly waits: boolean; readonly packaged: Packaged | undefined },
   deployment: Deployment = {},
 ): Promise<PutFunctionReply> {
-  const { waits, hints, ...rest } = given;
+  const { waits, packaged, ...rest } = given;
   const hasRelease = document['release'] !== undefined;
   if (hasRelease) deployment.releaseId ??= await client.newRequestId();
   const options = { ...rest, releaseId: deployment.releaseId };
   const reply = await withPulls(context, client, document, async () => {
     if (hasRelease) await release(context, client, document, options, deployment);
     const put = (sent: Document): Promise<PutFunctionReply> => client.putFunction(sent, options);
-    return withObservedPort(context, client, document, put).catch((error: unknown) => {
-      tellCauses(context, String(document['name']), hints, error);
-      if (!isBatonError(error) || error.fields['release'] !== (deployment.shown ?? '')) throw error;
-      const { log: _printed, ...fields } = error.fields;
-      throw new BatonError(error.code, error.message, {
-        fields,
-        ...(error.hint !== undefined && { hint: error.hint }),
-      });
-    });
+    return withObservedPort(context, client, document, put, packaged?.imageCommand).catch(
+      (error: unknown) => {
+        tellCauses(context, String(document['name']), packaged?.hints, error);
+        if (!isBatonError(error) || error.fields['release'] !== (deployment.shown ?? '')) throw error;
+        const { log: _printed, ...fields } = error.fields;
+        throw new BatonError(error.code, error.message, {
+          fields,
+          ...(error.hint !== undefined && { hint: error.hint }),
+        });
+      },
+    );
   });
   if (waits && document['processes'] !== undefined) {
     const processes = await demandRunningProcesses(context, client, reply.name, reply.revision);

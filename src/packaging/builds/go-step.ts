@@ -1,6 +1,8 @@
 /** Compiles a Go module for the workers' platform. */
 import { join } from 'node:path';
+import { readSourceText } from '../../config/text.ts';
 import { OWN_PLATFORM } from '../../os/machine.ts';
+import { entriesOf } from '../files/own-files.ts';
 import { shellWord } from '../files/source.ts';
 import type { GoStep, WorkCopy } from './step.ts';
 
@@ -13,6 +15,12 @@ export function goStep(directory: string, source: string, file: string, platform
   const variables = platform === OWN_PLATFORM ? '' : `GOOS=${system} GOARCH=${architecture} `;
   const shown = `${variables}go build -o ${file} ${shellWord(source)}`;
   return { action: 'go', shown, directory, source, file, platform };
+}
+
+export function hasGoMain(directory: string): boolean {
+  return entriesOf(directory)
+    .filter((entry) => entry.isFile() && /(?<!_test)\.go$/.test(entry.name))
+    .some(({ name }) => /^func main\(/m.test(readSourceText(join(directory, name))));
 }
 
 /** Runs in the project itself, where go.work and replaced modules are found. Go writes nothing there. */

@@ -148,6 +148,11 @@ function refusal(shown: string, entry: string, { errors = [] }: Partial<BuildFai
       `${shown}: ${absent} exists only on Cloudflare${place}`,
       'remove the import: export default { fetch }, and use its parameters env and ctx',
     );
+  if (/^(?:@aws-sdk\/|aws-sdk(?:\/|$))/.test(absent))
+    return invalidPath(
+      `${shown}: ${text}${place}`,
+      `AWS’s runtime includes its SDK, and baton does not; add it to package.json: npm install ${PACKAGE_NAME.exec(absent)?.[0]}`,
+    );
   const hint =
     detail === NOT_BUILT || absent.endsWith('.node')
       ? `build it, or run the function as a program: baton deploy ${shown} -- node ${basename(entry)}`

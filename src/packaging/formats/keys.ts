@@ -15,6 +15,8 @@ export interface FormatKeys {
   readonly assets?: AssetsKey | undefined;
   readonly lambda?:
     { readonly handler?: string | undefined; readonly event?: LambdaEvent | undefined } | undefined;
+  /** Set for a function from the file of a Lambda project. */
+  readonly imported?: { readonly goPackage: string | undefined } | undefined;
 }
 
 export interface Implied {
@@ -23,6 +25,8 @@ export interface Implied {
   /** From wrangler's file or serverless.yml. They are packaged with its code, as defaults for `env`. */
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   readonly isLambda?: boolean;
+  /** Of a Lambda function. Empty for a client of the Runtime API. */
+  readonly handler?: string | undefined;
   /** It serves Socket.IO, whose sessions are in the memory of one process. */
   readonly hasSessions?: boolean;
   /** A Lambda handler has the AWS SDK, or reads the region itself. */

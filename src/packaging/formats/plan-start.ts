@@ -1,7 +1,7 @@
 /** Plans the artifact for a start. A site, a Worker, a Lambda handler and a function with assets get an adapter; other code stays as it is. */
 import { readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import type { AdapterConfig, LambdaConfig } from '../../lib/formats.ts';
+import type { AdapterConfig, LambdaConfig, LambdaEvent } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Start } from '../kinds/kind.ts';
 import { contains } from '../files/left-out.ts';
@@ -12,10 +12,11 @@ import type { Code, Plan } from '../artifact/plan.ts';
 import { invalidPath, shellWord, statOf } from '../files/source.ts';
 import { WSGI_SERVER } from '../python/python.ts';
 import { adapterEntries, pythonAdapter } from './adapter.ts';
-import { samEventOf, serverlessFunctionsIn } from './foreign-files.ts';
+import { samEventOf } from './foreign-files.ts';
 import { adapterEntry, PYTHON_ADAPTER, type FormatKeys } from './keys.ts';
 import { moduleHandler } from './lambda-handler.ts';
 import { nodeSignatureError } from './platform-functions.ts';
+import { serverlessFunctionsIn } from './serverless-handlers.ts';
 import { packageSite, planSite, type SiteOptions } from './site.ts';
 import type { SiteContext } from './site-files.ts';
 import { missingApiWarnings } from './worker-apis.ts';
@@ -37,7 +38,13 @@ export async function planStart(
 ): Promise<Plan> {
   const { assets, lambda, isInPlace } = options;
   if (start.kind === 'module') return planAdapted(shown, start, code, options);
-  if (lambda !== undefined && (start.kind === 'site' || start.lambda === undefined)) throw noHandler(shown);
+  const isClient =
+    lambda?.event !== undefined &&
+    lambda.handler === undefined &&
+    start.kind === 'program' &&
+    start.mayBeClient;
+  if (lambda !== undefined && !isClient && (start.kind === 'site' || start.lambda === undefined))
+    throw noHandler(shown);
   if (start.kind === 'site') {
     const { directory = start.directory, ...site } = siteOptions(shown, start, code, options);
     return planSite(shown, directory, { ...site, entry: adapterEntry(options) });
@@ -47,6 +54,7 @@ export async function planStart(
       `assets: ${shown} is a program, which listens by itself`,
       'serve the files from the program, or deploy their directory as a second function with a route',
     );
+  if (isClient) return planClient(shown, code, start.command, options);
   if (start.command.some((word) => word.includes(` ${WSGI_SERVER} `)))
     return planWithWsgiServer(shown, code, start.command, isInPlace);
   if (start.hasSessions === true)
@@ -58,8 +66,37 @@ export async function planStart(
   if (variables !== undefined) command.push(JSON.stringify(variables));
   const generated = { [PYTHON_ADAPTER]: readFileSync(pythonAdapter('lambda.py'), 'utf8') };
   const plan = planProgram(shown, { ...code, generated }, command, isInPlace);
-  const implied = { isLambda: true, variables, needsRegion: needsRegion(plan) };
+  const implied = { isLambda: true, handler: config.handler, variables, needsRegion: needsRegion(plan) };
   return { ...plan, notices: [...notices, ...plan.notices], implied };
+}
+
+/** The adapter starts the program, and serves it Lambda's Runtime API. */
+async function planClient(
+  shown: string,
+  code: Code,
+  command: readonly string[],
+  keys: StartOptions,
+): Promise<Plan> {
+  const plan = planProgram(shown, code, command, false);
+  const event = keys.lambda?.event ?? '2.0';
+  const entry = adapterEntry(keys);
+  const adapter = await adapterEntries(entry, {
+    lambda: { handler: 'bootstrap', event, command: plan.command },
+  });
+  const notices = keys.imported ? [] : [`a client of AWS Lambda’s Runtime API, with ${eventText(event)}`];
+  return {
+    ...plan,
+    runtime: 'javascript',
+    entry,
+    command: [],
+    entries: [...plan.entries, ...adapter],
+    notices: [...notices, ...plan.notices],
+    implied: { isLambda: true, handler: '' },
+  };
+}
+
+function eventText(event: LambdaEvent): string {
+  return event === 'json' ? 'JSON events' : `API Gateway’s payload format ${event}`;
 }
 
 function planWithWsgiServer(shown: string, code: Code, command: readonly string[], isInPlace: boolean): Plan {
@@ -121,6 +158,7 @@ async function planAdapted(
     ...(worker && { schedules: worker.schedules }),
     variables: config.variables,
     isLambda: lambda !== undefined,
+    handler,
     needsRegion: lambda !== undefined && needsRegion(plan),
   };
   const notices = [
@@ -167,14 +205,14 @@ function siteOptions(
 function lambdaOf(
   shown: string,
   handler: string,
-  { lambda }: FormatKeys,
+  { lambda, imported }: FormatKeys,
 ): { config: LambdaConfig; variables: Readonly<Record<string, string>> | undefined; notices: string[] } {
+  // The deployment applies the whole file, and its routes choose the format.
+  if (imported) return { config: { handler, event: 'json' }, variables: undefined, notices: [] };
   const declared = serverlessFunctionsIn(shown)?.functions.find((one) => one.handler === handler);
   const event = lambda?.event ?? (declared?.event === '1.0' ? '1.0' : '2.0');
   const variables = Object.keys(declared?.variables ?? {}).length > 0 ? declared?.variables : undefined;
-  const notices = [
-    `AWS Lambda handler ${handler}, with ${event === 'json' ? 'JSON events' : `API Gateway’s payload format ${event}`}`,
-  ];
+  const notices = [`AWS Lambda handler ${handler}, with ${eventText(event)}`];
   const ofTemplate = lambda?.event === undefined ? samEventOf(shown) : undefined;
   if (ofTemplate !== undefined && ofTemplate !== event)
     notices.push(

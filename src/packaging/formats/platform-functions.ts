@@ -5,7 +5,8 @@ import type { BatonError } from '../../lib/errors.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { statOf, invalidPath, shellWord } from '../files/source.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
-import { nameOf, textAt } from './foreign-files.ts';
+import { nameOf } from './function-name.ts';
+import { textAt } from './serverless-handlers.ts';
 import { readSourceText } from '../../config/text.ts';
 
 const MODULE = /^[^_.].*(?<!\.d)\.[cm]?[jt]s$/;

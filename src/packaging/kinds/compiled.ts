@@ -1,10 +1,11 @@
 /** Go modules, and directories that hold a compiled program. */
 import { basename, join } from 'node:path';
-import { goStep } from '../builds/go-step.ts';
+import { goStep, hasGoMain } from '../builds/go-step.ts';
 import { staleGoProgram } from '../builds/stale-output.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { invalidPath } from '../files/source.ts';
+import { KNATIVE_FUNCTION_HINT } from '../formats/container-files.ts';
 import { onlyProgram } from '../programs/start-command.ts';
 import type { Finding, Row } from './kind.ts';
 import type { Project } from './project.ts';
@@ -52,6 +53,11 @@ export const goModule: Row<Finding & { readonly sources: readonly string[] }> = 
       throw invalidPath(
         `${project.shown}: cmd/ has several programs: ${sources.map((one) => basename(one)).join(', ')}`,
         `name the server in a Procfile, as in "web: ${basename(source)}"`,
+      );
+    if (project.has('func.yaml') && !hasGoMain(join(project.directory, source)))
+      throw invalidPath(
+        `${project.shown}: a Knative function, without a main package`,
+        KNATIVE_FUNCTION_HINT,
       );
     const line = procfileLine(project.directory) ?? '';
     const named = programOf(line);

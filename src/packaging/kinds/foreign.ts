@@ -1,7 +1,7 @@
 /** Projects for the Serverless Framework and for Streamlit. These rows apply only where the table's choice could not serve. */
 import { join, resolve } from 'node:path';
 import { pythonSteps } from '../builds/python-steps.ts';
-import { serverlessFunctionsIn } from '../formats/foreign-files.ts';
+import { serverlessFunctionsIn } from '../formats/serverless-handlers.ts';
 import { findHandler } from '../formats/lambda-handler.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { PythonModules } from '../python/probe.ts';

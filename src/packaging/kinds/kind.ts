@@ -87,6 +87,8 @@ export type Start =
       readonly isBundled?: boolean;
       /** It serves Socket.IO, whose sessions are in the memory of one process. */
       readonly hasSessions?: boolean;
+      /** It is an executable or the user's own command, so the key `lambda` can make it a client of the Runtime API. */
+      readonly mayBeClient?: boolean;
     };
 
 export function program(command: readonly string[]): Start & { readonly kind: 'program' } {

@@ -1,6 +1,7 @@
 /** Handlers of AWS Lambda. One in Node that is a directory's first module is packaged as any module: ../formats/plan-start.ts recognizes it by its exports. */
 import { basename, dirname } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
+import { goStep } from '../builds/go-step.ts';
 import { nodeSteps } from '../builds/node-steps.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
@@ -22,6 +23,28 @@ export const namedLambda: Row<FoundHandler> = {
     return { kind: 'lambda', reason: 'lambda.handler names it', isDeclared: true, handler };
   },
   plan,
+};
+
+/** A client of the Runtime API: a Go package that a project's file names, or a `bootstrap` with the key `lambda`. */
+export const customRuntime: Row<Finding & { readonly goPackage: string | undefined }> = {
+  kinds: ['lambda'],
+  detect(project) {
+    const { lambda, imported: { goPackage } = {} } = project.request.formatKeys ?? {};
+    const isBootstrap = lambda?.event !== undefined && project.has('bootstrap') && !project.has('go.mod');
+    if (goPackage === undefined && !isBootstrap) return undefined;
+    const reason = goPackage === undefined ? 'there is a bootstrap' : 'its code is in Go';
+    return { kind: 'lambda', reason, isDeclared: true, goPackage };
+  },
+  async plan(project, { goPackage }) {
+    const output = { type: 'command', command: ['./bootstrap'] } as const;
+    const recipe = { name: 'AWS Lambda runtime', steps: NO_STEPS, output, start: './bootstrap' };
+    if (goPackage === undefined) return recipe;
+    const { platform } = (await project.surroundings()).workers;
+    return {
+      ...recipe,
+      steps: { ...NO_STEPS, build: [goStep(project.directory, goPackage, 'bootstrap', platform)] },
+    };
+  },
 };
 
 export const pythonLambda: Row<FoundHandler> = {

@@ -77,10 +77,10 @@ function startOf(
     case 'framework':
       return frameworkStart(built, output.slug, isCopy);
     case 'command':
-      return program(output.command);
+      return { ...program(output.command), mayBeClient: true };
     case 'given-command': {
       const command = inEnvironment(directory, output.command);
-      return program(isCopy ? withInstalledPrograms(directory, command) : command);
+      return { ...program(isCopy ? withInstalledPrograms(directory, command) : command), mayBeClient: true };
     }
     case 'shell':
       return program(shell(directory, output.line, output.isOfProcfile && built.hasProcfileRules));

@@ -4,6 +4,7 @@ import { stepsForBuildCommand } from '../builds/needed-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { shellWord, invalidPath } from '../files/source.ts';
 import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
+import { KNATIVE_FUNCTION_HINT } from '../formats/container-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
 import { withTaskSteps } from '../tasks/steps.ts';
 import { demandSameKind } from './change.ts';
@@ -14,7 +15,7 @@ import { FOREIGN, needsFramework } from './foreign.ts';
 import { framework } from './frameworks.ts';
 import { functionsFramework } from './functions-framework.ts';
 import type { Finding, ProjectPlan, Recipe, Row } from './kind.ts';
-import { namedLambda, pythonLambda } from './lambda.ts';
+import { customRuntime, namedLambda, pythonLambda } from './lambda.ts';
 import { KINDS } from './names.ts';
 import {
   firstModule,
@@ -38,7 +39,7 @@ import { isForDevelopment } from '../files/references.ts';
 import { PYTHON_MANIFESTS } from '../builds/python-requirements.ts';
 
 /** Flags and the keys of baton.yaml. */
-const GIVEN: readonly Row[] = [askedDockerfile, givenCommand, namedLambda];
+const GIVEN: readonly Row[] = [askedDockerfile, givenCommand, namedLambda, customRuntime];
 
 /**
  * A row above `procfile` or `startScript` yields to that declaration, unless the declaration only starts the row's own tool, or the
@@ -212,6 +213,7 @@ async function nothingToRun(project: Project): Promise<Error> {
     );
   const hints = [
     ['Dockerfile', 'its Dockerfile needs a build; remove --no-build or the key build'],
+    ['func.yaml', KNATIVE_FUNCTION_HINT],
     ['go.mod', 'build it first, in that directory: go build'],
     ['mkdocs.yml', "add --build-command 'mkdocs build'; MkDocs must be in the project’s requirements"],
     ['hugo.toml', 'install Hugo, and add --build-command hugo'],

@@ -4,7 +4,7 @@ import { parse as parseToml } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
 import { isProcessName } from '../../lib/ids.ts';
 import { isMap } from '../../lib/objects.ts';
-import { commandsOf, serverlessFunctionsIn } from '../formats/foreign-files.ts';
+import { unusedFileHint } from '../formats/foreign-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
 import { pythonWish } from '../interpreters/wishes.ts';
 import type { ProjectPlan } from './kind.ts';
@@ -202,13 +202,15 @@ function tomlOf({ directory }: Project, file: string): unknown {
 function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
   // The version of Python may come from runtime.txt.
   const versionFile = project.mayBuild ? pythonWish(project.directory)?.file : undefined;
+  // The file of a Lambda project declares the function, and nothing else in its directory does.
+  if (project.request.formatKeys?.imported) return [];
   return Object.entries(PLATFORM_FILES)
     .filter(([name]) => project.has(name) && name !== versionFile)
     .map(([name, kind]) => {
       if (name === 'netlify.toml' && plan.kind === 'site')
         return { type: 'file', name, file: name, hint: netlifyHint(project) };
       const isAlternative = kind !== undefined && kind !== plan.kind;
-      const hint = isAlternative ? `--kind ${kind} uses it` : serverlessHint(project, plan, name);
+      const hint = isAlternative ? `--kind ${kind} uses it` : unusedFileHint(project.shown, name, plan.kind);
       return { type: 'file', name, file: name, ...(hint !== undefined && { hint }) };
     });
 }
@@ -225,15 +227,6 @@ function unreadProfile(project: Project): readonly Unused[] {
   if (procfileEntries(project.directory).some(({ command }) => command.includes('.profile'))) return [];
   const hint = 'to run it, begin the commands of the Procfile with "source ./.profile;"';
   return [{ type: 'file', name: '.profile', file: '.profile', hint }];
-}
-
-function serverlessHint(project: Project, { kind }: ProjectPlan, name: string): string | undefined {
-  const { file, functions = [] } =
-    (name.startsWith('serverless.y') && serverlessFunctionsIn(project.shown)) || {};
-  if (file !== name) return undefined;
-  const rest = kind === 'lambda' && functions.length === 1 ? functions[0]?.rest : undefined;
-  if (rest === undefined) return `its functions are deployed by: ${commandsOf(functions)}`;
-  return `only its handler, payload format and literal variables apply${rest.startsWith(' --') ? '; add' : ''}${rest}`;
 }
 
 /** The server functions beside a site, and the packages of a language that baton does not install. */

@@ -12,7 +12,8 @@ import { findApplication } from '../node-application.ts';
 import { useClasses } from '../web-classes.ts';
 import { defaultOf, findHandler, sendFailure, sendResponse, type Handler } from '../web-handler.ts';
 import type { SiteRequest } from './file-responses.ts';
-import { lambdaListener } from './lambda.ts';
+import { clientListener, lambdaListener } from './lambda.ts';
+import { gatewayListener } from './lambda-gateway.ts';
 import { prepareLambda } from './lambda-globals.ts';
 import { Site } from './site.ts';
 import { asWorker } from './worker.ts';
@@ -21,7 +22,7 @@ type Module = Readonly<Record<string, unknown>>;
 
 /**
  * @param directory the adapter's own
- * @param load imports the function's module; undefined: the function is only a site
+ * @param load imports the function's module; undefined: the function is a site, a gateway or a client of the Runtime API
  * @returns the default export of the artifact's entry; undefined, which the shim reports, if the module has no handler
  */
 export async function adapt(
@@ -32,6 +33,11 @@ export async function adapt(
   useClasses(globalThis);
   const { lambda, variables = {}, isWorker = false } = config;
   const site = config.site && new Site(config.site, join(directory, SITE_DIRECTORY));
+  if (config.isGateway === true) return asApplication(gatewayListener());
+  if (lambda?.command !== undefined) {
+    prepareLambda(lambda);
+    return asApplication(await clientListener(lambda.command, lambda));
+  }
   if (load === undefined) return (request: Request) => site?.serve(request);
   for (const [name, value] of Object.entries(variables))
     process.env[name] ??= typeof value === 'string' ? value : JSON.stringify(value);
@@ -51,15 +57,16 @@ export async function adapt(
     afterResume: () => runHook(module, 'afterResume'),
   };
   const listener = lambda === undefined ? await findApplication(module) : lambdaListener(module, lambda);
-  // The shim takes a function with `listen` for a Node application, and passes events on to its `server`.
+  // The shim passes events on to its `server`.
   if (listener !== undefined)
-    return Object.assign(behindSite(site, listener), {
-      ...hooks,
-      listen: () => undefined,
-      server: findServer(module),
-    });
+    return Object.assign(asApplication(behindSite(site, listener)), hooks, { server: findServer(module) });
   const handler = findHandler(module);
   return handler && Object.assign(withBindings(isWorker ? asWorker(handler) : handler, config, site), hooks);
+}
+
+/** The shim takes a function with `listen` for a Node application. */
+function asApplication(listener: RequestListener): RequestListener {
+  return Object.assign(listener, { listen: () => undefined });
 }
 
 function withBindings(

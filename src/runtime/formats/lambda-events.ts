@@ -4,7 +4,8 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { LambdaEvent } from '../../lib/formats.ts';
+import type { LambdaEvent, LambdaRoute } from '../../lib/formats.ts';
+import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
 
 type Pairs = readonly (readonly [name: string, value: string])[];
@@ -15,6 +16,14 @@ export interface Reply {
   readonly body: Buffer;
 }
 
+export type RequestHead = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'rawHeaders'>;
+
+/** The declared route of a request, and its path parameters. */
+export interface Matched {
+  readonly route: LambdaRoute;
+  readonly parameters: Pairs;
+}
+
 const TEXT = /^text\/|[/+](?:json|xml|javascript|yaml)\b/i;
 /** Format 1.0 has these as text too. */
 const FORM = /^(?:application\/x-www-form-urlencoded\b|$)/i;
@@ -23,8 +32,23 @@ const FRAMING = /^(?:connection|content-length|keep-alive|transfer-encoding)$/i;
 const JSON_TYPE: Pairs = [['content-type', 'application/json']];
 const ACCOUNT = '000000000000';
 
+/** @returns undefined if it is too large. The rest is read too: a sender that is still sending would not see the response. */
+export async function bodyOf(incoming: IncomingMessage): Promise<Buffer | undefined> {
+  const pieces: Buffer[] = [];
+  let bytes = 0;
+  for await (const piece of incoming as AsyncIterable<Buffer>)
+    if ((bytes += piece.length) <= limits.lambdaBodyBytes) pieces.push(piece);
+  return bytes > limits.lambdaBodyBytes ? undefined : Buffer.concat(pieces);
+}
+
 /** @returns undefined if the event is to be JSON, and the body is not */
-export function eventOf(format: LambdaEvent, incoming: IncomingMessage, body: Buffer, id: string): unknown {
+export function eventOf(
+  format: LambdaEvent,
+  incoming: RequestHead,
+  body: Buffer,
+  id: string,
+  matched?: Matched,
+): unknown {
   if (format === 'json') return body.length === 0 ? tickEvent(incoming, id) : parsed(body);
   const { method, url = '/', rawHeaders } = incoming;
   const field = (name: string): string => String(incoming.headers[name] ?? '');
@@ -53,8 +77,11 @@ export function eventOf(format: LambdaEvent, incoming: IncomingMessage, body: Bu
     requestId: id,
     stage: '$default',
   };
+  const route = matched?.route.path === '$default' ? undefined : matched?.route;
+  const named = grouped(matched?.parameters ?? [], ([value]) => value);
   if (format === '1.0') {
-    const resource = path === '/' ? '/' : '/{proxy+}';
+    const resource = route?.path ?? (path === '/' ? '/' : '/{proxy+}');
+    const proxy = path === '/' ? undefined : { proxy: path.slice(1) };
     const last = (values: readonly string[]): unknown => values.at(-1);
     return {
       ...{ version: '1.0', resource, path, httpMethod: method },
@@ -66,7 +93,7 @@ export function eventOf(format: LambdaEvent, incoming: IncomingMessage, body: Bu
         ...{ ...common, httpMethod: method, identity: caller, path, protocol: 'HTTP/1.1' },
         ...{ requestTime: time, requestTimeEpoch: now.getTime(), resourcePath: resource },
       },
-      pathParameters: path === '/' ? null : { proxy: path.slice(1) },
+      pathParameters: (route === undefined ? proxy : named) ?? null,
       ...{ stageVariables: null, body: text ?? null, isBase64Encoded },
     };
   }
@@ -75,17 +102,19 @@ export function eventOf(format: LambdaEvent, incoming: IncomingMessage, body: Bu
     name === 'cookie' ? value.split(/;\s*/).filter(Boolean) : [],
   );
   const joined = (values: readonly string[]): string => values.join(',');
+  const routeKey = route === undefined ? '$default' : `${route.method} ${route.path}`;
   const event = {
-    ...{ version: '2.0', routeKey: '$default', rawPath: path, rawQueryString: query },
+    ...{ version: '2.0', routeKey, rawPath: path, rawQueryString: query },
     cookies: cookies.length > 0 ? cookies : undefined,
     headers: grouped(
       lower.filter(([name]) => name !== 'cookie'),
       joined,
     ),
     queryStringParameters: grouped(parameters, joined),
+    pathParameters: named,
     requestContext: {
       ...{ ...common, http: { method, path, protocol: 'HTTP/1.1', ...caller } },
-      ...{ routeKey: '$default', time, timeEpoch: now.getTime() },
+      ...{ routeKey, time, timeEpoch: now.getTime() },
     },
     ...{ body: text, isBase64Encoded },
   };
@@ -93,7 +122,7 @@ export function eventOf(format: LambdaEvent, incoming: IncomingMessage, body: Bu
 }
 
 /** A tick has the form of EventBridge's: https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-run-lambda-schedule.html */
-function tickEvent({ headers }: IncomingMessage, id: string): object {
+function tickEvent({ headers }: RequestHead, id: string): object {
   const tick = headers['x-baton-tick'];
   if (typeof tick !== 'string') return {};
   return {
@@ -138,6 +167,15 @@ export function replyOf(format: LambdaEvent, returned: unknown): Reply {
     throw new TypeError('the result has no statusCode, which payload format 1.0 requires');
   const text = format === '2.0' && typeof result === 'string' ? result : json;
   return { status: 200, headers: JSON_TYPE, body: Buffer.from(text) };
+}
+
+export function refusal(status: number, message: string): Reply {
+  return { status, headers: JSON_TYPE, body: Buffer.from(JSON.stringify({ message })) };
+}
+
+export function send(reply: Reply, response: ServerResponse): void {
+  setHead(reply, response);
+  response.end(reply.body);
 }
 
 export function setHead({ status, headers }: Reply, response: ServerResponse): void {

@@ -25,7 +25,7 @@ import uuid
 from concurrent.futures import Future, wait
 from http.server import BaseHTTPRequestHandler
 from types import SimpleNamespace
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qsl, unquote
 
 HANDLER, FORMAT, MAX_BODY_BYTES = sys.argv[1], sys.argv[2], int(sys.argv[3])
 # The variables of serverless.yml are defaults.
@@ -37,6 +37,9 @@ FIELD_NAME = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.A)
 JSON_TYPE = [("content-type", "application/json")]
 ACCOUNT = "000000000000"
 REGION = os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION")
+# The routes of a function from a SAM template or a serverless.yml, as in lambda-routes.ts.
+PROJECT = json.loads(os.environ.get("BATON_LAMBDA_PROJECT", "{}"))
+OF_CALLER = re.compile(r"host|x-forwarded-(for|host|port|prefix|proto)|x-real-ip|x-baton-caller|x-lambda-gateway", re.I)
 POLL_SECONDS = 0.02
 # The leader replaces a sandbox that exits with this status without a pause.
 TIMEOUT_STATUS = 124
@@ -56,10 +59,10 @@ def grouped(pairs, combine):
     return {name: combine(values) for name, values in groups.items()} or None
 
 
-def body_fields(content_type, body):
+def body_fields(event_format, content_type, body):
     if not body:
         return {"body": None, "isBase64Encoded": False}
-    if TEXT.search(content_type) or (FORMAT == "1.0" and FORM.search(content_type)):
+    if TEXT.search(content_type) or (event_format == "1.0" and FORM.search(content_type)):
         try:
             return {"body": body.decode(), "isBase64Encoded": False}
         except UnicodeDecodeError:
@@ -67,7 +70,63 @@ def body_fields(content_type, body):
     return {"body": base64.b64encode(body).decode(), "isBase64Encoded": True}
 
 
-def http_event(request, body, call_id):
+def routes_of(request):
+    """The routes that a request may match. One from the project's gateway has its route, and gets its caller's headers back."""
+    headers = request.headers
+    gateways = tuple(f"function:{PROJECT.get('name')}{suffix}--" for suffix in ("", "-private"))
+    if not PROJECT or "x-baton-tick" in headers:
+        return []
+    if "x-lambda-gateway" not in headers or not f"{headers['x-baton-caller']}--".startswith(gateways):
+        return PROJECT["routes"]
+    forwarded = json.loads(unquote(headers["x-lambda-gateway"]))
+    for name in filter(OF_CALLER.fullmatch, headers.keys()):
+        del headers[name]
+    for name, value in forwarded["headers"].items():
+        headers[name] = value
+    return [forwarded["route"]]
+
+
+def parameters_of(route, segments):
+    """Returns None if the path does not match. A REST API leaves the values encoded."""
+    if route["path"] == "$default":
+        return {}
+    wanted = [one for one in route["path"].split("/") if one]
+    if len(segments) < len(wanted) or (len(segments) > len(wanted) and not route["path"].endswith("+}")):
+        return None
+    parameters = {}
+    for i, pattern in enumerate(wanted):
+        text = "/".join(segments[i:]) if pattern.endswith("+}") else segments[i]
+        if pattern.startswith("{"):
+            parameters[pattern.strip("{}+")] = unquote(text) if route["event"] == "2.0" else text
+        elif unquote(text) != pattern:
+            return None
+    return parameters
+
+
+class RefusalError(Exception):
+    """Its arguments are the status and the message of the response."""
+
+
+def route_of(request):
+    """Returns the declared route of a request with its parameters, or else a route that has only the function's format."""
+    routes = routes_of(request)
+    if not routes:
+        return {"path": "$default", "event": FORMAT}
+    segments = [one for one in request.path.partition("?")[0].split("/") if one]
+    if any(unquote(one) in (".", "..") for one in segments):
+        raise RefusalError(400, "Bad Request")
+    for route in routes:
+        parameters = parameters_of(route, segments) if route["method"] in ("ANY", request.command) else None
+        if parameters is None:
+            continue
+        same = [one for one in PROJECT["routes"] if (one["method"], one["path"]) == (route["method"], route["path"])]
+        if any(one["isProtected"] for one in [route, *same]) and "x-baton-caller" not in request.headers:
+            raise RefusalError(403, "Forbidden")
+        return {**route, "parameters": parameters or None}
+    raise RefusalError(404, "Not Found")
+
+
+def http_event(request, body, call_id, route):
     field = request.headers.get
     path, _, query = request.requestline.split()[1].partition("?")
     parameters = parse_qsl(query, keep_blank_values=True)
@@ -87,8 +146,10 @@ def http_event(request, body, call_id):
         "requestId": call_id,
         "stage": "$default",
     }
-    if FORMAT == "1.0":
-        resource = "/" if path == "/" else "/{proxy+}"
+    is_default = route["path"] == "$default"
+    if route["event"] == "1.0":
+        resource, proxy = ("/", None) if path == "/" else ("/{proxy+}", {"proxy": path[1:]})
+        resource = resource if is_default else route["path"]
         return {
             "version": "1.0",
             "resource": resource,
@@ -108,28 +169,30 @@ def http_event(request, body, call_id):
                 "requestTimeEpoch": int(now * 1000),
                 "resourcePath": resource,
             },
-            "pathParameters": None if path == "/" else {"proxy": path[1:]},
+            "pathParameters": proxy if is_default else route["parameters"],
             "stageVariables": None,
-            **body_fields(field("content-type", ""), body),
+            **body_fields("1.0", field("content-type", ""), body),
         }
     lower = [(name.lower(), value) for name, value in headers]
     cookies = [one for name, value in lower if name == "cookie" for one in re.split(r";\s*", value) if one]
+    route_key = "$default" if is_default else f"{route['method']} {route['path']}"
     event = {
         "version": "2.0",
-        "routeKey": "$default",
+        "routeKey": route_key,
         "rawPath": path,
         "rawQueryString": query,
         "cookies": cookies or None,
         "headers": grouped([pair for pair in lower if pair[0] != "cookie"], ",".join),
         "queryStringParameters": grouped(parameters, ",".join),
+        "pathParameters": route.get("parameters"),
         "requestContext": {
             **common,
             "http": {"method": request.command, "path": path, "protocol": "HTTP/1.1", **caller},
-            "routeKey": "$default",
+            "routeKey": route_key,
             "time": date,
             "timeEpoch": int(now * 1000),
         },
-        **body_fields(field("content-type", ""), body),
+        **body_fields("2.0", field("content-type", ""), body),
     }
     return {key: value for key, value in event.items() if value is not None}
 
@@ -195,15 +258,15 @@ def pairs_of(headers):
     ]
 
 
-def reply_of(returned):
-    if FORMAT == "json" and isinstance(returned, bytes):
+def reply_of(event_format, returned):
+    if event_format == "json" and isinstance(returned, bytes):
         return 200, [("content-type", "application/octet-stream")], returned
     text = json_of(returned)
     result = json.loads(text)
-    if FORMAT == "json" or not isinstance(result, dict) or "statusCode" not in result:
-        if FORMAT == "1.0":
+    if event_format == "json" or not isinstance(result, dict) or "statusCode" not in result:
+        if event_format == "1.0":
             raise TypeError("the result has no statusCode, which payload format 1.0 requires")
-        return 200, JSON_TYPE, (result if FORMAT == "2.0" and isinstance(result, str) else text).encode()
+        return 200, JSON_TYPE, (result if event_format == "2.0" and isinstance(result, str) else text).encode()
     status = int(result["statusCode"])
     if not 200 <= status <= 599:
         raise TypeError(f"the result's statusCode {status} is not from 200 to 599")
@@ -218,15 +281,15 @@ def reply_of(returned):
         if not FIELD_NAME.fullmatch(name) or re.search(r"[\x00-\x08\x0a-\x1f\x7f]", value):
             raise TypeError(f"the result's header {name!r} has an invalid character")
     if all(name.lower() != "content-type" for name, _ in headers):
-        headers.append(("content-type", "application/json" if FORMAT == "1.0" else "text/plain; charset=utf-8"))
+        headers.append(("content-type", "application/json" if event_format == "1.0" else "text/plain; charset=utf-8"))
     return status, headers, base64.b64decode(body) if result.get("isBase64Encoded") is True else body.encode()
 
 
-def invoke(handler, event, context):
+def invoke(handler, event_format, event, context):
     global request_id
     request_id = context.aws_request_id
     try:
-        return reply_of(handler(event, context))
+        return reply_of(event_format, handler(event, context))
     except Exception as error:
         traceback.print_exc()
         name = re.sub(r"[^\w.-]", "_", type(error).__name__, flags=re.A)[:64]
@@ -270,15 +333,19 @@ class Connection(BaseHTTPRequestHandler):
         # A data plane's check of the sandbox is no event.
         if self.path == "*":
             return 204, [], b""
-        if FORMAT != "json":
-            event = http_event(self, bytes(body), call_id)
+        try:
+            route = route_of(self)
+        except RefusalError as error:
+            return refusal(*error.args)
+        if route["event"] != "json":
+            event = http_event(self, bytes(body), call_id, route)
         else:
             try:
                 event = json.loads(body) if body else tick_event(self.headers.get("x-baton-tick"), call_id)
             except ValueError:
                 return refusal(400, "The request body is not JSON")
         result = Future()
-        calls.put((event, context_of(call_id), result))
+        calls.put((route["event"], event, context_of(call_id), result))
         self.enforce_timeout(result)
         return result.result()
 
@@ -380,9 +447,9 @@ def main():
     handler = load()
     server = Server((os.environ.get("HOST", "127.0.0.1"), int(os.environ["PORT"])), Connection)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    for event, context, result in iter(calls.get, None):
+    for event_format, event, context, result in iter(calls.get, None):
         if result.set_running_or_notify_cancel():
-            result.set_result(invoke(handler, event, context))
+            result.set_result(invoke(handler, event_format, event, context))
     time.sleep(0.1)
 
 

@@ -2,13 +2,26 @@
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { TIMEOUT_STATUS, type LambdaConfig } from '../../lib/formats.ts';
-import { limits } from '../../lib/limits.ts';
+import { TIMEOUT_STATUS, type LambdaConfig, type LambdaEvent, type ProjectFacts } from '../../lib/formats.ts';
 import { logError } from '../log-error.ts';
 import { sendFailure } from '../web-handler.ts';
-import { eventOf, replyOf, setHead, type Reply } from './lambda-events.ts';
+import { bodyOf, eventOf, refusal, replyOf, send, type Reply } from './lambda-events.ts';
 import { resultOf, type LambdaHandler } from './lambda-result.ts';
+import { projectFacts, routeOf } from './lambda-routes.ts';
+import { RuntimeApi } from './lambda-runtime-api.ts';
 import { isStreaming, stream } from './lambda-stream.ts';
+
+interface Call {
+  readonly format: LambdaEvent;
+  readonly event: unknown;
+  /** Of the request. */
+  readonly body: Buffer;
+  readonly id: string;
+  readonly deadlineMs: number;
+}
+
+/** Runs the function, and sends its response. */
+type Run = (call: Call, response: ServerResponse) => Promise<void>;
 
 /** Calls whose handler has not finished. A call is overdue if it is past its timeout, and has no caller. */
 const running = new Set<{ isOverdue: boolean }>();
@@ -30,16 +43,52 @@ export function lambdaListener(
     .find((found): found is LambdaHandler => typeof found === 'function');
   if (handler === undefined)
     throw new TypeError(`lambda.handler: the module exports no function ${path.join('.')}`);
+  return listenerOf(config, async ({ format, event, id, deadlineMs }, response) => {
+    const context = contextOf(id, deadlineMs);
+    if (isStreaming(handler)) await stream(handler, event, context, response);
+    else send(replyOf(format, await resultOf(handler, event, context)), response);
+  });
+}
+
+/** For a client of the Runtime API. @throws Error if it exits while it loads */
+export async function clientListener(
+  command: readonly string[],
+  config: LambdaConfig,
+): Promise<RequestListener> {
+  const api = new RuntimeApi(command);
+  await api.start();
+  return listenerOf(config, async ({ format, event, body, id, deadlineMs }, response) => {
+    const bytes = format === 'json' && body.length > 0 ? body : Buffer.from(JSON.stringify(event));
+    send(
+      replyOfClient(format, await api.invoke({ event: bytes, id, arn: functionArn(), deadlineMs })),
+      response,
+    );
+  });
+}
+
+function replyOfClient(format: LambdaEvent, result: Buffer): Reply {
+  if (format === 'json') return { ...replyOf(format, null), body: result };
+  const text = result.toString() || 'null';
+  const value: unknown = JSON.parse(text);
+  const reply = replyOf(format, value);
+  // A plain value keeps its bytes, and so the digits of its numbers.
+  const isPlain = typeof value !== 'string' && !Object.hasOwn(Object(value) as object, 'statusCode');
+  return isPlain ? { ...reply, body: Buffer.from(text) } : reply;
+}
+
+function listenerOf(config: LambdaConfig, run: Run): RequestListener {
+  const project = projectFacts();
   return (incoming, response) =>
-    void respond(handler, config, incoming, response).catch((error: unknown) => {
+    void respond(run, config, project, incoming, response).catch((error: unknown) => {
       logError(error);
       sendFailure(error, response);
     });
 }
 
 async function respond(
-  handler: LambdaHandler,
-  { event: format }: LambdaConfig,
+  run: Run,
+  config: LambdaConfig,
+  project: ProjectFacts | undefined,
   incoming: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -47,20 +96,17 @@ async function respond(
   const { socket } = incoming;
   // The connection must not count as the handler's pending work. The server keeps the process running.
   socket.unref();
-  const pieces: Buffer[] = [];
-  let bytes = 0;
-  // The rest of a large body is read too: a caller that is still sending would not see the response.
-  for await (const piece of incoming as AsyncIterable<Buffer>)
-    if ((bytes += piece.length) <= limits.lambdaBodyBytes) pieces.push(piece);
-  if (bytes > limits.lambdaBodyBytes) return send(refusal(413, 'Request Entity Too Large'), response);
-  const event = eventOf(format, incoming, Buffer.concat(pieces), id);
+  const body = await bodyOf(incoming);
+  if (body === undefined) return send(refusal(413, 'Request Entity Too Large'), response);
+  const routed = project && routeOf(project, incoming);
+  if (routed !== undefined && 'status' in routed) return send(routed, response);
+  const format = routed?.route.event ?? config.event;
+  const event = eventOf(format, routed?.head ?? incoming, body, id, routed);
   if (event === undefined) return send(refusal(400, 'The request body is not JSON'), response);
   const timeoutMs = Number(process.env['AWS_LAMBDA_FUNCTION_TIMEOUT']) * 1_000;
-  const context = contextOf(id, Date.now() + timeoutMs);
   const finish = watchTimeout(timeoutMs, socket);
   try {
-    if (isStreaming(handler)) await stream(handler, event, context, response);
-    else send(replyOf(format, await resultOf(handler, event, context)), response);
+    await run({ format, event, body, id, deadlineMs: Date.now() + Math.round(timeoutMs) }, response);
   } finally {
     finish();
   }
@@ -97,32 +143,23 @@ function exitIfAllOverdue(): void {
   process.exit(TIMEOUT_STATUS);
 }
 
-function refusal(status: number, message: string): Reply {
-  return {
-    status,
-    headers: [['content-type', 'application/json']],
-    body: Buffer.from(JSON.stringify({ message })),
-  };
+function functionArn(): string {
+  const { AWS_REGION: region = 'us-east-1', AWS_LAMBDA_FUNCTION_NAME: name } = process.env;
+  return `arn:aws:lambda:${region}:000000000000:function:${name}`;
 }
 
 /** https://docs.aws.amazon.com/lambda/latest/dg/nodejs-context.html */
 function contextOf(id: string, deadlineMs: number): object {
   const { env } = process;
-  const name = env['AWS_LAMBDA_FUNCTION_NAME'];
   return {
     awsRequestId: id,
-    functionName: name,
+    functionName: env['AWS_LAMBDA_FUNCTION_NAME'],
     functionVersion: env['AWS_LAMBDA_FUNCTION_VERSION'],
-    invokedFunctionArn: `arn:aws:lambda:${env['AWS_REGION'] ?? 'us-east-1'}:000000000000:function:${name}`,
+    invokedFunctionArn: functionArn(),
     memoryLimitInMB: env['AWS_LAMBDA_FUNCTION_MEMORY_SIZE'],
     logGroupName: env['AWS_LAMBDA_LOG_GROUP_NAME'],
     logStreamName: env['BATON_SANDBOX'],
     callbackWaitsForEmptyEventLoop: true,
     getRemainingTimeInMillis: () => Math.max(0, Math.round(deadlineMs - Date.now())),
   };
-}
-
-function send(reply: Reply, response: ServerResponse): void {
-  setHead(reply, response);
-  response.end(reply.body);
 }

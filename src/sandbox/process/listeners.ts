@@ -27,7 +27,7 @@ export function isLoopback(host: string): boolean {
   return /^(?:127\.|localhost$|\[::1\]$|\[::ffff:7f)/.test(host);
 }
 
-function allListeners(proc: string): (Listener & { readonly inode: string })[] {
+export function allListeners(proc: string): (Listener & { readonly inode: string })[] {
   return ['tcp', 'tcp6'].flatMap((name) => parseListeners(read(`${proc}/net/${name}`)));
 }
 

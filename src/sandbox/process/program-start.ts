@@ -9,6 +9,7 @@ import { listenersOf, type Listener } from './listeners.ts';
 import type { ListenerHosts, Place } from './place.ts';
 import type { CheckHistory } from './check-history.ts';
 import { isReady, statusAt } from './readiness.ts';
+import { isPortClosed, watchdogUpstream } from './watchdog.ts';
 
 /** The interval between two checks, as a share of the time that the start has taken so far. */
 const POLL_SHARE = 1 / 25;
@@ -38,6 +39,8 @@ export interface StartingProgram extends ListeningProgram {
   host?: string | undefined;
   /** The status of its last response at the path that its function names as `ready`. */
   status?: number;
+  /** The port that the function behind its watchdog has yet to open. */
+  upstreamPort?: number | undefined;
   /** It listens, and the wait for its first response has begun. That wait has its own timeout. */
   isListening?: boolean;
 }
@@ -69,6 +72,12 @@ export async function untilReady(
   const { lifecycle, host, port } = sandbox;
   const { ready, runtime } = request.spec;
   if (host === undefined) return;
+  const upstream = watchdogUpstream(request);
+  if (upstream !== undefined) {
+    sandbox.upstreamPort = upstream;
+    await until(clock, () => lifecycle.isEnding || !isPortClosed(sandbox.place?.innerPid, upstream), POLLING);
+    sandbox.upstreamPort = undefined;
+  }
   if (ready === undefined) {
     if (runtime !== 'javascript' && port !== undefined)
       await untilChecked(sandbox, { host, port }, request, clock);
@@ -114,10 +123,11 @@ async function untilChecked(
 }
 
 export function progressOf(
-  { lifecycle, port, status }: StartingProgram,
+  { lifecycle, port, status, upstreamPort }: StartingProgram,
   { runtime, ready, port: fixed }: SandboxSpec,
   listenHost: string,
 ): string {
+  if (upstreamPort !== undefined) return `did not open port ${upstreamPort} of its upstream_url`;
   if (status !== undefined)
     return `returned ${status === 0 ? 'no response' : status} at ${ready}, and no 2xx or 3xx`;
   if (runtime === 'javascript') return 'did not load';

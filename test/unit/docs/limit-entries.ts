@@ -60,7 +60,12 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   ],
   unpackedBytes: [FUNCTIONS, 'Artifact size, unpacked', TOO_LARGE],
   unpackedFiles: [FUNCTIONS, 'Files, directories and links in an artifact', TOO_LARGE],
-  lambdaBodyBytes: [FUNCTIONS, 'Request body of a Lambda handler', 'The caller gets 413.'],
+  lambdaBodyBytes: [
+    FUNCTIONS,
+    'Request body of a Lambda handler, and result over the Runtime API',
+    'The caller gets 413, or 500 for a result.',
+  ],
+  templateBytes: [FUNCTIONS, 'SAM template or serverless.yml', 'The deployment is refused.'],
   unnamedBytes: [
     FUNCTIONS,
     'A file or directory that is packaged because the code might read it',

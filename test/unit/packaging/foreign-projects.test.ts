@@ -33,7 +33,7 @@ async function planned(files: Files, request: Partial<PathRequest> = {}): Promis
 
 describe('serverless.yml', () => {
   const service = (functions: string): string =>
-    `service: shop\nprovider: { name: aws, environment: { MODE: fast, DB: '\${ssm:db}' } }\nfunctions: { ${functions} }`;
+    `service: shop\nprovider: { name: aws, environment: { MODE: fast, DB: '\${ssm:db}', TABLE: !Ref Orders } }\nfunctions: { ${functions} }`;
   const ADD = 'add: { handler: handler.add, events: [{ http: POST orders }, { schedule: rate(1 hour) }] }';
   const MODULE = { 'handler.js': 'exports.add = exports.sum = async () => ({ statusCode: 200 });' };
 
@@ -42,8 +42,8 @@ describe('serverless.yml', () => {
     async (files) => {
       const plan = await planned({ ...files, 'serverless.yml': service(ADD) });
       expect(plan).toMatch(/start +handler\.add\n/);
-      expect(plan).toContain('add --env DB=VALUE');
-      expect(plan).toContain('schedule');
+      expect(plan).toContain('add --env DB=VALUE --env TABLE=VALUE');
+      expect(plan).toContain('baton deploy app/serverless.yml applies its routes, schedules');
     },
   );
 
@@ -66,11 +66,9 @@ describe('serverless.yml', () => {
     expect((await call('/')).text).toBe('GETfastours');
   });
 
-  it('gives a command for each of several functions', async () => {
+  it('names the file of several functions', async () => {
     const file = service(`${ADD}, sum: { handler: handler.sum, events: [{ httpApi: '*' }] }`);
-    expect(await planned({ ...MODULE, 'serverless.yml': file })).toContain(
-      'baton deploy app --name shop-sum --set lambda.handler=handler.sum --env DB=VALUE',
-    );
+    expect(await planned({ ...MODULE, 'serverless.yml': file })).toContain('baton deploy app/serverless.yml');
   });
 
   it('does not replace a handler that runs', async () => {
@@ -111,6 +109,8 @@ it.each<[Files, string]>([
   [{ 'public/index.php': '' }, '"CMD php -S 0.0.0.0:$PORT -t public"'],
   [{ 'streamlit_app.py': 'import streamlit as st' }, 'streamlit run streamlit_app.py'],
   [{ 'app.py': 'import streamlit as st' }, 'streamlit run app.py'],
+  [{ 'func.yaml': '', 'go.mod': 'module f', 'handle.go': 'package function' }, 'run func build'],
+  [{ 'func.yaml': '', 'function/func.py': '' }, 'run func build'],
   [{ 'mkdocs.yml': '' }, "add --build-command 'mkdocs build'"],
   [{ _redirects: '/a https://example.com/' }, 'add --set assets=.'],
   [

@@ -164,17 +164,15 @@ describe('a Lambda handler', () => {
 describe('the file of another platform', () => {
   const hinting = (text: string): object => ({ hint: expect.stringContaining(text) as string });
 
-  it('of SAM gets the command for its function, which warns if it lacks the events', async () => {
+  it('of SAM is named where it is not imported, and its function alone warns if it lacks the events', async () => {
     const template = `Transform: AWS::Serverless-2016-10-31
 Globals: { Function: { Runtime: nodejs22.x } }
 Resources:
   GetOrders:
     Type: AWS::Serverless::Function
-    Properties: { CodeUri: orders/, Handler: index.handler, Role: !GetAtt Role.Arn, Events: { Get: { Type: Api } } }`;
+    Properties: { CodeUri: orders/, Handler: index.handler, Role: !GetAtt Role.Arn, Events: { Get: { Type: Api, Properties: { Path: /, Method: get } } } }`;
     const directory = project({ 'template.yaml': template, 'orders/index.mjs': ECHO['index.mjs'] });
-    const hint = hinting(
-      `baton deploy ${directory}/orders/ --name get-orders --set lambda.handler=index.handler --set lambda.event=1.0`,
-    );
+    const hint = hinting(`baton deploy ${directory}/template.yaml`);
     await expect(packageFunction(directory)).rejects.toMatchObject(hint);
     await expect(functionsIn(join(directory, 'template.yaml'))).rejects.toMatchObject(hint);
     expect((await packageFunction(join(directory, 'orders'))).notices[1]).toMatch(
@@ -204,6 +202,27 @@ Resources:
     expect((await packageFunction(join(directory, 'js'))).runtime).toBe('javascript');
     await expect(packageFunction(join(directory, 'py'))).rejects.toThrow('an OpenFaaS handler');
   });
+
+  it.each([
+    [
+      `provider: { name: openfaas }
+functions: { hi: { image: hi, secrets: [db], annotations: { topic: cron-function, schedule: '0 3 * * *' } } }`,
+      '--access internal (not applied: secrets, annotations.topic, annotations.schedule)',
+    ],
+    [
+      `apiVersion: serving.knative.dev/v1
+metadata: { name: hi, labels: { networking.knative.dev/visibility: cluster-local } }
+spec: { template: { spec: { containerConcurrency: 1, containers: [{ image: a, args: [--safe] }, { name: relay }] } } }`,
+      '--access internal --concurrency 1 --arg=--safe (not applied: spec.template.spec.containers.1 relay)',
+    ],
+  ])(
+    'keeps a private function private, and names the keys that its command drops: %s',
+    async (text, hint) => {
+      await expect(functionsIn(join(project({ 'a.yaml': text }), 'a.yaml'))).rejects.toMatchObject(
+        hinting(hint),
+      );
+    },
+  );
 
   it('of Knative gets the command for its image and variables', async () => {
     const service = `apiVersion: serving.knative.dev/v1

@@ -1,0 +1,64 @@
+/** Reads the functions that earlier deployments of a Lambda project have left in the cluster. */
+import { documentFromWire, type ApiClient } from '../../api/client/client.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import { PROJECT_VARIABLE, type ProjectFacts } from '../../lib/formats.ts';
+import { currentFunction } from '../commands/current.ts';
+import type { Context } from '../context.ts';
+import { keysAtDeployment } from '../required-secrets.ts';
+
+export interface Existing {
+  /** Its keys, without those of its code. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  /** Undefined: it is not from a project's file. */
+  readonly facts: ProjectFacts | undefined;
+  /** The names of its secrets. */
+  readonly secrets: readonly string[];
+}
+
+/** Gives undefined for a new function. */
+export type LookUp = (name: string) => Promise<Existing | undefined>;
+
+const CODE_KEYS = new Set([
+  ...['runtime', 'entry', 'command', 'args', 'user', 'port', 'interpreter', 'image'],
+  ...['artifact', 'artifactBytes', 'packaging', 'defaults'],
+]);
+
+export function lookUpIn(
+  context: Context,
+  flags: { readonly replica?: string; readonly plan?: boolean },
+): LookUp {
+  const lookUp = async (client: ApiClient, name: string): Promise<Existing | undefined> => {
+    const spec = (await currentFunction(client, name))?.spec;
+    if (spec === undefined) return undefined;
+    const settings = Object.entries(documentFromWire(spec)).filter(([key]) => !CODE_KEYS.has(key));
+    const secrets = (await keysAtDeployment(client, name)) ?? [];
+    return { settings: Object.fromEntries(settings), facts: factsOf(spec.env), secrets };
+  };
+  return (name) =>
+    context
+      .withClient((client) => lookUp(client, name), flags.replica)
+      .catch((error: unknown) => {
+        // Without a cluster, a mistake in the file is still reported first, and a plan is still shown.
+        const isAbsent = isBatonError(error, 'not-found') || isBatonError(error, 'forbidden');
+        if (isAbsent || (flags.plan === true && isBatonError(error, 'unavailable'))) return undefined;
+        throw error;
+      });
+}
+
+/** The deployed functions of a project, without their previews. */
+export async function deployedNames(client: ApiClient, project: string): Promise<readonly string[]> {
+  const { rows } = await client.call('listFunctions', {});
+  return rows
+    .filter(({ spec }) => spec?.settings?.['preview'] === undefined && factsOf(spec?.env)?.name === project)
+    .map(({ name }) => name);
+}
+
+/** A user's own variable of that name counts as none. */
+function factsOf(env: Readonly<Record<string, string>> = {}): ProjectFacts | undefined {
+  try {
+    const facts = JSON.parse(env[PROJECT_VARIABLE] ?? '') as ProjectFacts;
+    return typeof facts.name === 'string' && Array.isArray(facts.declared) ? facts : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,210 @@
+/** Builds the document of one function of a Lambda project, from its settings in force, the file and the flags, in rising rank. */
+import { dirname, resolve } from 'node:path';
+import { isSettingName } from '../../api/client/client.ts';
+import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { PRIVATE_SUFFIX, PROJECT_VARIABLE, type LambdaRoute, type ProjectFacts } from '../../lib/formats.ts';
+import { shellWord } from '../../packaging/files/source.ts';
+import type { Member } from '../../packaging/lambda-projects/layout.ts';
+import type { GivenBuildKeys } from '../build-keys.ts';
+import { closedNotices } from '../closed-functions.ts';
+import type { Described } from '../functions-file.ts';
+import { changedSettings, type Change } from '../settings.ts';
+import type { Existing } from './existing.ts';
+
+interface Deployment {
+  readonly file: string;
+  readonly project: string;
+  /** The flags for this function. */
+  readonly changes: readonly Change[];
+  readonly buildKeys: GivenBuildKeys | undefined;
+  /** Repeats this deployment, without its flags. */
+  readonly command: string;
+  readonly existing: Existing | undefined;
+  /** `baton dev` cannot call an internal function, but prints a key. */
+  readonly isLocal: boolean;
+}
+
+type Document = Readonly<Record<string, unknown>>;
+
+/** The function behind a gateway has the timeout that counts. */
+const GATEWAY_TIMEOUT_MS = 3_600_000;
+
+/** @throws BatonError `invalid-argument` with the function's line in the file */
+export function describeMember(
+  member: Member,
+  deployment: Deployment,
+): Described & { readonly notices: readonly string[] } {
+  const { name, handler } = member;
+  const { file, changes, existing } = deployment;
+  const declared = declaredSettings(member);
+  const removed = (existing?.facts?.declared ?? []).map((key) => changeOf(key, undefined));
+  const settings = changedSettings(settingsBefore(member, deployment), [
+    ...removed,
+    ...[...declared].map(([key, value]) => changeOf(key, value)),
+    ...changes,
+  ]);
+  const isOpened = isOpenedBy(member, deployment, settings);
+  const facts: ProjectFacts = {
+    name: deployment.project,
+    routes: member.routes.map((route) => (isOpened ? { ...route, isProtected: false } : route)),
+    declared: [...declared.keys()],
+    isGateway: handler === undefined || undefined,
+    isOpened: isOpened || undefined,
+  };
+  const env = { ...(settings['env'] as object | undefined), [PROJECT_VARIABLE]: JSON.stringify(facts) };
+  const document = { ...settings, name, env };
+  const where = `${handler?.declared.field.written.place ?? file}: `;
+  // A mistake shows in a plan, and before any build.
+  parseFunctionDocument({ ...document, artifact: '0'.repeat(64), entry: 'index.mjs' }, where);
+  const { command, build, goPackage, handler: handlerName } = handler?.code ?? {};
+  const lambda = { event: 'json', ...(handlerName !== undefined && { handler: handlerName }) };
+  return {
+    document: { ...document, ...(handler && { lambda }), ...(command && { command }) },
+    path: resolve(handler?.declared.directory ?? file),
+    base: resolve(dirname(file)),
+    where,
+    settingFiles: [resolve(file)],
+    buildKeys: { ...(build !== undefined && { build }), ...deployment.buildKeys, procfile: false },
+    imported: { facts, goPackage },
+    notices: [
+      ...accessNotices(member, deployment, settings['access']),
+      ...variableNotices(member, deployment, env),
+    ],
+  };
+}
+
+/** A new function is internal unless the file opens it. */
+function settingsBefore({ handler, reach }: Member, { existing, isLocal }: Deployment): Document {
+  const initial = handler === undefined ? { timeoutMs: GATEWAY_TIMEOUT_MS } : {};
+  if (existing === undefined)
+    return reach === 'open'
+      ? initial
+      : { ...initial, access: isLocal && reach === 'closed' ? 'key' : 'internal' };
+  if ((existing.facts?.isGateway === true) === (handler === undefined))
+    return { ...initial, ...existing.settings };
+  // A handler becomes a gateway, or the reverse, when the number of functions changes. Only its address stays the same.
+  const kept = Object.entries(existing.settings).filter(([key]) => isSettingName(key) && key !== 'triggers');
+  return { ...initial, ...Object.fromEntries(kept) };
+}
+
+/** By key, such as `max` or `env.TABLE`. */
+function declaredSettings({ handler, cors }: Member): ReadonlyMap<string, unknown> {
+  const { env = [], timeoutSeconds, memoryLimitMiB, max, triggers = [] } = handler?.declared ?? {};
+  const isClient = handler !== undefined && handler.code.handler === undefined;
+  const settings = Object.entries({
+    ...Object.fromEntries([...env].map(([name, value]) => [`env.${name}`, value])),
+    'env._HANDLER': (isClient && handler.declared.handler) || undefined,
+    timeoutMs: timeoutSeconds === undefined ? undefined : timeoutSeconds * 1_000,
+    triggers: triggers.length === 0 ? undefined : triggers,
+    memoryLimitMiB,
+    max,
+    cors,
+  });
+  return new Map(settings.filter(([, value]) => value !== undefined));
+}
+
+function changeOf(path: string, value: unknown): Change {
+  const [key = '', inner] = path.split(/\.(.*)/s);
+  return { key, inner, value };
+}
+
+/** Anonymous callers get a protected route only at an address without open ones, which the user has made public. */
+function isOpenedBy(
+  { routes }: Member,
+  { changes, existing }: Deployment,
+  { access = 'public' }: Document,
+): boolean {
+  if (access !== 'public' || routes.length === 0 || routes.some(({ isProtected }) => !isProtected))
+    return false;
+  const wasOpened =
+    existing !== undefined && (existing.facts === undefined || existing.facts.isOpened === true);
+  return wasOpened || changes.some(({ key }) => key === 'access');
+}
+
+function accessNotices(
+  member: Member,
+  deployment: Deployment,
+  access: unknown = 'public',
+): readonly string[] {
+  const { name, routes, reach } = member;
+  const { file, project, changes, isLocal } = deployment;
+  const again = `${deployment.command} --name ${name}`;
+  const guarded = routes
+    .filter(({ isProtected }) => isProtected)
+    .map(routeText)
+    .join(', ');
+  const isChosen = changes.some(({ key }) => key === 'access');
+  if (reach === 'open' && access === 'public' && guarded !== '')
+    return [
+      `warning: 403 for ${guarded}, which ${file} protects; ${project}${PRIVATE_SUFFIX} serves all routes`,
+    ];
+  if (isLocal || (isChosen && access !== 'internal')) return [];
+  if (reach === 'open')
+    return access === 'internal' && !isChosen
+      ? [
+          `its access stays internal, although ${file} has an open route; to open it: ${again} --access public`,
+        ]
+      : [];
+  if (reach === 'gateway' && access === 'internal') return [];
+  const unprotected = reach === 'gateway' ? `${project} serves its routes` : `${file} gives it no HTTP route`;
+  const reason = guarded === '' ? unprotected : `${file} protects ${guarded}`;
+  return closedNotices(name, reason, access, again);
+}
+
+function variableNotices({ name, handler }: Member, deployment: Deployment, env: object): readonly string[] {
+  const { existing, command } = deployment;
+  if (handler === undefined)
+    return existing !== undefined && (existing.facts?.isGateway !== true || existing.secrets.length > 0)
+      ? ['warning: it is now the project’s gateway, so its variables and secrets do not reach any handler']
+      : [];
+  const unset = [...handler.declared.env]
+    .filter(
+      ([key, value]) => value === undefined && !(key in env) && existing?.secrets.includes(key) !== true,
+    )
+    .map(([key]) => key);
+  if (unset.length === 0) return [];
+  const flags = unset.map((key) => `--env ${shellWord(key)}=VALUE`).join(' ');
+  return [
+    `warning: not set, because the file does not have the value: ${unset.join(', ')}; set it with: ${command} --name ${name} ${flags}`,
+  ];
+}
+
+function routeText({ method, path }: LambdaRoute): string {
+  return path === '$default' ? 'all paths' : `${method} ${path}`;
+}
+
+/** The settings that `--plan` shows. */
+export interface ImportedPlan {
+  readonly access: unknown;
+  readonly routes: readonly LambdaRoute[];
+  readonly triggers: readonly Readonly<Record<string, unknown>>[];
+  /** The names of its variables. */
+  readonly env: readonly string[];
+  readonly timeoutMs: unknown;
+}
+
+export function importedPlan(document: Document, { routes }: ProjectFacts): ImportedPlan {
+  const { access = 'public', triggers = [], env, timeoutMs } = document;
+  const names = Object.keys(env ?? {}).filter((name) => name !== PROJECT_VARIABLE);
+  return { access, routes, triggers: triggers as ImportedPlan['triggers'], env: names, timeoutMs };
+}
+
+export function importedPlanLines({
+  access,
+  routes,
+  triggers,
+  env,
+  timeoutMs,
+}: ImportedPlan): readonly string[] {
+  const rows = [
+    ['access', String(access)],
+    ...routes.map((one) => [
+      'route',
+      `${routeText(one)}${one.target ? ` → ${one.target}` : ''}${one.isProtected ? ', protected' : ''}`,
+    ]),
+    ...triggers.map((one) => ['trigger', Object.values(one).join(' ')]),
+    ['env', env.join(', ')],
+    ['timeout', timeoutMs === undefined ? '' : `${Number(timeoutMs) / 1_000} s`],
+  ];
+  return rows.filter(([, text]) => text !== '').map(([label = '', text]) => `  ${label.padEnd(8)} ${text}`);
+}

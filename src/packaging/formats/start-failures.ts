@@ -1,0 +1,39 @@
+/** Explains the failed start of code that was written for another platform, which supplies a package, a variable or an API. */
+import { join } from 'node:path';
+import { codeOf, statOf } from '../files/source.ts';
+import type { Packaged } from '../packaged.ts';
+
+/** Google calls a function in Python with a request, a CloudEvent, or an event and its context. */
+const GOOGLE_SIGNATURE =
+  /^(?:async )?def \w+\(\s*(?:request|cloud_?event|(?:event|data)\b[^,)]*,\s*context)\b/m;
+const LAMBDA_COMMAND = /lambda-entrypoint\.sh|aws-lambda-ri[ec]|awslambdaric/;
+
+export const LAMBDA_IMAGE = 'an image for AWS Lambda, which baton does not run';
+export const LAMBDA_IMAGE_HINT = 'deploy the directory of its code instead: see docs/functions/lambda.md';
+
+/** @param output of its failed start. AWS's emulator marks its lines with `(rapid)` */
+export function isLambdaImage({ imageCommand }: Pick<Packaged, 'imageCommand'>, output = ''): boolean {
+  return (
+    imageCommand !== undefined && (LAMBDA_COMMAND.test(imageCommand.join(' ')) || output.includes('(rapid)'))
+  );
+}
+
+/** @param output the reason of the failure, and the log */
+export function startFailureHint({ kind, implied, sources }: Packaged, output: string): string | undefined {
+  const [, sdk] = /No module named '(boto3|botocore)'/.exec(output) ?? [];
+  if (sdk !== undefined)
+    return `AWS’s runtime includes ${sdk}, and baton does not: add it to requirements.txt`;
+  if (implied?.isLambda !== true && /AWS_LAMBDA_(?:RUNTIME_API|FUNCTION_NAME)/.test(output))
+    return 'it is a client of AWS Lambda’s Runtime API: add --set lambda.event=2.0 for HTTP, or --set lambda.event=json';
+  if (/Function '\w+' is not defined in the provided/.test(output))
+    return 'name the function that the module registers or exports: add --env FUNCTION_TARGET=NAME';
+  const hasGoogleFunction = (directory: string): boolean =>
+    statOf(join(directory, 'main.py'))?.isFile() === true &&
+    GOOGLE_SIGNATURE.test(codeOf(join(directory, 'main.py')));
+  const isWithoutServer = /exit 0 before|No module named '(?:functions_framework|flask|cloudevents)'/.test(
+    output,
+  );
+  if (kind === 'python' && isWithoutServer && sources?.trees.some(hasGoogleFunction) === true)
+    return 'main.py has a function for Google’s Functions Framework: add functions-framework to requirements.txt';
+  return undefined;
+}

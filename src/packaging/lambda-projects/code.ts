@@ -1,0 +1,101 @@
+/** Decides how the code of a declared function is built and started. */
+import { basename, extname, join, normalize } from 'node:path';
+import { parse as parseToml } from 'smol-toml';
+import { readSourceText } from '../../config/text.ts';
+import { hasGoMain } from '../builds/go-step.ts';
+import { linesOf, shellWord, statOf } from '../files/source.ts';
+import { findHandler } from '../formats/lambda-handler.ts';
+import type { DeclaredFunction } from './declared.ts';
+
+/** Either a handler in Node or Python, or a client of the Runtime API. */
+export interface LambdaCode {
+  readonly handler?: string;
+  /** The main package of a client in Go. */
+  readonly goPackage?: string;
+  readonly command?: readonly string[];
+  /** A shell command that writes the program. */
+  readonly build?: string;
+}
+
+const BOOTSTRAP = ['./bootstrap'];
+
+export function isCustomRuntime(runtime: string): boolean {
+  return /^(?:go1|provided|rust)/.test(runtime);
+}
+
+/** @returns the reason, if baton cannot run it */
+export function codeOf(declared: DeclaredFunction): LambdaCode | string {
+  const { obstacle, directory, runtime, handler } = declared;
+  if (obstacle !== undefined) return obstacle;
+  if (statOf(directory)?.isDirectory() !== true) return `its code, ${directory}, is not a directory`;
+  if (isCustomRuntime(runtime)) return clientOf(declared);
+  if (!/^(?:nodejs|python)/.test(runtime))
+    return runtime === '' ? 'it has no known runtime' : `baton does not have the runtime ${runtime}`;
+  const found = [...bundledHandlers(declared), normalize(handler)].find((one) => findHandler(directory, one));
+  if (found !== undefined) return { handler: found };
+  const manifest = join(directory, 'package.json');
+  const mayBeBuilt = statOf(manifest) !== undefined && /"build"\s*:/.test(readSourceText(manifest));
+  return mayBeBuilt && handler.includes('.') ? { handler } : `there is no file for its handler ${handler}`;
+}
+
+/** SAM's esbuild names the handler by its bundle. baton bundles the entry point itself. */
+function bundledHandlers({ build, handler }: DeclaredFunction): readonly string[] {
+  if (build?.at('BuildMethod').text !== 'esbuild') return [];
+  build.at('BuildMethod').apply();
+  const [file, ...names] = basename(handler).split('.');
+  return build
+    .at('BuildProperties', 'EntryPoints')
+    .takeList()
+    .filter((entry) => basename(entry, extname(entry)) === file)
+    .map((entry) => [normalize(entry).replace(/\.\w+$/, ''), ...names].join('.'));
+}
+
+/** Sources come before a compiled program, which may be stale, or for another processor. */
+function clientOf({ field, directory, handler, runtime, build }: DeclaredFunction): LambdaCode | string {
+  const isFile = (name: string): boolean => statOf(join(directory, name))?.isFile() === true;
+  const method = build?.at('BuildMethod').take();
+  const names = [basename(handler, '.go'), field.key].filter((name) => name !== '');
+  const places = names.flatMap((name) => ['.', 'cmd', 'functions', 'src'].map((at) => join(at, name)));
+  const goPackage =
+    makefileSource(directory, handler) ??
+    [join(handler, '..'), ...places, '.']
+      .toSorted((one, other) => Number(one === '.') - Number(other === '.'))
+      .find((place) => hasGoMain(join(directory, place)));
+  if (goPackage !== undefined) return { goPackage: goPackage === '.' ? '.' : `./${goPackage}` };
+  if (isFile('Cargo.toml')) {
+    const binary = build?.at('BuildProperties', 'Binary').take() ?? rustBinary(directory, handler);
+    const name = shellWord(binary);
+    const compile = `CARGO_TARGET_DIR=../target cargo build --release --bin ${name}`;
+    return { command: BOOTSTRAP, build: `${compile} && cp ../target/release/${name} bootstrap` };
+  }
+  if (runtime === 'go1.x' && isFile(handler)) return { command: [`./${normalize(handler)}`] };
+  if (isFile('bootstrap')) return { command: BOOTSTRAP };
+  if (method === 'makefile')
+    return { command: BOOTSTRAP, build: `make ${shellWord(`build-${field.key}`)} ARTIFACTS_DIR="$PWD"` };
+  return `${directory} has no bootstrap, no main package in Go and no Cargo.toml`;
+}
+
+/** The Serverless Framework leaves the build to a Makefile, with lines like `go build -o bin/create todos/create.go`. */
+function makefileSource(directory: string, handler: string): string | undefined {
+  const source = linesOf(join(directory, 'Makefile'))
+    .map((line) => /\bgo build\b.* -o (\S+) +([\w./-]+)$/.exec(line) ?? [])
+    .find(([, output]) => output !== undefined && normalize(output) === normalize(handler))?.[2];
+  if (source === undefined || statOf(join(directory, source)) === undefined) return undefined;
+  return normalize(source.replace(/(?<=^|\/)main\.go$/, '.'));
+}
+
+/** The Serverless Framework's plugin writes the handler as PACKAGE or PACKAGE.BINARY. */
+function rustBinary(directory: string, handler: string): string {
+  const named = handler.split('.').at(-1) ?? '';
+  try {
+    const manifest = parseToml(readSourceText(join(directory, 'Cargo.toml'))) as {
+      readonly bin?: readonly { readonly name: string }[];
+      readonly package?: { readonly name: string };
+    };
+    const binaries = manifest.bin?.map(({ name }) => name) ?? [];
+    return binaries.includes(named) ? named : (binaries[0] ?? manifest.package?.name ?? named);
+  } catch {
+    // Cargo reports a file that is not TOML.
+    return named;
+  }
+}

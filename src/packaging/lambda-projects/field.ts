@@ -1,0 +1,120 @@
+/** A position in a project's file. It records which keys were applied, so that a deployment can name all others. */
+import type { BatonError } from '../../lib/errors.ts';
+import { invalidPath } from '../files/source.ts';
+import { childOf, entriesOf, UNKNOWN, type Tree } from './tree.ts';
+
+/** Replaces a reference by its value, or by UNKNOWN. Other nodes stay. */
+export type Resolve = (tree: Tree) => Tree;
+
+export class Field {
+  /** Its keys from the top of the file. */
+  readonly path: readonly string[];
+  /** The node before references are resolved. */
+  readonly written: Tree;
+  readonly #resolve: Resolve;
+  readonly #children = new Map<string, Field>();
+  #resolved: Tree | undefined;
+  #isApplied = false;
+
+  constructor(written: Tree, resolve: Resolve, path: readonly string[] = []) {
+    this.written = written;
+    this.#resolve = resolve;
+    this.path = path;
+  }
+
+  get #tree(): Tree {
+    return (this.#resolved ??= this.#resolve(this.written));
+  }
+
+  get exists(): boolean {
+    return this.#tree.value !== undefined;
+  }
+
+  get isUnknown(): boolean {
+    return this.#tree.value === UNKNOWN;
+  }
+
+  /** An unknown value counts as on, so that a protection is never overlooked. */
+  get isOn(): boolean {
+    return this.exists && this.text?.toLowerCase() !== 'false';
+  }
+
+  /** Undefined unless it is a known scalar. */
+  get text(): string | undefined {
+    return typeof this.#tree.value === 'string' ? this.#tree.value : undefined;
+  }
+
+  get key(): string {
+    return this.path.at(-1) ?? '';
+  }
+
+  /** The items of a list or a map. */
+  get children(): readonly Field[] {
+    return entriesOf(this.#tree).map(([key]) => this.at(key));
+  }
+
+  /** All keys of an unknown value are unknown. */
+  at(...[key, ...rest]: readonly string[]): Field {
+    if (key === undefined) return this;
+    let child = this.#children.get(key);
+    if (child === undefined) {
+      const absent: Tree = { place: this.written.place, value: this.isUnknown ? UNKNOWN : undefined };
+      child = new Field(childOf(this.#tree, key) ?? absent, this.#resolve, [...this.path, key]);
+      this.#children.set(key, child);
+    }
+    return child.at(...rest);
+  }
+
+  /** This field, or else its default, which counts as applied if this one overrides it. */
+  or(fallback: Field): Field {
+    if (!this.exists) return fallback;
+    fallback.apply();
+    return this;
+  }
+
+  apply(): this {
+    this.#isApplied = true;
+    return this;
+  }
+
+  /** Applies a known scalar. */
+  take(): string | undefined {
+    return this.text === undefined ? undefined : this.apply().text;
+  }
+
+  /** Applies a list of scalars, or a single one. */
+  takeList(): readonly string[] {
+    return [this, ...this.children].flatMap((one) => one.take() ?? []);
+  }
+
+  /** @throws BatonError `invalid-argument` if it is known, and no whole number */
+  takeNumber(): number | undefined {
+    if (!this.exists || this.isUnknown) return undefined;
+    if (/^\d+$/.test(this.text ?? '')) return Number(this.take());
+    throw this.error('not a whole number', 'write it without a unit');
+  }
+
+  /** Whether a key or a text at any depth matches, as it is written. */
+  mentions(pattern: RegExp): boolean {
+    const matches = (tree: Tree): boolean =>
+      (typeof tree.value === 'string' && pattern.test(tree.value)) ||
+      entriesOf(tree).some(([key, child]) => pattern.test(key) || matches(child));
+    return matches(this.#tree);
+  }
+
+  error(problem: string, hint: string): BatonError {
+    return invalidPath(`${this.written.place}: ${this.path.join('.') || 'the file'}: ${problem}`, hint);
+  }
+
+  /** The outermost fields of which nothing was applied. */
+  unapplied(): readonly Field[] {
+    if (this.#isApplied || this.written.value === undefined) return [];
+    return this.#isPartlyApplied() ? this.children.flatMap((child) => child.unapplied()) : [this];
+  }
+
+  #isPartlyApplied(): boolean {
+    return [...this.#children.values()].some(
+      (one) => (one.#isApplied && one.exists) || one.#isPartlyApplied(),
+    );
+  }
+}

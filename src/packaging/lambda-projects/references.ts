@@ -1,0 +1,99 @@
+/** Resolves the references that a project's own files can answer. All others become UNKNOWN, and are never guessed. */
+import { dirname, resolve } from 'node:path';
+import { limits } from '../../lib/limits.ts';
+import { statOf } from '../files/source.ts';
+import type { Resolve } from './field.ts';
+import { childOf, entriesOf, readTree, tooComplex, UNKNOWN, type Tree } from './tree.ts';
+
+const MAX_DEPTH = 30;
+/** An innermost variable of the Serverless Framework. */
+const VARIABLE = /\$\{([^{}]*)\}/;
+
+const unknown = ({ place }: Tree): Tree => ({ place, value: UNKNOWN });
+
+/** The name and the argument of one of CloudFormation's functions. */
+function callOf(tree: Tree): readonly [string, Tree] | undefined {
+  if (typeof tree.value !== 'object' || tree.value.size !== 1) return undefined;
+  return entriesOf(tree).find(([name]) => name === 'Ref' || name.startsWith('Fn::'));
+}
+
+/** `Ref` and `Fn::Sub` of parameters with a default. */
+export function samReferences(root: Tree): Resolve {
+  const defaultOf = (name: unknown): string | undefined => {
+    const parameter = childOf(root, 'Parameters', String(name));
+    const [type, value] = ['Type', 'Default'].map((key) => childOf(parameter, key)?.value);
+    // The default of such a parameter is only the name under which AWS stores the value.
+    const isStored = typeof type === 'string' && type.startsWith('AWS::SSM::');
+    return typeof value === 'string' && !isStored ? value : undefined;
+  };
+  return (tree) => {
+    const [name, { value } = tree] = callOf(tree) ?? [];
+    if (name === undefined)
+      return typeof value === 'string' && value.includes('{{resolve:') ? unknown(tree) : tree;
+    if (typeof value !== 'string' || (name !== 'Ref' && name !== 'Fn::Sub')) return unknown(tree);
+    // Every second piece is the name of a parameter.
+    const pieces = name === 'Ref' ? ['', value] : value.split(VARIABLE);
+    const texts = pieces.map((piece, i) => (i % 2 === 0 ? piece : defaultOf(piece)));
+    if (texts.some((text) => text === undefined || text.includes('{{resolve:'))) return unknown(tree);
+    if (texts.reduce((sum, text = '') => sum + text.length, 0) > limits.templateBytes)
+      throw tooComplex(tree.place);
+    return { place: tree.place, value: texts.join('') };
+  };
+}
+
+/** The sources `self`, `sls:stage`, `opt` and `file` of https://www.serverless.com/framework/docs/guides/variables */
+export function serverlessReferences(root: Tree, file: string): Resolve {
+  const known = new Map<Tree, Tree>();
+  const files = new Map<string, Tree>();
+  const stage: Tree = childOf(root, 'provider', 'stage') ?? { place: root.place, value: 'dev' };
+
+  function resolved(tree: Tree, depth: number): Tree {
+    if (callOf(tree) !== undefined) return unknown(tree);
+    if (typeof tree.value !== 'string' || !VARIABLE.test(tree.value)) return tree;
+    if (depth > MAX_DEPTH) throw tooComplex(tree.place);
+    const result = known.get(tree) ?? substituted(tree, tree.value, depth + 1);
+    known.set(tree, result);
+    return result;
+  }
+
+  function substituted(tree: Tree, written: string, depth: number): Tree {
+    let text = written;
+    let count = 0;
+    for (let match = VARIABLE.exec(text); match !== null; match = VARIABLE.exec(text)) {
+      const [whole, terms = ''] = match;
+      let found: Tree | undefined;
+      for (const term of terms.match(/(?:'[^']*'|"[^"]*"|[^,])+/g) ?? [])
+        found ??= lookUp(term.trim(), tree, depth);
+      if (whole === text) return found ?? unknown(tree);
+      if (typeof found?.value !== 'string') return unknown(tree);
+      text = text.slice(0, match.index) + found.value + text.slice(match.index + whole.length);
+      if (text.length > limits.envBytes || ++count > limits.envVars) throw tooComplex(tree.place);
+    }
+    return { place: tree.place, value: text };
+  }
+
+  /** @returns undefined if the source has no such value, so that the next one counts */
+  function lookUp(term: string, at: Tree, depth: number): Tree | undefined {
+    const [, quoted, bare] = /^(?:['"](.*)['"]|(\d+|true|false))$/s.exec(term) ?? [];
+    if ((quoted ?? bare) !== undefined) return { place: at.place, value: quoted ?? bare };
+    if (term === 'sls:stage' || term === 'self:provider.stage') return resolved(stage, depth);
+    if (term.startsWith('opt:')) return undefined;
+    const [, source, name, path = ''] = /^(self|file\((.+\.(?:ya?ml|json))\))(?::(.*))?$/.exec(term) ?? [];
+    let found = source === 'self' ? root : name === undefined ? unknown(at) : included(name, at);
+    for (const key of path.split('.').filter(Boolean)) {
+      const parent = resolved(found, depth);
+      const child = parent.value === UNKNOWN ? parent : childOf(parent, key);
+      if (child?.value === undefined) return undefined;
+      found = child;
+    }
+    return resolved(found, depth);
+  }
+
+  function included(name: string, at: Tree): Tree {
+    const path = resolve(dirname(file), name);
+    if (!files.has(path)) files.set(path, statOf(path)?.isFile() === true ? readTree(path) : unknown(at));
+    return files.get(path) ?? unknown(at);
+  }
+
+  return (tree) => resolved(tree, 0);
+}

@@ -1,0 +1,107 @@
+/** Parses the YAML of another platform's file into a tree whose nodes know their lines. */
+import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments, type ParsedNode } from 'yaml';
+import type { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { headTextOf, invalidPath, statOf } from '../files/source.ts';
+
+/** The value of a reference that the file itself cannot resolve. */
+export const UNKNOWN: unique symbol = Symbol('unknown');
+
+export interface Tree {
+  /** The file and the line, for errors. */
+  readonly place: string;
+  /** A scalar keeps its text, so `1.10` is not 1.1. The keys of a list are its indexes. */
+  readonly value: string | ReadonlyMap<string, Tree> | typeof UNKNOWN | undefined;
+}
+
+const MAX_DEPTH = 100;
+
+export function childOf(tree: Tree | undefined, ...keys: readonly string[]): Tree | undefined {
+  return keys.reduce((at, key) => (typeof at?.value === 'object' ? at.value.get(key) : undefined), tree);
+}
+
+/** @throws BatonError `invalid-argument` with the line */
+export function readTree(file: string): Tree {
+  const size = statOf(file)?.size ?? 0;
+  const text = headTextOf(file, Math.min(size, limits.templateBytes));
+  if (size > limits.templateBytes)
+    throw invalidPath(
+      `${file}, line ${text.split('\n').length}: the file exceeds ${limits.templateBytes} bytes here`,
+      'split it into several projects',
+    );
+  const [tree = { place: file, value: undefined }, second] = readTrees(file, text);
+  if (second?.value !== undefined) throw invalidPath(`${second.place}: a second document`, 'remove it');
+  return tree;
+}
+
+/** One for each document. A tag becomes CloudFormation's long form: `!Ref Table` is `{ Ref: Table }`. */
+export function readTrees(file: string, text: string): readonly Tree[] {
+  const lineCounter = new LineCounter();
+  const placeAt = (offset: number): string => `${file}, line ${lineCounter.linePos(offset).line}`;
+  // The library's own check for duplicate keys takes quadratic time.
+  const options = { lineCounter, uniqueKeys: false, prettyErrors: false, logLevel: 'error' } as const;
+  return parseAllDocuments(text, options).map(({ contents, errors: [problem] }) => {
+    if (problem !== undefined)
+      throw invalidPath(
+        `${placeAt(problem.pos[0])}: not valid YAML: ${problem.message}`,
+        'correct that line',
+      );
+    return new Converter(placeAt).treeOf(contents, 0);
+  });
+}
+
+class Converter {
+  readonly #placeAt: (offset: number) => string;
+  /** Each with the number of nodes that an alias of it adds. */
+  readonly #anchors = new Map<string, { readonly tree: Tree; readonly nodes: number }>();
+  #nodes = 0;
+
+  constructor(placeAt: (offset: number) => string) {
+    this.#placeAt = placeAt;
+  }
+
+  treeOf(node: ParsedNode | null, depth: number): Tree {
+    const place = this.#placeAt(node?.range[0] ?? 0);
+    const anchored = isAlias(node) ? this.#anchors.get(node.source) : undefined;
+    const nodesBefore = this.#nodes;
+    this.#nodes += anchored?.nodes ?? 1;
+    if (depth > MAX_DEPTH || this.#nodes > limits.templateBytes) throw tooComplex(place);
+    if (anchored !== undefined) return anchored.tree;
+    if (isAlias(node))
+      throw invalidPath(
+        `${place}: unresolved alias ${node.source}`,
+        'define its anchor first, or add quotes',
+      );
+    const plain: Tree = { place, value: this.#valueOf(node, depth) };
+    const name = node?.tag?.startsWith('!') === true ? node.tag.slice(1) : undefined;
+    const tree = name ? { place, value: new Map([[name === 'Ref' ? name : `Fn::${name}`, plain]]) } : plain;
+    if (node?.anchor !== undefined)
+      this.#anchors.set(node.anchor, { tree, nodes: this.#nodes - nodesBefore });
+    return tree;
+  }
+
+  #valueOf(node: ParsedNode | null, depth: number): Tree['value'] {
+    if (isScalar(node)) return node.value === null ? undefined : node.source;
+    if (isSeq(node)) return new Map(node.items.map((item, i) => [`${i}`, this.treeOf(item, depth + 1)]));
+    if (!isMap(node)) return undefined;
+    const merged: (readonly [string, Tree])[][] = [];
+    const own = new Map<string, Tree>();
+    for (const { key, value } of node.items) {
+      const name = isScalar(key) ? key.source : '';
+      const tree = this.treeOf(value, depth + 1);
+      if (own.has(name))
+        throw invalidPath(`${this.#placeAt(key.range[0])}: ${name} is defined twice`, 'remove one of them');
+      if (name !== '<<') own.set(name, tree);
+      else merged.push(...(isSeq(value) ? entriesOf(tree).map(([, one]) => one) : [tree]).map(entriesOf));
+    }
+    return new Map([...merged.toReversed().flat(), ...own]);
+  }
+}
+
+export function entriesOf(tree: Tree | undefined): (readonly [string, Tree])[] {
+  return typeof tree?.value === 'object' ? [...tree.value] : [];
+}
+
+export function tooComplex(place: string): BatonError {
+  return invalidPath(`${place}: too deeply nested, or too large once it is expanded`, 'simplify this value');
+}

@@ -1,0 +1,261 @@
+/** A SAM template or a serverless.yml becomes ordinary functions, which are closed unless the file opens them. */
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { Existing } from '../../../src/cli/lambda-project/existing.ts';
+import { importProject, type Imported } from '../../../src/cli/lambda-project/import.ts';
+import type { Overrides } from '../../../src/cli/project.ts';
+import { changesOf } from '../../../src/cli/settings.ts';
+import { reasonToClose } from '../../../src/packaging/formats/declared-access.ts';
+import { project } from './served.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+const CODE = { 'app.mjs': 'export const a = () => 1; export const b = () => 2;' };
+
+const sam = (resources: string, rest = ''): Files => ({
+  ...CODE,
+  'template.yaml': `Globals:\n  Function: { Runtime: nodejs22.x, Handler: app.a }\n${rest}\nResources:\n${resources}`,
+});
+const fn = (id: string, properties: string): string =>
+  `  ${id}: { Type: 'AWS::Serverless::Function', Properties: { ${properties} } }\n`;
+const api = (more = '', path = '/a'): string =>
+  `Events: { E: { Type: Api, Properties: { Path: '${path}', Method: get, ${more} } } }`;
+const service = (functions: string, provider = '', rest = ''): Files => ({
+  ...CODE,
+  'serverless.yml': `service: shop\nprovider: { name: aws, ${provider} }\nfunctions: { ${functions} }\n${rest}`,
+});
+
+function imported(
+  files: Files,
+  overrides: Partial<Overrides> = {},
+  cluster: Readonly<Record<string, Existing>> = {},
+): Promise<Imported | undefined> {
+  const all = { name: undefined, command: [], changes: [], ...overrides };
+  return importProject(project(files), all, (name) => Promise.resolve(cluster[name]));
+}
+
+const accessOf = (result: Imported | undefined): Record<string, unknown> =>
+  Object.fromEntries(
+    result?.functions.map(({ document }) => [document.name, document['access'] ?? 'public']) ?? [],
+  );
+const textOf = (result: Imported | undefined): string => result?.notices.join('\n') ?? '';
+const firstOf = (result: Imported | undefined): unknown => result?.functions[0]?.document;
+
+/** The cluster after this deployment. */
+function clusterAfter(result: Imported | undefined): Record<string, Existing> {
+  const entries = result?.functions.map(({ document: { lambda: _lambda, ...settings }, imported: own }) => [
+    settings.name,
+    { settings, facts: own?.facts, secrets: [] },
+  ]);
+  return Object.fromEntries(entries ?? []) as Record<string, Existing>;
+}
+
+describe('access', () => {
+  const withApi = (properties: string, ofEvent = ''): Files =>
+    sam(
+      `${fn('A', api(`RestApiId: !Ref Gate, ${ofEvent}`))}  Gate: { Type: 'AWS::Serverless::Api', Properties: { ${properties} } }`,
+    );
+  const http = (more: string): string =>
+    `a: { handler: app.a, events: [{ http: { method: get, path: a, ${more} } }] }`;
+
+  it.each<[string, Files]>([
+    ['no event', sam(fn('A', ''))],
+    ['a route’s authorizer', sam(fn('A', api('Auth: { Authorizer: AWS_IAM }')))],
+    ['a default authorizer in Globals', sam(fn('A', api()), '  Api: { Auth: { DefaultAuthorizer: Staff } }')],
+    [
+      'an API key, although the authorizer is NONE',
+      withApi('Auth: { ApiKeyRequired: true }', 'Auth: { Authorizer: NONE }'),
+    ],
+    ['a resource policy', withApi('Auth: { ResourcePolicy: { IpRangeWhitelist: [10.0.0.0/8] } }')],
+    ['a private endpoint', withApi('EndpointConfiguration: { Type: PRIVATE }')],
+    ['client certificates', withApi('Domain: { MutualTlsAuthentication: { TruststoreUri: x } }')],
+    ['security in OpenAPI', withApi('DefinitionBody: { paths: { /a: { get: { security: [] } } } }')],
+    ['a rule that depends on a condition', withApi('Auth: !If [Live, { DefaultAuthorizer: Staff }, {}]')],
+    ['an API of another stack', sam(fn('A', api('RestApiId: !ImportValue Gate')))],
+    ['a URL with IAM', sam(fn('A', 'FunctionUrlConfig: { AuthType: AWS_IAM }'))],
+    ['serverless.yml’s authorizer', service(http("authorizer: '${ssm:authorizer}'"))],
+    ['a private route', service(http('private: true'))],
+    ['a provider’s policy', service(http(''), 'apiGateway: { resourcePolicy: [{ Effect: Deny }] }')],
+    ['a plugin for passwords', service(http(''), '', 'plugins: [serverless-basic-authentication]')],
+    [
+      'an authorizer from an anchor',
+      service('a: { <<: &b { url: { authorizer: aws_iam } }, handler: app.a }'),
+    ],
+  ])('is internal with %s', async (_name, files) => {
+    const result = await imported(files);
+    expect(accessOf(result)).toEqual({ project: 'internal' });
+    expect(textOf(result)).toMatch(/baton invoke project\n.*--access key.*\n.*--access jwt/);
+  });
+
+  it.each<[string, Files]>([
+    ['a plain route', sam(fn('A', api()))],
+    [
+      'a route that waives the default',
+      withApi('Auth: { DefaultAuthorizer: Staff }', 'Auth: { Authorizer: NONE }'),
+    ],
+    ['an open URL', sam(fn('A', 'FunctionUrlConfig: { AuthType: NONE }'))],
+    ['private: false', service(http('private: false'))],
+  ])('is public with %s', async (_name, files) => {
+    expect(accessOf(await imported(files))).toEqual({ project: 'public' });
+  });
+
+  it('needs a second gateway for open and protected routes', async () => {
+    const files = sam(fn('A', api()) + fn('Private', api('Auth: { Authorizer: Staff }', '/b')));
+    expect(accessOf(await imported(files))).toEqual({
+      'project-a': 'internal',
+      'project-private-function': 'internal',
+      project: 'public',
+      'project-private': 'internal',
+    });
+    const changes = changesOf({ access: 'key' });
+    expect(accessOf(await imported(files, { name: 'project-private', changes }))).toEqual({
+      'project-private': 'key',
+    });
+  });
+
+  it('stays as it is, but a route that becomes protected refuses anonymous callers', async () => {
+    const cluster = clusterAfter(await imported(sam(fn('A', api()))));
+    const next = await imported(sam(fn('A', api('Auth: { Authorizer: Staff }'))), {}, cluster);
+    expect(accessOf(next)).toEqual({ project: 'public' });
+    expect(textOf(next)).toContain('warning: its access stays public');
+    expect(next?.functions[0]?.imported?.facts.routes).toMatchObject([{ isProtected: true }]);
+  });
+
+  it('opens a protected function that the user makes public, also in later deployments', async () => {
+    const files = sam(fn('A', 'FunctionUrlConfig: { AuthType: AWS_IAM }'));
+    const cluster = clusterAfter(await imported(files, { changes: changesOf({ access: 'public' }) }));
+    const next = await imported(files, {}, cluster);
+    expect(next?.functions[0]?.imported?.facts.routes).toMatchObject([{ isProtected: false }]);
+  });
+
+  it('follows the file for a handler that is deployed alone', () => {
+    const path = project(
+      service(`${http('private: true')}, b: { handler: app.b, url: true }, c: { handler: app.c }`),
+    );
+    expect(reasonToClose(path, 'app.a')).toContain('protects GET /a');
+    expect(reasonToClose(path, 'app.b')).toBeUndefined();
+    expect(reasonToClose(join(path, 'app.mjs'), 'app.c')).toContain('no HTTP route');
+  });
+});
+
+describe('settings', () => {
+  it('come from a SAM function, its Globals and the defaults of parameters', async () => {
+    const properties = `Timeout: 300, MemorySize: 2048, ReservedConcurrentExecutions: 3,
+      Environment: { Variables: { VERSION: 1.10, QUEUE: !Sub '\${Stage}-jobs', TABLE: !Ref Orders, KEY: !Ref Stored } },
+      Events: { N: { Type: ScheduleV2, Properties: { ScheduleExpression: 'cron(0 3 * * ? *)', ScheduleExpressionTimezone: Asia/Tokyo } } }`;
+    const parameters =
+      "Parameters: { Stage: { Default: live }, Stored: { Type: 'AWS::SSM::Parameter::Value<String>', Default: /key } }";
+    const result = await imported(sam(fn('A', properties), parameters));
+    expect(firstOf(result)).toMatchObject({
+      timeoutMs: 300_000,
+      memoryLimitMiB: 2_048,
+      max: 3,
+      triggers: [{ cron: 'cron(0 3 * * ? *)', timeZone: 'Asia/Tokyo' }],
+      env: { VERSION: '1.10', QUEUE: 'live-jobs' },
+    });
+    expect(firstOf(result)).not.toHaveProperty('env.TABLE');
+    expect(textOf(result)).toContain('--env TABLE=VALUE --env KEY=VALUE');
+  });
+
+  it('come from the variables of serverless.yml that need no AWS', async () => {
+    const environment = `{ A: '\${self:service}-\${sls:stage}', B: "\${opt:size, 'small'}", C: '\${self:custom.\${sls:stage}}', D: '\${file(./v.yml):d}', E: "\${ssm:e, 'guess'}" }`;
+    const files = service(
+      'a: { handler: app.a }',
+      `region: eu-north-1, environment: ${environment}`,
+      'custom: { dev: 7 }',
+    );
+    const document = firstOf(await imported({ ...files, 'v.yml': 'd: four' }));
+    expect(document).toMatchObject({
+      env: { A: 'shop-dev', B: 'small', C: '7', D: 'four', AWS_REGION: 'eu-north-1' },
+    });
+    expect(document).not.toHaveProperty('env.E');
+  });
+
+  it('keep the values of flags, and lose those that have left the file', async () => {
+    const files = sam(fn('A', 'Timeout: 5, Environment: { Variables: { OLD: x, TABLE: !Ref Orders } }'));
+    const cluster = clusterAfter(await imported(files, { changes: changesOf({ env: ['TABLE=t'], max: 2 }) }));
+    const next = await imported(
+      sam(fn('A', 'Environment: { Variables: { TABLE: !Ref Orders } }')),
+      {},
+      cluster,
+    );
+    expect(firstOf(next)).toMatchObject({ max: 2, timeoutMs: undefined, env: { TABLE: 't' } });
+    expect(firstOf(next)).not.toHaveProperty('env.OLD');
+    expect(textOf(next)).not.toContain('TABLE');
+  });
+
+  it('of flags go to the functions that declare the variable, or to the address', async () => {
+    const files = sam(fn('A', `${api()}, Environment: { Variables: { KEY: !Ref Key } }`) + fn('B', ''));
+    const result = await imported(files, { changes: changesOf({ env: ['KEY=k'], access: 'key' }) });
+    expect(result?.functions.map(({ document }) => Object.hasOwn(document['env'] ?? {}, 'KEY'))).toEqual([
+      true,
+      false,
+      false,
+    ]);
+    expect(accessOf(result)).toEqual({ 'project-a': 'internal', 'project-b': 'internal', project: 'key' });
+  });
+
+  it('that are not applied are all named', async () => {
+    const events = `Events: { Q: { Type: SQS }, Off: { Type: Schedule, Properties: { Schedule: rate(1 hour), Enabled: false } },
+      With: { Type: Schedule, Properties: { Schedule: rate(1 hour), Input: '{}' } } }`;
+    const others = `${fn('J', 'Runtime: java21')}  Orders: { Type: 'AWS::DynamoDB::Table' }`;
+    const result = await imported(sam(fn('A', `Layers: [x], Novel: 1, Description: d, ${events}`) + others));
+    expect(firstOf(result)).not.toHaveProperty('triggers');
+    for (const text of [
+      'A.Layers',
+      'A.Novel',
+      'Description',
+      'A.Events.Q (SQS)',
+      'A.Events.Off',
+      'A.Events.With',
+      'Orders (AWS::DynamoDB::Table)',
+      'J is not deployed',
+    ])
+      expect(textOf(result)).toContain(text);
+  });
+});
+
+describe('a directory stays one function', () => {
+  const files = service("a: { handler: app.a, events: [{ httpApi: '*' }] }");
+
+  it('if it was deployed that way', async () => {
+    expect(
+      await imported(files, {}, { project: { settings: {}, facts: undefined, secrets: [] } }),
+    ).toBeUndefined();
+  });
+
+  it('if a flag chooses its handler', async () => {
+    expect(await imported(files, { changes: changesOf({ set: ['lambda.handler=app.b'] }) })).toBeUndefined();
+  });
+
+  it.each<Files>([
+    { 'index.js': 'export default () => 1;' },
+    { 'app.py': 'from flask import Flask\napp = Flask(__name__)' },
+    { 'index.js': 'export default () => 1;', 'serverless.yml': 'provider: [' },
+  ])('if it has an application of its own: %j', async (own) => {
+    expect(await imported({ ...files, ...own })).toBeUndefined();
+  });
+});
+
+it.each<[string, string, RegExp]>([
+  ['bad YAML', 'functions:\n  a: [', /line 3: not valid YAML/],
+  ['a repeated key', 'functions: {}\nfunctions: {}', /line 3: functions is defined twice/],
+  ['a bad timeout', 'functions:\n  a:\n    timeout: 5s', /line 4: functions\.a\.timeout: not a whole number/],
+  ['a bad method', 'functions:\n  a: { events: [{ http: FETCH a }] }', /line 3: .*"FETCH" is no HTTP method/],
+  [
+    'a bad schedule',
+    'functions:\n  a: { handler: app.a, events: [{ schedule: rate(often) }] }',
+    /line 3: triggers/,
+  ],
+  ['a cycle', "a: '${self:a}'\nfunctions: '${self:a}'", /line 2: too deeply nested/],
+  ['a size beyond the limit', `# ${'x'.repeat(1_021)}\n`.repeat(2_000), /line 1025: the file exceeds/],
+  [
+    'aliases that multiply',
+    `a0: &a0 x\n${Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]\n`).join('')}`,
+    /line \d+: .*too large once it is expanded/,
+  ],
+])('a file with %s gets an error with its line', async (_name, text, message) => {
+  await expect(imported({ ...CODE, 'serverless.yml': `provider: { name: aws }\n${text}` })).rejects.toThrow(
+    message,
+  );
+});

@@ -1,0 +1,31 @@
+/** A failed start of another platform's code gets a hint that names what that platform would have supplied. */
+import { expect, it } from 'vitest';
+import { startFailureHint } from '../../../src/packaging/formats/start-failures.ts';
+import { packageFunction } from '../../../src/packaging/package-function.ts';
+import { packagedCode } from '../../../src/packaging/packaged.ts';
+import { project } from './served.ts';
+
+async function hintFor(main: string, output: string): Promise<string | undefined> {
+  const packaged = packagedCode(await packageFunction(project({ 'main.py': main })), '');
+  return startFailureHint({ ...packaged, kind: 'python' }, output);
+}
+
+it.each([
+  ["ModuleNotFoundError: No module named 'boto3'", 'includes boto3'],
+  ["Function 'function' is not defined in the provided module.", 'FUNCTION_TARGET'],
+  ['exit 0 before it listened', 'add functions-framework to requirements.txt'],
+  ['expected AWS Lambda environment variables [AWS_LAMBDA_RUNTIME_API]', '--set lambda.event=2.0'],
+])('%s: %s', async (output, hint) => {
+  expect(await hintFor('def greet(request): return "hello"', output)).toContain(hint);
+});
+
+it('takes no other script for a function of Google', async () => {
+  expect(await hintFor('print("done")', 'exit 0 before it listened')).toBeUndefined();
+});
+
+it('names an SDK for Node that package.json does not list', async () => {
+  const directory = project({ 'index.mjs': 'import "@aws-sdk/client-s3"; export const handler = () => 1;' });
+  await expect(packageFunction(directory)).rejects.toMatchObject({
+    hint: expect.stringContaining('add it to package.json: npm install @aws-sdk/client-s3') as string,
+  });
+});
