@@ -54,8 +54,8 @@ export class Context {
   readonly flags: GlobalFlags;
   /** Of this program. */
   readonly version: string;
-  /** The artifacts that this command has deployed. */
-  readonly uploads: { readonly sentBytes: number; readonly totalBytes: number }[] = [];
+  /** The artifacts that this command has deployed, by digest. */
+  readonly uploads: Map<string, { readonly sentBytes: number; readonly totalBytes: number }> = new Map();
   readonly warnings: LastWarnings;
   #selected: Target | undefined;
   #local: { readonly text: string; readonly cluster: LocalCluster } | undefined;

@@ -7,6 +7,7 @@ import { demandNoFormatKeys } from '../packaging/formats/keys.ts';
 import type { PathRequest } from '../packaging/package-path.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import { locate } from '../packaging/files/source.ts';
+import { variableFiles } from '../packaging/files/variable-files.ts';
 import { wsgiDefaults, type WsgiDefaults } from '../packaging/python/wsgi.ts';
 import type { Context } from './context.ts';
 import { formatKeysOf, withImplied, withoutFormatKeys } from './format-keys.ts';
@@ -15,6 +16,7 @@ import { commandsOf, withTasks } from './process-keys.ts';
 import { byteProgress, workProgress } from './progress.ts';
 import { packagingOf } from './remembered.ts';
 import type { Change } from './settings.ts';
+import type { SharedCode } from './shared-code.ts';
 import { clusterSurroundings, localSurroundings } from './surroundings.ts';
 import { printable } from './terminal.ts';
 import { destinationOf } from './upload.ts';
@@ -39,8 +41,10 @@ export async function prepare(
   described: Described,
   platform: Platform = platformOf(undefined),
   options: PrepareOptions = {},
+  shared?: SharedCode,
 ): Promise<Prepared> {
-  const packaged = await packagedOf(described, platform, options);
+  const pack = (): Promise<Packaged | undefined> => packagedOf(described, platform, options);
+  const packaged = await (shared?.packaged(described, surroundingsOf(described, options), pack) ?? pack());
   const written = withTasks(withoutFormatKeys(described.document), packaged?.tasks, described.where);
   const document = withImplied(written, packaged?.implied, (key) => written[key] !== undefined);
   const wsgi = packaged === undefined ? {} : wsgiDefaults(document, packaged, described.path);
@@ -83,15 +87,30 @@ export function pathRequest(described: Described, path: string, options: Prepare
   const { document, settingFiles = [], buildKeys, where, base = process.cwd() } = described;
   locate(path);
   return {
-    ...{ surroundings: () => localSurroundings(document), onLine: () => undefined },
+    onLine: () => undefined,
     ...{ ...options, ...buildKeys, path, settingFiles },
     formatKeys: { ...formatKeysOf(document, where, base), imported: described.imported },
+    surroundings: surroundingsOf(described, options),
     command: commandOf(described),
     tasks: { own: commandsOf(document), web: document['web'] as boolean | undefined, ...described.tasks },
     env: document['env'],
     origin: originOf(path),
     deployed: described.earlier?.deployed,
     defaults: defaultsOf(described),
+  };
+}
+
+/** As on AWS, the build of a Lambda project gets no variables of its functions, except those that name files to package. */
+function surroundingsOf(
+  { document, imported }: Described,
+  options: PrepareOptions,
+): PathRequest['surroundings'] {
+  return async () => {
+    const found = await (options.surroundings?.() ?? localSurroundings(document));
+    if (imported === undefined) return found;
+    const named = variableFiles(found.variables).map(({ variable }) => variable);
+    const kept = Object.entries(found.variables).filter(([name]) => named.includes(name));
+    return { ...found, variables: Object.fromEntries(kept) };
   };
 }
 

@@ -2,7 +2,12 @@
 import type { ApiClient } from '../api/client/client.ts';
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { OnWork } from '../packaging/builds/build.ts';
-import { isLambdaImage, LAMBDA_IMAGE, LAMBDA_IMAGE_HINT, startFailureHint } from '../packaging/formats/start-failures.ts';
+import {
+  isLambdaImage,
+  LAMBDA_IMAGE,
+  LAMBDA_IMAGE_HINT,
+  startFailureHint,
+} from '../packaging/formats/start-failures.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Context } from './context.ts';
 import { byteCount } from './quantities.ts';
@@ -51,8 +56,8 @@ export function byteProgress({ terminal }: Context, work: string): (done: number
 
 /** Only warnings follow it. An image in a registry has no bytes to send. */
 export function summaryLine({ uploads }: Context, elapsedMs: number): string {
-  const sent = uploads.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
-  const total = uploads.reduce((sum, { totalBytes }) => sum + totalBytes, 0);
+  const sent = [...uploads.values()].reduce((sum, { sentBytes }) => sum + sentBytes, 0);
+  const total = [...uploads.values()].reduce((sum, { totalBytes }) => sum + totalBytes, 0);
   const time = `deployed in ${(elapsedMs / 1_000).toFixed(1)} s`;
   return total === 0 ? time : `${time}; sent ${byteCount(sent)} of ${byteCount(total)}`;
 }
@@ -77,9 +82,11 @@ export async function deploying<T>(
 ): Promise<T> {
   const show = (work: string): void => context.terminal.ticker?.show(`${name}: ${work}`);
   const progress = byteProgress(context, `${name}: uploading`);
-  let sentBytes = 0;
-  const attempt = async (): Promise<T> => {
-    if (packaged !== undefined) {
+  const { artifact = '', artifactBytes: totalBytes = 0 } = packaged?.keys ?? {};
+  const earlier = context.uploads.get(artifact);
+  let sentBytes = earlier?.sentBytes ?? 0;
+  const attempt = async (isStored: boolean): Promise<T> => {
+    if (packaged !== undefined && !isStored) {
       show('uploading');
       sentBytes += await upload(client, packaged, (sent, total) =>
         sent < total ? progress(sent, total) : show('waiting for replicas to store the artifact'),
@@ -89,14 +96,16 @@ export async function deploying<T>(
     return put();
   };
   try {
-    const result = await attempt().catch((error: unknown) => {
+    const result = await attempt(earlier !== undefined).catch((error: unknown) => {
       if (packaged === undefined || !isMissingPart(error)) throw error;
-      return attempt();
+      return attempt(false);
     });
-    context.uploads.push({ sentBytes, totalBytes: packaged?.keys.artifactBytes ?? 0 });
+    context.uploads.set(artifact, { sentBytes, totalBytes });
     return result;
   } catch (error) {
-    throw packaged !== undefined && isBatonError(error, 'trial-failed') ? explained(error, name, packaged) : error;
+    throw packaged !== undefined && isBatonError(error, 'trial-failed')
+      ? explained(error, name, packaged)
+      : error;
   }
 }
 

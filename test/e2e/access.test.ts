@@ -403,7 +403,7 @@ describe('a token', () => {
     const keys = { ...packaged.keys, entry: 'index.mjs', initial: 0 };
     await upload(root, packaged);
     await root.putFunction({ name: 'shop-old', ...keys }, ANY);
-    const context = { terminal: {}, uploads: [] } as unknown as Context;
+    const context = { terminal: {}, uploads: new Map() } as unknown as Context;
     let attempts = 0;
     await deploying(context, shop, { name: 'shop-new', packaged }, async () => {
       if (++attempts === 1) {
@@ -413,7 +413,9 @@ describe('a token', () => {
       return shop.putFunction({ name: 'shop-new', ...keys }, ANY);
     });
     expect(attempts).toBe(2);
-    expect(context.uploads).toEqual([{ sentBytes: keys.artifactBytes, totalBytes: keys.artifactBytes }]);
+    expect([...context.uploads.values()]).toEqual([
+      { sentBytes: keys.artifactBytes, totalBytes: keys.artifactBytes },
+    ]);
     expect((await invoke('shop-new')).body).toBe('ok');
     await root.deleteFunction('shop-new');
   });

@@ -20,6 +20,7 @@ import { confirmRemovals } from '../removed-variables.ts';
 import { recall, type RecallOptions } from '../remembered.ts';
 import { demandSecrets } from '../required-secrets.ts';
 import type { Change } from '../settings.ts';
+import { SharedCode } from '../shared-code.ts';
 import { regionWarnings, replacedValueWarnings } from '../variable-warnings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
 import type { CanaryFlags } from './canary.ts';
@@ -48,9 +49,10 @@ export async function prepareAll(
 ): Promise<readonly Prepared[]> {
   demandDistinct(described);
   const prepared: Prepared[] = [];
+  const shared = new SharedCode();
   for (const given of described) {
     const one = await recall(context, given, options);
-    prepared.push(await prepare(one, platformOf(flags.platform), deployOptions(context, one, flags)));
+    prepared.push(await prepare(one, platformOf(flags.platform), deployOptions(context, one, flags), shared));
   }
   for (const { document, packaged } of prepared)
     tellNotices(context, String(document.name), [

@@ -1,0 +1,51 @@
+/** Functions of one deployment that would get the same artifact are packaged once. */
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { functionsIn, type Described } from '../../../src/cli/functions-file.ts';
+import { importProject } from '../../../src/cli/lambda-project/import.ts';
+import { prepare, type Prepared } from '../../../src/cli/prepare.ts';
+import { SharedCode } from '../../../src/cli/shared-code.ts';
+import { project } from './served.ts';
+
+/** @returns the functions, and for each the index of the first one with the same archive in memory */
+async function prepared(functions: readonly Described[]): Promise<{ all: Prepared[]; firsts: number[] }> {
+  const shared = new SharedCode();
+  const all: Prepared[] = [];
+  for (const one of functions) all.push(await prepare(one, undefined, {}, shared));
+  const contents = all.map(({ packaged }) => packaged?.content);
+  return { all, firsts: contents.map((content) => contents.indexOf(content)) };
+}
+
+it('shares code whatever the settings are, unless a variable names a file or may affect a build', async () => {
+  const built = 'path: built, build: "cp a.js index.js"';
+  const directory = project({
+    'a.js': 'export default () => 1;',
+    'ca.pem': '',
+    'built/a.js': 'export default () => 2;',
+    'baton.yaml': `functions:
+      - { name: a, path: a.js, env: { N: 1 } }
+      - { name: b, path: a.js, env: { N: 2 }, max: 3 }
+      - { name: c, path: a.js, env: { SSL_CERT_FILE: ./ca.pem } }
+      - { name: d, ${built}, env: { N: 1 } }
+      - { name: e, ${built}, env: { N: 1 } }
+      - { name: f, ${built}, env: { N: 2 } }`,
+  });
+  expect((await prepared(await functionsIn(join(directory, 'baton.yaml')))).firsts).toEqual([
+    0, 0, 2, 3, 3, 5,
+  ]);
+});
+
+it('shares a directory among the Python handlers of a Lambda project, and starts each its own', async () => {
+  const directory = project({
+    'app.py': 'def a(event, context): pass\ndef b(event, context): pass',
+    'serverless.yml':
+      'provider: { name: aws, runtime: python3.12 }\nfunctions: { a: { handler: app.a }, b: { handler: app.b } }',
+  });
+  const imported = await importProject(directory, { name: undefined, command: [], changes: [] }, undefined);
+  const { all, firsts } = await prepared(imported?.functions ?? []);
+  expect(firsts).toEqual([0, 0]);
+  expect(all.map(({ document }) => document['command'])).toEqual([
+    expect.arrayContaining(['app.a']),
+    expect.arrayContaining(['app.b']),
+  ]);
+});
