@@ -108,8 +108,8 @@ function surroundingsOf(
   return async () => {
     const found = await (options.surroundings?.() ?? localSurroundings(document));
     if (imported === undefined) return found;
-    const named = variableFiles(found.variables).map(({ variable }) => variable);
-    const kept = Object.entries(found.variables).filter(([name]) => named.includes(name));
+    const named = new Set(variableFiles(found.variables).map(({ variable }) => variable));
+    const kept = Object.entries(found.variables).filter(([name]) => named.has(name));
     return { ...found, variables: Object.fromEntries(kept) };
   };
 }

@@ -1,5 +1,6 @@
 /** Finds out whether a directory with a Lambda project's file also holds an application that runs without that file. */
 import { join, resolve } from 'node:path';
+import { NEW_FUNCTION } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { findHandler } from '../formats/lambda-handler.ts';
 import { Project } from '../kinds/project.ts';
@@ -17,7 +18,7 @@ export async function hasOwnApplication(
   functions: readonly DeclaredFunction[],
 ): Promise<boolean> {
   const surroundings = (): Promise<never> => Promise.reject(new Error('only a build has surroundings'));
-  const project = new Project(shown, resolve(shown), { command: [], surroundings });
+  const project = new Project(shown, resolve(shown), { command: [], surroundings, defaults: NEW_FUNCTION });
   const found = await findingOf(project).catch((error: unknown) => {
     if (!isBatonError(error)) throw error;
   });

@@ -65,7 +65,8 @@ function routeOf(event: Field, template: Field, hasFirewall: boolean): DeclaredR
     throw event.error('its Path or its Method is missing', 'set both under Properties');
   event.at('Type').apply();
   const id = on.at(`${type === 'Api' ? 'Rest' : ''}ApiId`).apply();
-  const api = template.at('Resources', String(childOf(id.written, 'Ref')?.value ?? id.text));
+  const referred = childOf(id.written, 'Ref')?.value ?? id.text;
+  const api = template.at('Resources', typeof referred === 'string' ? referred : '');
   const setting = (key: string): Field => api.at('Properties', key).or(template.at('Globals', type, key));
   const auth = (key: string): readonly Field[] => [
     api.at('Properties', 'Auth', key),
