@@ -55,7 +55,7 @@ function mayCreate(path: string): boolean {
 export class CodeCache {
   readonly #bundle: string;
   readonly #source: Uint8Array;
-  /** It covers V8's version, the processor and the present flags. */
+  /** It covers V8's version and the present flags. V8 rejects the cache of another processor, which is then replaced. */
   readonly #tag = cachedDataVersionTag();
 
   constructor(bundle: string, source: Uint8Array) {

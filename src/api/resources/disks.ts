@@ -1,5 +1,6 @@
 /** Adds up what the processes of one host keep on a disk, for `baton status`. */
 import type { DiskUse } from '../../core/model/condition.ts';
+import { hostAndPort } from '../../lib/host-port.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { Processes } from './certificate-views.ts';
 
@@ -10,10 +11,17 @@ const MAX_PROCESSES = 20;
 export function disksOf(replicas: readonly api.Replica[], others: Processes | undefined): api.Disk[] {
   const workers = (others?.workers ?? []).filter(({ state }) => state === 'alive');
   const disks = new Map<string, { host: string; processes: string[]; use: DiskUse }>();
-  for (const { id, condition } of [...replicas, ...workers.map(({ id, info }) => ({ ...info, id }))]) {
+  const ofReplicas = replicas.map(({ id, condition, grpc }) => ({ id, condition, address: addressIn(grpc) }));
+  const ofWorkers = workers.map(({ id, info }) => ({
+    id,
+    condition: info?.condition,
+    address: addressIn(info?.condition?.listener),
+  }));
+  const shared = new Set([...sharedNames(ofReplicas), ...sharedNames(ofWorkers)]);
+  for (const { id, condition, address } of [...ofReplicas, ...ofWorkers]) {
     if (condition?.disk === undefined) continue;
     const { host, disk } = condition;
-    const key = `${host} ${disk.totalBytes}`;
+    const key = `${host} ${disk.totalBytes} ${shared.has(host) ? address : ''}`;
     const known = disks.get(key);
     if (known === undefined) disks.set(key, { host, processes: [id], use: disk });
     else {
@@ -26,6 +34,28 @@ export function disksOf(replicas: readonly api.Replica[], others: Processes | un
     .sort((a, b) => freeShare(a) - freeShare(b))
     .slice(0, MAX_DISKS)
     .map((disk) => ({ ...disk, processes: disk.processes.slice(0, MAX_PROCESSES) }));
+}
+
+/** The host of a listener. Empty: it has none, or one on loopback, of which a machine has many. */
+function addressIn(listener = ''): string {
+  const host = listener === '' ? '' : hostAndPort(listener.replace(/^(tls|tcp):/, '')).host;
+  return /^(127\.|::1$|localhost$)/.test(host) ? '' : host;
+}
+
+/** The names that several machines have, as servers from one image do: processes of one role report them from different addresses. */
+function sharedNames(
+  processes: readonly {
+    readonly condition: { readonly host: string } | undefined;
+    readonly address: string;
+  }[],
+): string[] {
+  const addresses = new Map<string, string>();
+  return processes.flatMap(({ condition, address }) => {
+    if (condition === undefined || address === '') return [];
+    const other = addresses.get(condition.host) ?? address;
+    addresses.set(condition.host, address);
+    return other === address ? [] : [condition.host];
+  });
 }
 
 function sum(a: DiskUse, b: DiskUse): DiskUse {

@@ -167,7 +167,7 @@ export class RaftDriver {
     // Identity is the subject's, which NATS permissions guard; a body that claims another is refused.
     if (message.from !== from) throw new BatonError('unauthorized', `${from} claims to be ${message.from}`);
     if (reading !== undefined && this.members.some(({ id }) => id === from))
-      this.#ports.clusterTime?.onReplica(from, reading);
+      this.#ports.clusterTime?.onReplica(from, reading, this.members.length);
     this.#raft.step(message, this.#ports.clock.now());
     this.#detector.heard(message.from);
     if (this.#peers.has(message.from)) this.#servers.set(message.from, natsServer);

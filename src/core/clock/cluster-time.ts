@@ -4,7 +4,8 @@
  *
  *   CT1  a process uses its own wall clock while that is close to the agreed time, or while it knows none;
  *   CT2  the agreed time is always the reading of one host's clock, so the delays of messages do not add up;
- *   CT3  one clock alone makes no agreed time.
+ *   CT3  one clock alone makes no agreed time;
+ *   CT4  in a cluster of two clocks, neither counts while they disagree. One may have drifted, and taken the agreed time along.
  */
 
 /** Far more than a message is delayed, and less than the tolerance for JWTs and vouchers. */
@@ -90,27 +91,38 @@ export class ClusterTime {
     if (wallMs !== undefined) this.#adopt(wallMs);
   }
 
-  onReplica(id: string, { wallMs, agreedMs = this.#agreedMs() }: ClockReading): void {
-    this.#vote(id, wallMs, VOTE_MS, agreedMs);
+  /** @param replicas the number of the cluster's replicas. Of three, the two that remain keep the time that a majority has agreed on */
+  onReplica(id: string, { wallMs, agreedMs = this.#agreedMs() }: ClockReading, replicas: number): void {
+    this.#vote(id, wallMs, VOTE_MS);
+    this.#agree(agreedMs, replicas);
   }
 
   /** For a single replica, which compares its clock with those that workers and data planes report. Each host counts once (CT3). */
   onHost(host: string, wallMs: number): void {
-    if (host !== this.#host) this.#vote(`host ${host}`, wallMs, SILENCE_MS, this.#agreedMs());
+    if (host === this.#host) return;
+    this.#vote(`host ${host}`, wallMs, SILENCE_MS);
+    this.#agree(this.#agreedMs(), this.#votes.size + 1);
   }
 
-  /** Takes the median. Of two in the middle that differ, it takes the one nearer to the time agreed before (CT2). */
-  #vote(voter: string, wallMs: number, forMs: number, agreedMs: number | undefined): void {
+  #vote(voter: string, wallMs: number, forMs: number): void {
     const nowMs = this.#own.now();
     for (const [other, { untilMs }] of this.#votes) if (nowMs > untilMs) this.#votes.delete(other);
     if (this.#votes.size >= MAX_HOSTS && !this.#votes.has(voter)) return;
     this.#votes.set(voter, { offsetMs: wallMs - nowMs, untilMs: nowMs + forMs });
-    const times = [this.#own.wall()];
+  }
+
+  /** Takes the median. Of two in the middle that differ, it takes the one nearer to the time agreed before (CT2). */
+  #agree(agreedMs: number | undefined, clocks: number): void {
+    const nowMs = this.#own.now();
+    const ownMs = this.#own.wall();
+    const times = [ownMs];
     for (const { offsetMs } of this.#votes.values()) times.push(nowMs + offsetMs);
     times.sort((a, b) => a - b);
-    const lower = times[Math.floor((times.length - 1) / 2)] ?? wallMs;
-    const upper = times[Math.floor(times.length / 2)] ?? wallMs;
-    if (agreedMs !== undefined) this.#adopt(agreedMs - lower <= upper - agreedMs ? lower : upper);
+    const lower = times[Math.floor((times.length - 1) / 2)] ?? ownMs;
+    const upper = times[Math.floor(times.length / 2)] ?? ownMs;
+    // CT4
+    if (clocks === 2 && upper - lower > MAX_SKEW_MS) this.#agreed = { ...this.#agreed, untilMs: nowMs };
+    else if (agreedMs !== undefined) this.#adopt(agreedMs - lower <= upper - agreedMs ? lower : upper);
     else if (upper - lower <= MAX_SKEW_MS) this.#adopt(lower);
   }
 

@@ -135,7 +135,9 @@ export class H2Inbound implements InboundRequest, ByteSink {
       if (!isBytes) body.cancel();
       return;
     }
-    const fields = fieldsOf(headers);
+    // Clients reject a stream that ends before its length. That of HEAD or a 304 describes another response (RFC 9110, section 8.6).
+    const isEmpty = status === 204 || status === 205;
+    const fields = fieldsOf(isEmpty ? headers.filter(([name]) => name !== 'content-length') : headers);
     this.#head = { ':status': status > LAST_STATUS ? 500 : status, ...fields };
     if (this.method === 'HEAD' || NO_BODY.has(status)) {
       if (!isBytes) body.cancel();

@@ -43,6 +43,23 @@ it('adds up the processes of each disk, the fullest disk first', () => {
   ]);
 });
 
+it('keeps hosts apart that have one name and disks of one size', () => {
+  const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+  const replica = {
+    ...api.Replica.decode(new Uint8Array()),
+    id: 'r1',
+    grpc: '10.0.0.1:7100',
+    condition: condition('ubuntu', {}),
+  };
+  const workers = addresses.map((address, i) => ({
+    id: `w${i + 1}`,
+    state: 'alive',
+    info: { condition: { ...condition('ubuntu', {}), listener: `tls:${address}:7300` } },
+  }));
+  const disks = disksOf([replica], { workers, dataPlanes: [] } as unknown as Processes);
+  expect(disks.map(({ processes }) => processes)).toEqual([['r1', 'w1'], ['w2'], ['w3']]);
+});
+
 it('measures the files below a directory, and nothing where it is missing', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'baton-disk-use-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));

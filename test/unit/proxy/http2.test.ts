@@ -107,6 +107,21 @@ function echo(request: InboundRequest): void {
   );
 }
 
+it.each([204, 205])(
+  'drops the length of a %i, which a client would take for a broken stream',
+  async (status) => {
+    const port = await listen((request) =>
+      request.respond(status, [['content-length', '2']], Buffer.from('{}')),
+    );
+    const { headers, code } = await ask(open(`http://127.0.0.1:${port}`), { ':method': 'DELETE' });
+    expect([headers[':status'], headers['content-length'], code]).toEqual([
+      status,
+      undefined,
+      constants.NGHTTP2_NO_ERROR,
+    ]);
+  },
+);
+
 it.each(['http', 'https'] as const)('speaks HTTP/2 by %s', async (scheme) => {
   const certificates = scheme === 'https' ? new Certificates([files('a.example')], quiet) : undefined;
   const port = await listen(echo, { certificates });

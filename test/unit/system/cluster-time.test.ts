@@ -7,6 +7,7 @@ const DAY = 86_400_000;
 class Clocks {
   nowMs = 100 * DAY;
   skews = [0, 0, 0];
+  replicas = 3;
   readonly times: ClusterTime[] = this.skews.map((_, i) => this.started(i));
 
   started(i: number): ClusterTime {
@@ -25,7 +26,7 @@ class Clocks {
 
   #send(from: number, to: number): void {
     const reading = this.times[from]?.reading();
-    if (reading !== undefined) this.times[to]?.onReplica(`r${from}`, reading);
+    if (reading !== undefined) this.times[to]?.onReplica(`r${from}`, reading, this.replicas);
   }
 
   get errors(): number[] {
@@ -108,6 +109,29 @@ it('gives a single replica no time to announce until two hosts agree', () => {
   expect(time.reading().agreedMs).toBeUndefined();
   time.onHost('h2', clocks.nowMs);
   expect([time.reading().agreedMs, time.wall()]).toEqual([clocks.nowMs, clocks.nowMs]);
+});
+
+/** The errors of a clock that drifts, in seconds. No step is large enough to look like one. */
+const DRIFT = [2, 3, 5, 9, 16, 24, 32];
+
+it.each([1, -1])('a single replica keeps its time while the only other host drifts away (%i)', (sign) => {
+  const clocks = new Clocks();
+  const time = clocks.started(0);
+  for (const seconds of DRIFT) {
+    time.onHost('h1', clocks.nowMs + sign * seconds * 1_000);
+    expect(time.wall()).toBe(clocks.nowMs);
+    clocks.nowMs += 5_000;
+  }
+  expect(time.reading().agreedMs).toBeUndefined();
+});
+
+it.each([1, -1])('of two replicas whose clocks drift apart, each keeps its own (%i)', (sign) => {
+  const clocks = new Clocks();
+  clocks.replicas = 2;
+  for (const seconds of DRIFT) {
+    clocks.skews = [0, sign * seconds * 1_000, 0];
+    expect(clocks.lead(1).errors).toEqual(clocks.skews);
+  }
 });
 
 it('reads one beacon a second also if they have no time', () => {
