@@ -102,7 +102,7 @@ export async function examineIpVersions(): Promise<Finding> {
   const isOk = (await hasRoute('-4')) || !(await hasRoute('-6'));
   const detail = isOk
     ? 'jails have no IPv6'
-    : 'jails have no IPv6, and this host has no default route for IPv4';
+    : 'this host has a default route only for IPv6, which jails cannot use';
   return {
     name: 'IPv4',
     isOk,

@@ -8,6 +8,8 @@ import { examineNetwork, networkFault, type HostOptions } from './host.ts';
 const EVERY_MS = 15_000;
 /** A trial may also have failed because the host was overloaded. */
 const RETRY_MS = 300_000;
+/** fail2ban changes its rules with every ban. So after a few trials in a row, a network that works is tried only once a minute. */
+const TRIALS = { burst: 4, everyMs: 60_000 };
 
 export class NetworkWatch {
   /** Undefined: the network of jails works. */
@@ -17,6 +19,8 @@ export class NetworkWatch {
   /** As they were before the last trial. */
   #rules = '';
   #triedMs = 0;
+  /** When the trials so far will have been paid off, at the rate of {@link TRIALS}. */
+  #paidMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: HostOptions, logger: Logger) {
     this.#options = options;
@@ -31,11 +35,14 @@ export class NetworkWatch {
     backgroundClock.after(EVERY_MS, () => void this.start());
   }
 
-  /** A trial starts several processes, so it runs only if a firewall that drops packets by default has changed. */
+  /** A trial starts several processes, so it runs only if a firewall that may drop packets has changed. */
   async check(): Promise<void> {
     const rules = await droppingRules();
     const isRetryDue = this.fault !== undefined && systemClock.now() - this.#triedMs > RETRY_MS;
     if (rules === this.#rules && !isRetryDue) return;
+    const nowMs = systemClock.now();
+    if (this.fault === undefined && this.#paidMs - nowMs > (TRIALS.burst - 1) * TRIALS.everyMs) return;
+    if (this.fault === undefined) this.#paidMs = Math.max(this.#paidMs, nowMs) + TRIALS.everyMs;
     const fault = rules === '' ? undefined : networkFault(await examineNetwork(this.#options));
     if (fault !== undefined && fault.message !== this.fault?.message)
       this.#logger.warn({ remedy: fault.hint }, fault.message);

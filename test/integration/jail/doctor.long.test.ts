@@ -31,7 +31,7 @@ describe.runIf(canRun)('with root and crun', () => {
   });
 
   it.runIf(spawnSync('iptables', ['--version']).status === 0)(
-    'a running worker notices a firewall like Docker’s, and the rules that repair it',
+    'a running worker notices a firewall like Docker’s, one that ends with REJECT, and the rules that repair them',
     async () => {
       const script = `import("${WATCH}").then(async ({ NetworkWatch }) => {
       const watch = new NetworkWatch({ runtime: "crun" }, { warn() {}, info() {} });
@@ -43,9 +43,11 @@ describe.runIf(canRun)('with root and crun', () => {
       await after("true");
       await after("iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP");
       await after(watch.fault.hint.split("run: ")[1]);
+      await after("iptables -P FORWARD ACCEPT; iptables -F; iptables -A INPUT -i lo -j ACCEPT; iptables -A INPUT -j REJECT");
+      await after(watch.fault.hint.split("run: ")[1]);
     })`;
       expect(await shell(machine.host, `'${process.execPath}' -e '${script}'`)).toMatch(
-        /^works\njails have no forwarding: .*\nworks\n$/,
+        /^works\njails have no forwarding: .*\nworks\njails have no name resolution, host ports: .*\nworks\n$/,
       );
     },
   );
