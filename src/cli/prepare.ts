@@ -39,11 +39,10 @@ export interface Prepared extends Described {
 /** @throws BatonError `invalid-argument` that names the key, or what does not compile */
 export async function prepare(
   described: Described,
-  platform: Platform = platformOf(undefined),
   options: PrepareOptions = {},
   shared?: SharedCode,
 ): Promise<Prepared> {
-  const pack = (): Promise<Packaged | undefined> => packagedOf(described, platform, options);
+  const pack = (): Promise<Packaged | undefined> => packagedOf(described, options);
   const packaged = await (shared?.packaged(described, surroundingsOf(described, options), pack) ?? pack());
   const written = withTasks(withoutFormatKeys(described.document), packaged?.tasks, described.where);
   const document = withImplied(written, packaged?.implied, (key) => written[key] !== undefined);
@@ -61,17 +60,18 @@ export async function prepare(
   return prepared;
 }
 
-async function packagedOf(
-  described: Described,
-  platform: Platform,
-  options: PrepareOptions,
-): Promise<Packaged | undefined> {
+/** That of `--platform`, or else the workers'. If they have several, it is Linux on this machine's processor. */
+export async function imagePlatform({ surroundings }: PrepareOptions): Promise<Platform> {
+  return platformOf((await surroundings?.())?.workers.platform.replace(/^\w+/, 'linux'));
+}
+
+async function packagedOf(described: Described, options: PrepareOptions): Promise<Packaged | undefined> {
   const { document, path, base } = described;
   const { image } = document;
   if (path === undefined) demandNoFormatKeys(formatKeysOf(document, described.where, '.'));
   if (typeof image === 'string') {
     const { packageImage } = await import('../packaging/images/package-image.ts');
-    return packageImage(image, commandOf(described), platform, base, options);
+    return packageImage(image, commandOf(described), await imagePlatform(options), base, options);
   }
   if (path === undefined) return undefined;
   if (described.imported?.facts.isGateway === true) {

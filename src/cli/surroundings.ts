@@ -2,7 +2,7 @@
 import { documentFromWire, type ApiClient } from '../api/client/client.ts';
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import { glibcMinor, type Libraries, type Machine } from '../lib/machine.ts';
-import { thisMachine } from '../os/machine.ts';
+import { OWN_PLATFORM, thisMachine } from '../os/machine.ts';
 import { platformOf } from '../packaging/images/platform.ts';
 import type { Surroundings } from '../packaging/kinds/project.ts';
 import { currentFunction } from './commands/current.ts';
@@ -52,10 +52,13 @@ export function clusterSurroundings(
       };
     };
     const selected = selectedBy(document, rows);
+    const mixed = platform === undefined ? mixedPlatforms(selected) : undefined;
     return {
       isRemote: !isLocal,
       isJailed: selected.length > 0 && selected.every(({ isolation }) => isolation?.startsWith('jail')),
-      workers: commonMachine(rows, document, platform) ?? (await assumed()),
+      workers:
+        commonMachine(rows, document, mixed === undefined ? platform : OWN_PLATFORM) ?? (await assumed()),
+      ...(mixed && { mixed }),
       variables: variablesOf(document),
       secrets: [...new Set([...(stored ?? []), ...(listedSecrets(document) ?? [])])],
       token: context.token,
@@ -65,8 +68,8 @@ export function clusterSurroundings(
 
 /**
  * The platform, the oldest Node and the Pythons of all workers that may run the function.
+ * @param platform undefined: they have only one
  * @returns undefined if none reports them
- * @throws BatonError `invalid-argument` if their platforms differ; its field `python` has their common version
  */
 export function commonMachine(
   workers: readonly Worker[],
@@ -74,24 +77,28 @@ export function commonMachine(
   platform: string | undefined,
 ): Machine | undefined {
   const machines = selectedBy(document, workers).flatMap(({ machine }) => machine ?? []);
-  const platforms = [...new Set(machines.map((machine) => machine.platform))];
   const [first] = machines.toSorted(
     (one, other) => Number.parseInt(one.node, 10) - Number.parseInt(other.node, 10),
   );
   if (first === undefined) return undefined;
   const pythons = first.pythons.filter((version) => machines.every((one) => one.pythons.includes(version)));
-  if (platform === undefined && platforms.length > 1)
-    throw new BatonError(
-      'invalid-argument',
-      `selector: the workers are ${platforms.join(' and ')}, and a build is for one platform`,
-      {
-        fields: { path: 'selector', ...(pythons[0] !== undefined && { python: pythons[0] }) },
-        hint: 'label the workers of one platform, and select them with --set selector.LABEL=VALUE',
-      },
-    );
   const target = platform ?? first.platform;
   const libraries = commonLibraries(machines.filter((one) => one.platform === target));
   return { platform: target, node: first.node, pythons, ...(libraries && { libraries }) };
+}
+
+/** The error for work that needs one platform. Undefined: the workers have only one. */
+export function mixedPlatforms(workers: readonly Worker[]): BatonError | undefined {
+  const platforms = [...new Set(workers.flatMap(({ machine }) => machine?.platform ?? []))];
+  if (platforms.length <= 1) return undefined;
+  return new BatonError(
+    'invalid-argument',
+    `selector: the workers are ${platforms.join(' and ')}, and this build is for one platform`,
+    {
+      fields: { path: 'selector' },
+      hint: 'label the workers of one platform, and select them with --set selector.LABEL=VALUE',
+    },
+  );
 }
 
 function selectedBy(document: Document, workers: readonly Worker[]): readonly Worker[] {

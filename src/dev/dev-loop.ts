@@ -50,7 +50,7 @@ export function prepareInPlace(described: Described, terminal: Terminal): Promis
   const onLine = (line: string): void =>
     terminal.err(`${described.document.name}: ${printable(line.trim())}\n`);
   const onWork = workProgress(terminal, String(described.document.name));
-  return working(terminal, () => prepare(described, undefined, { isInPlace: true, onLine, onWork }));
+  return working(terminal, () => prepare(described, { isInPlace: true, onLine, onWork }));
 }
 
 /** The processes of a handler run in its directory. An edit there changes no bundle, but must make a new revision. */

@@ -24,7 +24,7 @@ import type { Output, ProjectPlan, Start } from './kinds/kind.ts';
 import type { KindName } from './kinds/names.ts';
 import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
-import { Project, pythonSurroundings, surroundingsIfUniform, type ProjectRequest } from './kinds/project.ts';
+import { ifUniform, Project, type ProjectRequest } from './kinds/project.ts';
 import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
 import { migrationHint, projectWarnings } from './kinds/warnings.ts';
 import { fileStart, planFunction, type PackageOptions } from './package-function.ts';
@@ -100,7 +100,7 @@ async function packageWithWarnings(request: PathRequest): Promise<Packaged> {
   const isKnown = packaged.kind === 'site' || (packaged.state ?? []).length > 0;
   const state = isKnown
     ? packaged.state
-    : await signsOfState(code, () => surroundingsIfUniform(project ?? request));
+    : await signsOfState(code, () => project?.portableSurroundings() ?? request.surroundings());
   const affinity = packaged.kind === 'site' ? undefined : affinityHint(code);
   const isDeclared = request.formatKeys?.imported !== undefined || packaged.kind === 'site';
   const closedBecause = isDeclared ? undefined : reasonToClose(path, packaged.implied?.handler);
@@ -147,7 +147,7 @@ async function packageProject(original: Project, request: PathRequest): Promise<
     if (!isInPlace) for (const line of planLines(await shownPlan(planned))) onLine(line);
     const options = { onLine, onWork, isInPlace, settingFiles };
     packaged = await build(project, plan.steps, options, async (copy, sources) => {
-      const { variables: env } = await project.surroundings();
+      const { variables: env } = await project.portableSurroundings();
       const result = await packageResult(planned, copy, { ...request, env });
       const hostSettings = hostSettingsOf(plan.steps, copy);
       return { ...result, isBuilt: true, sources: sourcesOf(sources), hostSettings };
@@ -260,7 +260,7 @@ async function shownPlan({ project, plan, downloads }: Planned): Promise<ShownPl
     kind: name,
     ...(plan.kind !== undefined && { kindKey: plan.kind }),
     reasons: [reason, ...(isBuilt ? (steps.notes ?? []) : [unbuilt])],
-    ...((isBuilt || downloads.length > 0) && { platform: (await project.surroundings()).workers.platform }),
+    ...((isBuilt || downloads.length > 0) && { platform: await shownPlatform(project) }),
     ...(downloads.length > 0 && { fetch: downloads.map(describeDownload) }),
     install: steps.install.map(({ shown }) => shown),
     build: steps.build.map(({ shown }) => shown),
@@ -269,6 +269,10 @@ async function shownPlan({ project, plan, downloads }: Planned): Promise<ShownPl
     ...shownCommands(commandsOf(project, plan)),
     start: result?.kind === 'program' && start.startsWith('python ') ? commandText(result.command) : start,
   };
+}
+
+async function shownPlatform(project: Project): Promise<string> {
+  return (await project.workersPlatform()) ?? 'several platforms, so without machine code';
 }
 
 /** An image has its own tools, so its commands stay as they are written. */
@@ -318,8 +322,12 @@ async function packageResult(
     request,
     { chosen },
     {
-      surroundings: () => surroundingsIfUniform(project),
-      pythonSurroundings: () => pythonSurroundings(project),
+      // The machine code that a build has installed is for one platform.
+      surroundings: () =>
+        copy === undefined || start.kind === 'site'
+          ? project.surroundingsIfUniform()
+          : project.surroundings(),
+      pythonSurroundings: () => project.portableSurroundings(),
       secrets: copy === undefined ? {} : passedSecrets(request),
       isBuildable: copy === undefined && isBuildable(project),
     },
@@ -365,8 +373,8 @@ async function packageCode(
       isBuilt: own.chosen?.isBuilt === true,
       isBuildable: false,
       secrets: {},
-      surroundings: () => surroundingsIfUniform(request),
-      pythonSurroundings: () => pythonSurroundings(request),
+      surroundings: () => request.surroundings().then(ifUniform),
+      pythonSurroundings: () => request.surroundings(),
       onLine: request.onLine,
       ...ofProject,
     });

@@ -18,9 +18,9 @@ import { deployedNames, lookUpIn } from '../lambda-project/existing.ts';
 import { importProject, type Imported } from '../lambda-project/import.ts';
 import { withCacheUse, type CacheUse } from '../../packaging/builds/cache-use.ts';
 import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
-import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
+import { PLATFORM_HELP } from '../../packaging/images/platform.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
-import { defaultsOf, deployOptions, pathRequest } from '../prepare.ts';
+import { defaultsOf, deployOptions, imagePlatform, pathRequest } from '../prepare.ts';
 import { summaryLine, working } from '../progress.ts';
 import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides } from '../project.ts';
 import { packagingOf, recall } from '../remembered.ts';
@@ -264,11 +264,12 @@ async function deployTarget(
       );
     demandNoFormatKeys(formatKeysOf(changedSettings(undefined, overrides.changes), '', '.'));
     const { packageImage } = await import('../../packaging/images/package-image.ts');
-    const packaged = await packageImage(image, overrides.command, platformOf(flags.platform), '.', {
-      destination: destinationOf(context),
-    });
     const name = functionName(overrides.name ?? imageFunctionName(image), '--name');
     const given = { document: { name, image }, path: undefined, base: undefined, where: '' };
+    const platform = await imagePlatform(deployOptions(context, given, flags, overrides.changes));
+    const packaged = await packageImage(image, overrides.command, platform, '.', {
+      destination: destinationOf(context),
+    });
     return [
       await deployPackaged(context, await recall(context, given, recalling), { packaged }, overrides, flags),
     ];

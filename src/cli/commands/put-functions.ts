@@ -48,11 +48,13 @@ export async function prepareAll(
   options: RecallOptions = {},
 ): Promise<readonly Prepared[]> {
   demandDistinct(described);
+  // A wrong flag is reported even if nothing needs a platform.
+  platformOf(flags.platform);
   const prepared: Prepared[] = [];
   const shared = new SharedCode();
   for (const given of described) {
     const one = await recall(context, given, options);
-    prepared.push(await prepare(one, platformOf(flags.platform), deployOptions(context, one, flags), shared));
+    prepared.push(await prepare(one, deployOptions(context, one, flags), shared));
   }
   for (const { document, packaged } of prepared)
     tellNotices(context, String(document.name), [

@@ -48,7 +48,7 @@ export async function build<T>(
   options: BuildOptions,
   use: (copy: WorkCopy, sources: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const surroundings = await project.surroundings();
+  const surroundings = await project.portableSurroundings();
   const { platform } = surroundings.workers;
   const { release } = project.request.defaults;
   const secrets = passedSecrets(project.request);

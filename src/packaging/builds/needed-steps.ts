@@ -1,7 +1,7 @@
 /** Decides whether a project runs as it is, or needs an installation and a build first. */
 import { extname, join, resolve } from 'node:path';
 import { build, type BuildFailure } from 'esbuild';
-import { surroundingsIfUniform, type Project } from '../kinds/project.ts';
+import type { Project } from '../kinds/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { commandWords } from '../node/workspace.ts';
@@ -41,7 +41,7 @@ export async function stepsIfUnprepared(project: Project, ...entries: readonly s
 async function outdatedOutput(project: Project, entries: readonly string[]): Promise<string | undefined> {
   const { directory, request } = project;
   const variables = async (): Promise<readonly string[]> =>
-    Object.keys((await surroundingsIfUniform(project))?.variables ?? {});
+    Object.keys((await project.portableSurroundings()).variables);
   const stale = staleOutput(directory, entries);
   const reason = stale ?? (await missedVariable(directory, entries, variables));
   if (reason === undefined || request.keepsOutput === true) return undefined;

@@ -7,7 +7,7 @@ import { contains } from '../files/left-out.ts';
 import { codeIn } from '../files/named-files.ts';
 import { membersOf, workspaceOf } from '../files/project-root.ts';
 import { referencesIn } from '../files/references.ts';
-import { surroundingsIfUniform, type Project } from '../kinds/project.ts';
+import type { Project } from '../kinds/project.ts';
 import { findPackage, locatePackage, manifestOf, packageOf } from '../node/installed-packages.ts';
 import { isNative, runsOn, withDependencies } from './native-packages.ts';
 import { managerOf } from './package-manager.ts';
@@ -44,7 +44,7 @@ export async function packagesMismatch(project: Project): Promise<string | undef
   const unpinned = (await lockMismatch(directory, installed)) ?? rangeMismatch(directory);
   if (unpinned !== undefined) return unpinned;
   const native = installed.filter(isNative);
-  const surroundings = native.length === 0 ? undefined : await surroundingsIfUniform(project);
+  const surroundings = native.length === 0 ? undefined : await project.surroundingsIfUniform();
   if (surroundings === undefined) return undefined;
   const { platform, node } = surroundings.workers;
   const foreign = native.find((path) => !runsOn(path, surroundings));

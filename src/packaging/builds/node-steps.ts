@@ -63,7 +63,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
   const { directory } = project;
   const root = workspaceOf(directory) ?? directory;
   const { program, tool: manager, lock, locks, install: words, production } = await managerOf(root);
-  const { workers } = await project.surroundings();
+  const { workers } = await project.portableSurroundings();
   if (build.isStatic !== true) demandNode(project, workers.node);
   const files = ownFiles(root).files.filter((file) => INPUT.test(file));
   const members = root === directory ? [] : membersOf(root);

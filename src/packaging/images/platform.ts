@@ -16,7 +16,7 @@ export interface Platform {
 }
 
 export const PLATFORM_HELP =
-  'platform of the workers, such as linux/arm64 (default: for a build, the one that they report; for an image, linux on this machine’s architecture)';
+  'platform of the workers, such as linux/arm64 (default: the one that they report)';
 
 /** @param written linux/arm64; undefined: Linux on this machine's processor */
 export function platformOf(written: string | undefined): Platform {

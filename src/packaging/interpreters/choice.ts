@@ -58,9 +58,14 @@ export async function planWithInterpreters(project: Project): Promise<Planned> {
   const wishes = project.mayBuild
     ? [...nodeWishes(directory), pythonWish(directory)].filter((one) => one !== undefined)
     : [];
-  // A directory without a build can be deployed to workers of several platforms.
-  const workers = wishes.length === 0 ? undefined : (await unlessRefused(project.surroundings()))?.workers;
-  if (workers === undefined) return plainPlan(project);
+  const found = wishes.length === 0 ? undefined : await unlessRefused(project.portableSurroundings());
+  if (found === undefined) return plainPlan(project);
+  if (found.mixed !== undefined) {
+    // A directory without a build runs with the interpreter of each worker, whatever its platform.
+    const plain = await plainPlan(project);
+    if (!hasSteps(plain.plan.steps)) return plain;
+  }
+  const { workers } = found;
   const lacking = downloadsFor(wishes, workers, workers);
   const planned = await plainPlan(
     lacking.length === 0 ? project : project.with({}, { workers: including(workers, lacking) }),

@@ -61,7 +61,7 @@ async function fetchOne(
   { wish, version, range, isShipped }: Download,
   progress: Progress,
 ): Promise<{ own: Interpreter | undefined; ofWorkers: Interpreter }> {
-  const surroundings = await project.surroundings();
+  const surroundings = await (isShipped ? project.surroundings() : project.portableSurroundings());
   const platform = isShipped ? surroundings.workers.platform : OWN_PLATFORM;
   progress.onWork(`fetching ${wish.language} ${version}`);
   if (wish.language === 'Node') {

@@ -2,9 +2,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasDefault, type DefaultName, type DeploymentDefaults } from '../../lib/defaults.ts';
-import { isBatonError } from '../../lib/errors.ts';
+import type { BatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
-import { thisMachine } from '../../os/machine.ts';
 import type { FormatKeys } from '../formats/keys.ts';
 import type { Interpreter } from '../interpreters/wishes.ts';
 import { manifestOf } from '../node/installed-packages.ts';
@@ -28,6 +27,8 @@ export interface BuildKeys {
 
 export interface Surroundings {
   readonly workers: Machine;
+  /** Set if the workers have several platforms: the error for work that needs one. `workers` then has this machine's. */
+  readonly mixed?: BatonError | undefined;
   /** All workers that may run the function have jails. */
   readonly isJailed?: boolean;
   /** The workers are not those of a local cluster. */
@@ -97,7 +98,10 @@ export class Project {
 
   /** The same project, with another request or in other surroundings. */
   with(keys: Partial<ProjectRequest>, changes: Partial<Surroundings> = {}): Project {
-    const surroundings = async (): Promise<Surroundings> => ({ ...(await this.surroundings()), ...changes });
+    const surroundings = async (): Promise<Surroundings> => ({
+      ...(await this.portableSurroundings()),
+      ...changes,
+    });
     return new Project(this.shown, this.directory, { ...this.request, ...keys, surroundings });
   }
 
@@ -159,31 +163,28 @@ export class Project {
 
   /** @returns undefined if the workers have several platforms */
   async workersPlatform(): Promise<string | undefined> {
-    return (await surroundingsIfUniform(this))?.workers.platform;
+    return (await this.surroundingsIfUniform())?.workers.platform;
   }
 
-  surroundings(): Promise<Surroundings> {
+  /** @throws BatonError `invalid-argument` if the workers have several platforms */
+  async surroundings(): Promise<Surroundings> {
+    const surroundings = await this.portableSurroundings();
+    if (surroundings.mixed !== undefined) throw surroundings.mixed;
+    return surroundings;
+  }
+
+  /** @returns undefined if the workers have several platforms */
+  async surroundingsIfUniform(): Promise<Surroundings | undefined> {
+    return ifUniform(await this.portableSurroundings());
+  }
+
+  /** For work whose result runs on any platform, or is searched for machine code afterwards. */
+  portableSurroundings(): Promise<Surroundings> {
     return (this.#surroundings ??= this.request.surroundings());
   }
 }
 
-/** For workers of several platforms: this machine, with the version of Python that they all have. */
-export function pythonSurroundings(source: Pick<ProjectRequest, 'surroundings'>): Promise<Surroundings> {
-  return source.surroundings().catch(async (error: unknown) => {
-    if (!isBatonError(error) || error.fields['path'] !== 'selector') throw error;
-    const own = await thisMachine();
-    const { python } = error.fields;
-    const pythons = typeof python === 'string' ? [python] : own.pythons;
-    return { workers: { ...own, pythons }, variables: {}, secrets: [] };
-  });
-}
-
 /** A directory without a build may be deployed to workers of several platforms. @returns undefined for those */
-export function surroundingsIfUniform(
-  source: Pick<ProjectRequest, 'surroundings'>,
-): Promise<Surroundings | undefined> {
-  return source.surroundings().catch((error: unknown) => {
-    if (isBatonError(error) && error.fields['path'] === 'selector') return undefined;
-    throw error;
-  });
+export function ifUniform(surroundings: Surroundings): Surroundings | undefined {
+  return surroundings.mixed === undefined ? surroundings : undefined;
 }

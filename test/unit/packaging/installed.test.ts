@@ -222,7 +222,8 @@ describe('installed Node packages', () => {
   });
 
   it('are taken as they are for workers of several platforms', async () => {
-    const surroundings = (): Promise<never> => Promise.reject(usage('selector', 'several platforms', ''));
+    const mixed = usage('selector', 'several platforms', '');
+    const surroundings = async (): Promise<Surroundings> => ({ ...(await request().surroundings()), mixed });
     expect(await reasonFor(ofMac, {}, request({ surroundings }))).toBe(AS_IT_IS);
   });
 });

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { commonMachine } from '../../../src/cli/surroundings.ts';
+import { commonMachine, mixedPlatforms } from '../../../src/cli/surroundings.ts';
 import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { isOnPath, OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { packagePath, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
@@ -286,7 +286,40 @@ describe('the plan', () => {
     expect(commonMachine(workers, { selector: { platform: 'linux/arm64' } }, undefined)).toEqual({
       ...{ platform: 'linux/arm64', node: '22.1.0', pythons: ['3.12'] },
     });
-    expect(() => commonMachine(workers, {}, undefined)).toThrow('linux/arm64 and linux/amd64');
+    expect(mixedPlatforms(workers)?.message).toContain('linux/arm64 and linux/amd64');
+  });
+});
+
+describe('workers of several platforms', () => {
+  const mixed = mixedPlatforms(
+    ['linux/amd64', 'linux/arm64'].map((platform) => ({
+      state: 'alive',
+      labels: {},
+      machine: { ...WORKERS, platform },
+    })),
+  );
+  const forMixed = (files: Files): PathRequest =>
+    requestFor(files, {
+      surroundings: () => Promise.resolve({ workers: WORKERS, mixed, variables: {}, secrets: [] }),
+    });
+  const server = (build: string): Files => manifest({ scripts: { build, start: 'node dist/server.js' } });
+  const WRITE_SERVER =
+    'mkdir -p dist && echo "require(\\"http\\").createServer().listen(process.env.PORT)" >dist/server.js';
+
+  beforeEach(() => void vi.stubEnv('npm_config_offline', 'true'));
+
+  it.each([
+    ['a site', manifest({ scripts: { build: 'mkdir -p dist && echo hello >dist/index.html' } })],
+    ['plain JavaScript', server(WRITE_SERVER)],
+  ])('get a build of %s', async (_what, files) => {
+    expect(await packagePath(forMixed(files))).toMatchObject({ isBuilt: true });
+  });
+
+  it.each([
+    ['leaves machine code', server(`${WRITE_SERVER} && cp /bin/ls dist/addon.node`)],
+    ['installs Python packages', { 'requirements.txt': 'flask', 'main.py': 'import flask' }],
+  ])('get none that %s', async (_what, files) => {
+    await expect(packagePath({ ...forMixed(files), build: true })).rejects.toThrow('is for one platform');
   });
 });
 

@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'nod
 import { join } from 'node:path';
 import { create, extract } from 'tar';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { commonMachine } from '../../../src/cli/surroundings.ts';
+import { commonMachine, mixedPlatforms } from '../../../src/cli/surroundings.ts';
 import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { findOnPath, OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { packagePath } from '../../../src/packaging/package-path.ts';
@@ -116,7 +116,8 @@ it('a program without a build gets bytecode, although this machine lacks the Pyt
     machine: { platform, node: '22.0.0', pythons: [`3.${minor}`] },
   }));
   const surroundings = async () => ({
-    workers: commonMachine(workers, {}, undefined) ?? OWN_MACHINE,
+    workers: commonMachine(workers, {}, OWN_PLATFORM) ?? OWN_MACHINE,
+    mixed: mixedPlatforms(workers),
     variables: {},
     secrets: [],
   });
