@@ -26,6 +26,7 @@ import { Applier } from './applier.ts';
 import { expiryOf, validityProblem } from './certificates.ts';
 import { ClusterLink, refusalOf } from './cluster-link.ts';
 import { natsConfOf, type Documents } from './documents.ts';
+import { ipv6Hint } from './exposure.ts';
 import { completeFounding } from './founding.ts';
 import { publicKeysOf } from './keys.ts';
 import { hostCommand, hungFile, keeperSocket, type HostPaths } from './paths.ts';
@@ -33,6 +34,7 @@ import { PortKeeper } from './port-keeper.ts';
 import {
   acceptedSettingsFile,
   receivedFile,
+  servedFile,
   statusFile,
   type AgentStatus,
   type HostRecord,
@@ -76,6 +78,7 @@ export class Agent {
   /** The ids of hung processes whose restart no leader has acknowledged. */
   readonly #hung = new Set<string>();
   #isDuplicated = false;
+  #hasNewPorts = false;
   #keeper: PortKeeper | undefined;
   #tending: Promise<void> | undefined;
   /** Closes the connection to this host's NATS server, whose stop would wait for it. */
@@ -139,11 +142,28 @@ export class Agent {
         path: keeperSocket(paths),
         gid: record.account?.gid,
         clock: systemClock,
-        onGivenUp: (addresses) => logger.warn({ addresses }, 'no data plane has started; closing the ports'),
+        onGivenUp: (addresses) => {
+          logger.warn({ addresses }, 'no data plane has started; closing the ports');
+          this.#noteServed([]);
+        },
+        onServed: (addresses) => this.#noteServed(addresses.toSorted()),
       });
     } catch (error) {
       logger.warn(fieldsOf(error), 'cannot keep the ports open while a data plane restarts');
     }
+  }
+
+  /** The worker's file lists the public ports among them. */
+  #noteServed(addresses: readonly string[]): void {
+    const { paths, logger } = this.#options;
+    try {
+      if (servedFile.read(paths)?.join() === addresses.join()) return;
+      servedFile.write(paths, addresses);
+    } catch (error) {
+      return logger.warn(fieldsOf(error), 'cannot record the ports of the data planes');
+    }
+    this.#hasNewPorts = true;
+    this.#events.emit('received');
   }
 
   /** It does not wait for the configuration to be applied, which a hung process may prevent. */
@@ -183,23 +203,29 @@ export class Agent {
   }
 
   async #applyLoop(): Promise<void> {
-    const { logger, signal } = this.#options;
+    const { paths, record, logger, signal } = this.#options;
     const failures = this.#failures('cannot apply the configuration');
     while (!this.#isRemoved) {
       const received = this.#received;
       const { config, certificates } = received;
-      if (received === this.#applied || config === undefined || certificates === undefined) {
+      const isCurrent = received === this.#applied && !this.#hasNewPorts;
+      if (isCurrent || config === undefined || certificates === undefined) {
         await once(this.#events, 'received', { signal });
         continue;
       }
       if (this.#tending !== undefined && !config.run.includes('nats')) this.#retiring.abort();
+      this.#hasNewPorts = false;
       try {
         await this.#applier.apply({ config, certificates, settings: this.#settings }, signal);
       } catch (error) {
+        this.#hasNewPorts = true;
         await failures.after(error);
         continue;
       }
       failures.end();
+      if (received === this.#applied) continue;
+      const hint = this.#applied === undefined ? ipv6Hint(paths, record) : undefined;
+      if (hint !== undefined) logger.info({}, hint);
       this.#applied = received;
       if (!config.run.includes('data-plane')) this.#keeper?.release();
       this.#tendNats();

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { isIPv6 } from 'node:net';
+import { isIP, isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { CLUSTER_FILE } from '../../src/config/cluster.ts';
 import { isLoopback } from '../../src/config/common.ts';
@@ -119,13 +119,13 @@ export async function isLocalAddress(address: string): Promise<boolean> {
 /**
  * Reads the cluster's clock from the Date header of a replica's health check. The certificate is not verified: a wrong clock would make that
  * fail with a misleading error, and nothing secret is sent.
- * @returns this host's address on that connection
+ * @returns this host's address on that connection, and as the replica sees it, which earlier releases do not report
  */
 export async function demandSameClock(
   host: string,
   signal: AbortSignal,
   port: number = PORTS.http,
-): Promise<string> {
+): Promise<{ readonly local: string; readonly seen: string | undefined }> {
   const options = { host, port, path: '/healthz', rejectUnauthorized: false, agent: false };
   const request = get({ ...options, signal: AbortSignal.any([signal, AbortSignal.timeout(CONNECT_MS)]) });
   const [response] = (await once(request, 'response').catch((cause: unknown) => {
@@ -144,5 +144,6 @@ export async function demandSameClock(
       `this host’s clock is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${host}`,
       'synchronize both clocks, for example with timedatectl set-ntp true',
     );
-  return localAddress;
+  const seen = String(response.headers['x-baton-client-address']);
+  return { local: localAddress, seen: isIP(seen) === 0 ? undefined : seen };
 }

@@ -18,6 +18,8 @@ export async function newFounding(
   record: HostRecord,
   cluster: string,
   certificateLifetimeMs: number,
+  /** For the certificates of all hosts. */
+  names: string[],
 ): Promise<InitHostsRequest> {
   const { newAuthority } = await import('../../src/tls/authority.ts');
   const authority = await newAuthority(cluster);
@@ -27,7 +29,6 @@ export async function newFounding(
     worker: randomSecret(),
   });
   const { address, publicAddress, secret: hostSecret } = record;
-  const names = publicAddress === undefined ? [] : [publicAddress];
   const publicKeys = publicKeysOf(paths, record);
   return {
     authorityCert: authority.cert,
@@ -37,7 +38,9 @@ export async function newFounding(
     routePassword: randomSecret(),
     secretsKeys: [randomBytes(32).toString('hex')],
     certificateLifetimeMs,
-    hosts: [{ address, number: 1, replica: true, publicKeys, passwords: secrets(), hostSecret }],
+    hosts: [
+      { address, publicAddress, number: 1, replica: true, publicKeys, passwords: secrets(), hostSecret },
+    ],
     apiNames: names,
     callerNames: names,
   };
@@ -59,6 +62,8 @@ export function foundingConfig(founding: InitHostsRequest, cluster: string, addr
     version: '',
     cluster,
     address,
+    publicAddress: self?.publicAddress,
+    hostAddresses: hosts.map((host) => host.address),
     number: self?.number ?? 0,
     run: [...UNITS],
     authorities: cert,

@@ -30,6 +30,7 @@ import { writeHostFiles } from './write-files.ts';
 const DEFAULT_LIFETIME_MS = 90 * 86_400_000;
 
 export interface InitOptions extends Pick<HostRecord, 'address' | 'usesSystemd' | 'isolation'> {
+  readonly publicAddress?: string | undefined;
   readonly name: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
   readonly dataPlanes?: number | undefined;
@@ -39,7 +40,7 @@ export interface InitOptions extends Pick<HostRecord, 'address' | 'usesSystemd' 
 
 export async function initHost(at: Surroundings, options: InitOptions): Promise<HostRecord> {
   const { paths } = at;
-  const { address, usesSystemd, isolation, name, certificateLifetimeMs, adopt } = options;
+  const { address, publicAddress, usesSystemd, isolation, name, certificateLifetimeMs, adopt } = options;
   const kind = {
     origin: 'init',
     isReplica: true,
@@ -72,7 +73,7 @@ export async function initHost(at: Surroundings, options: InitOptions): Promise<
   const record = await setUp(
     at,
     kind,
-    { address: isRepeated ? undefined : address, dataPlanes: options.dataPlanes },
+    { address: isRepeated ? undefined : address, publicAddress, dataPlanes: options.dataPlanes },
     enrolment,
   );
   const config = receivedFile.read(paths)?.config;
@@ -97,6 +98,8 @@ async function found(
     record,
     cluster,
     options.certificateLifetimeMs ?? DEFAULT_LIFETIME_MS,
+    // A cloud may map the given address to another host later.
+    record.address === options.address ? [] : [options.address],
   );
   const config = foundingConfig(founding, cluster, record.address);
   const issuer = config.replica?.issuer;

@@ -1,16 +1,18 @@
 /** `baton host join`: adds this host to a cluster. */
 import { fetchAuthority } from '../../src/api/client/authority.ts';
-import type { JoinHostReply } from '../../src/api/client/client.ts';
+import type { JoinHostReply, JoinHostRequest } from '../../src/api/client/client.ts';
 import { parseJoinToken } from '../../src/api/client/credentials.ts';
 import { isLoopback } from '../../src/config/common.ts';
 import { BatonError } from '../../src/lib/errors.ts';
+import { OWN_PLATFORM } from '../../src/os/machine.ts';
 import { fingerprintOf } from '../../src/tls/certificate.ts';
 import { certificatesIn } from '../../src/tls/files.ts';
 import { adoptingNext, isAdoptable } from './adopt.ts';
 import { demandSameClock, demandUnused } from './checks.ts';
-import { clientFor, grpcAt } from './cluster-link.ts';
+import { clientFor, grpcAt, lacksPublicAddresses } from './cluster-link.ts';
 import { publicKeysOf } from './keys.ts';
 import type { Surroundings } from './machine.ts';
+import { demandReachedByCluster, demandReachingCluster } from './reachability.ts';
 import { receivedFile, updateRecord, type HostRecord } from './record.ts';
 import { alreadySetUp, setUp, type Enrolment } from './setup.ts';
 
@@ -21,6 +23,7 @@ export interface JoinOptions extends Pick<HostRecord, 'usesSystemd' | 'isolation
   readonly dataPlanes?: number | undefined;
   /** Undefined: this host's address on its connection to the server. */
   readonly address: string | undefined;
+  readonly publicAddress?: string | undefined;
 }
 
 export async function joinHost(at: Surroundings, options: JoinOptions): Promise<HostRecord> {
@@ -28,24 +31,30 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
   const { server, token, usesSystemd, isolation, isReplica } = options;
   const { fingerprint } = parseJoinToken(token);
   const isAdopted = isAdoptable(paths);
-  const request = async (record: HostRecord, dryRun: boolean): Promise<JoinHostReply> => {
-    const client = clientFor([server], record.authority);
+  const request = (record: HostRecord, dryRun: boolean): Promise<JoinHostReply> => {
     const publicKeys = dryRun && !isAdopted ? undefined : publicKeysOf(paths, record);
-    const fields = { token, hostSecret: record.secret, address: record.address, replica: isReplica };
-    return client.call('joinHost', { ...fields, publicKeys, dryRun }).finally(() => client.close());
+    return callJoin(options, record, { publicKeys, dryRun });
   };
+  let seen: string | undefined;
   const joining = (given: string | undefined): Enrolment => ({
     locate: async (before) => {
       if (before === undefined && !isAdopted) demandUnused(paths);
-      const local = await demandSameClock(server, signal);
+      const own = await demandSameClock(server, signal);
+      seen = own.seen;
       const { pem } = await fetchAuthority(grpcAt(server), fingerprint);
-      const address = given ?? before?.address ?? local;
+      const address = given ?? before?.address ?? own.local;
       demandReachable(address, server);
       return { address, replicas: [server], authority: pem };
     },
     check: async (planned, demandPorts) => {
-      await request(planned, true);
+      const { publicAddress, replicas } = await request(planned, true);
+      if (publicAddress !== planned.publicAddress) throw lacksPublicAddresses();
       await demandPorts();
+      if (isAdopted) return;
+      await demandReachedByCluster(planned, seen, (address, probe) =>
+        callJoin(options, planned, { address, probe, dryRun: true }),
+      );
+      await demandReachingCluster(replicas);
     },
     enrol: async (prepared) => {
       const { cluster, replicas } = await request(prepared, false);
@@ -54,16 +63,46 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
     },
   });
   const kind = { origin: 'join', usesSystemd, isolation, isReplica, isAdopted } as const;
-  const { address, dataPlanes } = options;
+  const { address, publicAddress, dataPlanes } = options;
   const enrolment = isAdopted
     ? adoptingNext(at, kind, { address, joining, dryRun: (planned) => request(planned, true) })
     : joining(address);
-  const record = await setUp(at, kind, { address, dataPlanes }, enrolment);
+  const record = await setUp(at, kind, { address, publicAddress, dataPlanes }, enrolment);
   const config = receivedFile.read(paths)?.config;
   const trusted = certificatesIn(record.authority + (config?.authorities ?? '')).map(fingerprintOf);
   if (!trusted.includes(fingerprint))
     throw alreadySetUp(paths, `for another cluster${config === undefined ? '' : `, ${config.cluster}`}`);
   return record;
+}
+
+function callJoin(
+  { server, token }: Pick<JoinOptions, 'server' | 'token'>,
+  { secret, address, publicAddress, isReplica, authority }: HostRecord,
+  fields: Pick<JoinHostRequest, 'dryRun'> & Partial<JoinHostRequest>,
+): Promise<JoinHostReply> {
+  const client = clientFor([server], authority);
+  const request = {
+    token,
+    hostSecret: secret,
+    address,
+    publicAddress,
+    replica: isReplica,
+    publicKeys: undefined,
+    ...fields,
+  };
+  return client.call('joinHost', request).finally(() => client.close());
+}
+
+/** For a host that has joined and serves. Undefined: all workers have one processor, or the cluster does not say. */
+export async function processorWarning(
+  options: Pick<JoinOptions, 'server' | 'token'>,
+  record: HostRecord,
+): Promise<string | undefined> {
+  const reply = await callJoin(options, record, { dryRun: true }).catch(() => undefined);
+  // This host's worker may not have reported yet.
+  const platforms = [...new Set([...(reply?.platforms ?? []), OWN_PLATFORM])].sort();
+  if (platforms.length === 1) return undefined;
+  return `warning: the workers now have different processors (${platforms.join(', ')}); images and projects with machine code need worker labels and a selector, as docs/operate/hosts.md describes`;
 }
 
 function demandReachable(address: string, server: string): void {

@@ -3,11 +3,12 @@ import { randomUUID } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { BatonError } from '../../src/lib/errors.ts';
 import { PORTS } from '../deployment/site.ts';
 import { isLocalAddress, listenHostFor } from './checks.ts';
+import { whileSending } from './reachability.ts';
 import type { HostRecord } from './record.ts';
 
 const CONNECT_MS = 5_000;
@@ -32,7 +33,7 @@ export async function ownAddress(given: string): Promise<OwnAddress | BatonError
   const hint =
     address === undefined
       ? 'use a name or address at which all hosts, this one too, reach this host'
-      : `behind NAT, open the ports 443 and 80, or pass this host’s private address: --address ${address}`;
+      : `behind NAT, open the ports 443 and 80, or pass --address ${address} --public-address ${given}`;
   const message = `--address: ${given} is not an address of this host, and connections to it do not arrive here`;
   return new BatonError('invalid-argument', message, { hint, fields: { path: '--address' } });
 }
@@ -40,17 +41,9 @@ export async function ownAddress(given: string): Promise<OwnAddress | BatonError
 /** False also if this process cannot listen on the port. */
 async function leadsHere(host: string, port: number, listenHost: string): Promise<boolean> {
   const nonce = randomUUID();
-  const server = createServer((socket) =>
-    socket.on('error', () => undefined).end(nonce, () => socket.destroy()),
-  );
-  try {
-    await once(server.listen(port, listenHost), 'listening');
-    return (await text(connect({ host, port, signal: AbortSignal.timeout(CONNECT_MS) }))) === nonce;
-  } catch {
-    return false;
-  } finally {
-    server.close();
-  }
+  const receive = (): Promise<string> =>
+    text(connect({ host, port, signal: AbortSignal.timeout(CONNECT_MS) }));
+  return (await whileSending(nonce, listenHost, [port], receive).catch(() => '')) === nonce;
 }
 
 /** The source address of the route to it. Connecting a UDP socket sends no packet. Undefined: there is no route. */

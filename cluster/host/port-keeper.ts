@@ -38,6 +38,8 @@ export interface KeeperOptions {
   readonly gid: number | undefined;
   readonly clock: { after(ms: number, run: () => void): Timer };
   readonly onGivenUp: (addresses: readonly string[]) => void;
+  /** Gets all addresses whenever a data plane that has started may have changed them. */
+  readonly onServed?: (addresses: readonly string[]) => void;
 }
 
 const portOf = (address: string): string | undefined => address.split(':').at(-1);
@@ -107,6 +109,7 @@ export class PortKeeper {
       user.isUp = true;
       this.release();
     }
+    if (user.isUp) this.#options.onServed?.([...this.#sockets.keys()]);
   }
 
   #onExit(user: User): void {

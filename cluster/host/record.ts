@@ -25,13 +25,15 @@ export interface HostRecord {
   readonly isAdopted?: boolean;
   /** It serves ports 443 and 80 unless its settings differ. Absent: it was adopted, or set up without root or by release 0.3. */
   readonly isPublic?: boolean;
+  /** Callers and the command line reach it over IPv4 and IPv6. Absent: it was adopted, or set up before release 0.9. */
+  readonly isDualStack?: boolean;
   /** Absent: one. */
   readonly dataPlanes?: number;
   /** The number that `init` or `join` changes to, once the host serves. */
   readonly plannedDataPlanes?: number;
   readonly address: string;
-  /** The address that `init` was given, if NAT maps it to `address`. */
-  readonly publicAddress?: string;
+  /** Where callers and operators reach it: `--public-address`, or the address that `init` was given, if NAT maps it to `address`. */
+  readonly publicAddress?: string | undefined;
   readonly listenHost: string;
   readonly secret: string;
   /** Until the first reply: the replica hosts, and the authority as PEM. */
@@ -92,6 +94,8 @@ export const receivedFile: AgentFile<Received> = new AgentFile('received.json');
 export const statusFile: AgentFile<AgentStatus> = new AgentFile('status.json');
 /** Exists until the cluster has its table of hosts. */
 export const foundingFile: AgentFile<InitHostsRequest> = new AgentFile('founding.json');
+/** The `host:port` of the sockets on which the data planes last listened. */
+export const servedFile: AgentFile<readonly string[]> = new AgentFile('served.json');
 /** The operator's settings that the processes were last started with. */
 export const acceptedSettingsFile: AgentFile<Readonly<Record<string, object>>> = new AgentFile(
   'settings.json',

@@ -1,11 +1,11 @@
-/** `baton host set-address`: tells the cluster this host's new address. The host keeps its number, its keys and its data. */
+/** `baton host set-address`: tells the cluster this host's new addresses. The host keeps its number, its keys and its data. */
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { isLoopback } from '../../src/config/common.ts';
 import { BatonError, isBatonError, isTransient } from '../../src/lib/errors.ts';
 import { PORTS } from '../deployment/site.ts';
 import { isLocalAddress, listenHostFor } from './checks.ts';
-import { ClusterLink, freshReply, untilDone } from './cluster-link.ts';
+import { ClusterLink, freshReply, lacksPublicAddresses, untilDone } from './cluster-link.ts';
 import { restartUntilHealthy, untilServing } from './health.ts';
 import { publicKeysOf } from './keys.ts';
 import { steady, type Surroundings } from './machine.ts';
@@ -27,10 +27,19 @@ const SILENCE_MS = 30_000;
 const refusal = (problem: string, hint: string): BatonError =>
   new BatonError('invalid-argument', `ADDRESS: ${problem}`, { hint, fields: { path: 'ADDRESS' } });
 
-/** It can be repeated after an interruption. */
-export async function setHostAddress(at: Surroundings, address: string): Promise<void> {
+/**
+ * It can be repeated after an interruption.
+ * @param given undefined: the address stays
+ * @param publicAddress undefined: it stays. Empty: the host has none
+ */
+export async function setHostAddress(
+  at: Surroundings,
+  given: string | undefined,
+  publicAddress?: string,
+): Promise<void> {
   const { paths } = at;
   const record = memberRecord(paths);
+  const address = given ?? record.address;
   if (isLoopback(address) !== isLoopback(record.address))
     throw refusal(
       `${address} and ${record.address} cannot reach each other`,
@@ -40,15 +49,15 @@ export async function setHostAddress(at: Surroundings, address: string): Promise
   if (!(await isLocalAddress(address)) && !(await leadsToDataPlane(paths, record, address)))
     throw refusal(
       `${address} is not an address of this host, and its port ${PORTS.peer} does not lead here`,
-      'first give this machine the new address',
+      'first give this machine the new address; one that only callers use belongs in --public-address',
     );
   // It fails if the host is not running.
   await servicesOf(at, record).exits('host');
   await withHostLock(paths, async () => {
     const link = new ClusterLink(record, () => receivedFile.read(paths));
     try {
-      await announce(at, link, record, address);
-      await restartAt(steady(at), link, record, { address, listenHost });
+      await announce(at, link, record, address, publicAddress);
+      await restartAt(steady(at), link, record, { address, listenHost }, publicAddress);
     } finally {
       link.close();
     }
@@ -71,9 +80,12 @@ async function announce(
   link: ClusterLink,
   record: HostRecord,
   address: string,
+  publicAddress: string | undefined,
 ): Promise<void> {
-  const request = { hostSecret: record.secret, action: 'set-address', force: false, address };
-  at.progress(`changing the address from ${record.address} to ${address} …`);
+  const request = { hostSecret: record.secret, action: 'set-address', force: false, address, publicAddress };
+  if (address !== record.address || publicAddress === undefined)
+    at.progress(`changing the address from ${record.address} to ${address} …`);
+  if (publicAddress !== undefined) at.progress(`changing the public address to ${publicAddress || 'none'} …`);
   try {
     await untilDone(at, link, { silenceMs: SILENCE_MS, stepMs: SILENCE_MS }, (client) =>
       client.call('changeHost', request),
@@ -101,6 +113,7 @@ async function restartAt(
   link: ClusterLink,
   before: HostRecord,
   place: Pick<HostRecord, 'address' | 'listenHost'>,
+  publicAddress: string | undefined,
 ): Promise<void> {
   const { paths } = at;
   const services = servicesOf(at, before);
@@ -109,9 +122,12 @@ async function restartAt(
     const wanted = await freshReply(link.client, before.secret);
     if (wanted.config.address !== place.address)
       throw new BatonError('unavailable', 'the cluster has lost its leader', { hint: 'repeat the command' });
+    if (publicAddress !== undefined && publicAddress !== (wanted.config.publicAddress ?? ''))
+      throw lacksPublicAddresses();
+    const outside = publicAddress === undefined ? {} : { publicAddress: wanted.config.publicAddress };
     receivedFile.write(paths, wanted);
     const settings = acceptedSettingsFile.read(paths) ?? {};
-    await writeHostFiles(paths, updateRecord(paths, place), { ...wanted, settings });
+    await writeHostFiles(paths, updateRecord(paths, { ...place, ...outside }), { ...wanted, settings });
     // A data plane that still listens at the previous host would block the ports of the others. The agent starts them again.
     if (place.listenHost !== before.listenHost)
       await Promise.all(DATA_PLANES.slice(0, before.dataPlanes ?? 1).map((name) => services.stop(name)));

@@ -93,6 +93,7 @@ function sampleConfig(isReplica: boolean): HostConfig {
       run: [],
       authorities: '',
       peers: [],
+      hostAddresses: [],
       replicas: [],
     },
     passwords: secrets,

@@ -19,6 +19,7 @@ import { makePrivateDirectory, writePrivate } from './files.ts';
 import { ensureKeys } from './keys.ts';
 import type { Surroundings } from './machine.ts';
 import { hostCommand, settingsFile, type HostPaths } from './paths.ts';
+import { outwardHost } from './public-ports.ts';
 import { demandNotRemoved, recordFile, updateRecord, withHostLock, type HostRecord } from './record.ts';
 import { installSelf, linkCommands } from './release.ts';
 import { checkSettings, SETTINGS_TEMPLATE } from './settings.ts';
@@ -43,6 +44,7 @@ export interface Enrolment {
 /** Undefined: any. */
 interface Asked {
   readonly address: string | undefined;
+  readonly publicAddress?: string | undefined;
   readonly dataPlanes: number | undefined;
 }
 
@@ -50,7 +52,7 @@ interface Asked {
 export async function setUp(
   at: Surroundings,
   kind: HostKind,
-  { address, dataPlanes }: Asked,
+  { address, publicAddress, dataPlanes }: Asked,
   enrolment: Enrolment,
 ): Promise<HostRecord> {
   const { paths } = at;
@@ -58,6 +60,7 @@ export async function setUp(
   if (dataPlanes !== undefined) demandRoomFor(dataPlanes, kind.isReplica, '--data-planes');
   const before = recordFile.read(paths);
   if (before !== undefined) demandSame(paths, before, { ...kind, address: address ?? before.address });
+  if (publicAddress !== undefined) demandPublicAddress(paths, before, kind, publicAddress);
   if (before?.stage === 'member') return before;
   if (before !== undefined && (before.isAdopted === true) !== (kind.isAdopted === true))
     throw alreadySetUp(paths, `${before.isAdopted === true ? 'with' : 'without'} --adopt`);
@@ -68,17 +71,22 @@ export async function setUp(
     secret: newHostSecret(),
     // Only root may open ports 443 and 80, or let a unit do so.
     ...(kind.isAdopted !== true && at.machine.isRoot && { isPublic: true }),
+    ...(kind.isAdopted !== true && { isDualStack: true }),
     ...before,
     ...kind,
     ...place,
+    ...(publicAddress !== undefined && { publicAddress }),
     listenHost,
     plannedDataPlanes: dataPlanes ?? (kind.isAdopted === true ? 1 : defaultDataPlanes(kind.isReplica)),
   };
   const first = existsSync(settingsFile(paths)) ? undefined : enrolment.settings?.(record);
   const { settings, ports, publicPorts } = checkSettings(paths, record, first);
   const needed = [...ports, RELAY_PORT, ownPortsAt(1).admin, ...furtherPorts(1, dataPlanes ?? 1)];
-  await enrolment.check(record, () => demandFreePorts(listenHost, needed));
-  if (kind.isAdopted !== true) await warnOfPublicPorts(at, listenHost, publicPorts);
+  await enrolment.check(record, async () => {
+    await demandFreePorts(listenHost, needed);
+    await demandFreePorts(outwardHost(record), needed);
+  });
+  if (kind.isAdopted !== true) await warnOfPublicPorts(at, outwardHost(record), publicPorts);
   if (kind.isolation === 'none')
     at.progress('warning: without jails, functions can read this host’s credentials');
   else if (kind.isAdopted !== true) await demandJails(at, settings.worker ?? {});
@@ -120,6 +128,22 @@ async function prepare(
   if (!existsSync(settingsFile(paths))) writePrivate(settingsFile(paths), SETTINGS_TEMPLATE + keys);
   ensureKeys(paths, record);
   return record;
+}
+
+/** A host that is already part of a cluster gets it from `set-address`. */
+function demandPublicAddress(
+  paths: HostPaths,
+  before: HostRecord | undefined,
+  { isAdopted }: HostKind,
+  wanted: string,
+): void {
+  const isMember = before?.stage === 'member';
+  if (isMember ? before.publicAddress === wanted : isAdopted !== true) return;
+  const problem = isMember ? 'this host was set up without it' : 'an adoption keeps the host’s addresses';
+  throw new BatonError('invalid-argument', `--public-address: ${problem}`, {
+    fields: { path: '--public-address' },
+    hint: `omit it, and then run ${hostCommand(paths, `set-address --public-address ${wanted}`)}`,
+  });
 }
 
 function demandSame(

@@ -86,6 +86,7 @@ function configOf(paths: HostPaths, documents: Documents): HostConfig {
     run: [],
     authorities: readPem(filesIn(tlsDirectory(paths, 'worker')).ca, 'tls.ca'),
     peers: [],
+    hostAddresses: [],
     replicas: (members ?? []).map(({ id, grpc }) => ({
       address: hostAndPort(grpc).host,
       number: Number(id.slice(1)),

@@ -32,7 +32,8 @@ import {
   type HostPaths,
   type HostProcess,
 } from './paths.ts';
-import type { HostRecord } from './record.ts';
+import { listeningOutwards, portsForJails } from './public-ports.ts';
+import { servedFile, type HostRecord } from './record.ts';
 import { withSettings } from './settings.ts';
 
 export interface Wanted {
@@ -79,13 +80,14 @@ function configurations(
     'control-plane': replica,
     'data-plane': dataPlane = {},
     worker,
-  } = withSettings(paths, record, config, settings);
+  } = listeningOutwards(withSettings(paths, record, config, settings), record);
   const own: { callerUrl?: unknown } = settings.worker ?? {};
   const callerUrl = own.callerUrl ?? `tls://${joinHostPort(nearHost(record), RELAY_PORT)}`;
+  const publicPorts = portsForJails(dataPlane, servedFile.read(paths) ?? []);
   return [
     ...(replica === undefined ? [] : [['control-plane', replica] as const]),
     ...dataPlaneFiles(paths, record, config.number, dataPlane),
-    ['worker', { ...worker, callerUrl }],
+    ['worker', { ...(publicPorts.length > 0 && { publicPorts }), ...worker, callerUrl }],
   ];
 }
 

@@ -5,3 +5,6 @@ data-plane:
   # The hosts that run HAProxy.
   trustedProxies: [192.0.2.1, 192.0.2.2, 192.0.2.3]
   proxyProtocol: true
+worker:
+  # Functions call the cluster's domains through HAProxy, also on their own host.
+  publicPorts: [443, 80]

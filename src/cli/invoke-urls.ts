@@ -1,9 +1,14 @@
 /** Selects the base URLs that `baton invoke` calls, and tries them in turn. */
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import type { buildConnector } from 'undici';
 import type { DataPlane } from '../api/client/client.ts';
 import { urlOf } from '../config/cluster.ts';
+import { isLoopback } from '../config/common.ts';
 import { BatonError } from '../lib/errors.ts';
 import { ORIGIN_HINT, originOf } from '../config/origin.ts';
+import { hostAndPort, joinHostPort, withoutBrackets } from '../lib/host-port.ts';
+import { certifiedRole } from '../tls/roles.ts';
+import { wrongRole } from '../tls/trust.ts';
 import type { Context } from './context.ts';
 import { usage } from './flags.ts';
 import { variable } from './target.ts';
@@ -17,24 +22,57 @@ type Listed = Pick<DataPlane, 'id' | 'url' | 'internalUrl'>;
 
 const VARIABLE = 'BATON_INVOKE_URL';
 
-/** In the order to try. Like `BATON_CERTS`, the variable does not apply to a local cluster. */
-export async function baseUrls(context: Context, { dataPlane, url }: BaseFlags): Promise<readonly string[]> {
+export interface Bases {
+  /** In the order to try. */
+  readonly urls: readonly string[];
+  /** The host of a URL that no data plane has reported. */
+  readonly guessedHost?: string;
+}
+
+/** Like `BATON_CERTS`, the variable does not apply to a local cluster. */
+export async function baseUrls(context: Context, { dataPlane, url }: BaseFlags): Promise<Bases> {
   if (url !== undefined && dataPlane !== undefined)
     throw usage('--url', 'cannot be combined with --data-plane', 'pass one of them');
-  if (url !== undefined) return [givenOrigin('--url', url)];
+  if (url !== undefined) return { urls: [givenOrigin('--url', url)] };
   const cluster = context.localCluster();
   if (cluster !== undefined) {
     const planes = cluster.dataPlanes.map(({ id, caller }) => ({ id, url: urlOf(cluster, caller) }));
-    return listedUrls(planes, dataPlane, false);
+    return { urls: listedUrls(planes, dataPlane, false) };
   }
   const preset = variable(VARIABLE);
-  if (preset !== undefined && dataPlane === undefined) return [givenOrigin(VARIABLE, preset)];
-  const { rows } = await context.call('listDataPlanes', {});
-  return listedUrls(
-    rows.filter((row) => row.live && row.url !== ''),
-    dataPlane,
-    context.isOnHost,
-  );
+  if (preset !== undefined && dataPlane === undefined) return { urls: [givenOrigin(VARIABLE, preset)] };
+  const { rows, server } = await context.withClient(async (client) => ({
+    ...(await client.call('listDataPlanes', {})),
+    server: client.address,
+  }));
+  const planes = rows.filter((row) => row.live && row.url !== '');
+  const urls = listedUrls(planes, dataPlane, context.isOnHost);
+  const mayGuess = dataPlane === undefined && context.identity() !== undefined;
+  return mayGuess ? withLoginHost(urls, planes, hostAndPort(server).host) : { urls };
+}
+
+/**
+ * A replica that was reached at an address that the cluster does not know is probably on a private network, which this machine cannot reach.
+ * The data plane of its host is then tried at that address, before all URLs that no operator has advertised.
+ */
+export function withLoginHost(urls: readonly string[], planes: readonly Listed[], host: string): Bases {
+  const internal = new URL(planes[0]?.internalUrl ?? planes[0]?.url ?? '');
+  const isKnown = urls.some((url) => withoutBrackets(new URL(url).hostname) === host);
+  if (isKnown || isLoopback(host) || internal.protocol !== 'https:') return { urls };
+  const advertised = planes.flatMap(({ url, internalUrl }) => (internalUrl === undefined ? [] : [url]));
+  const guess = `https://${joinHostPort(host, Number(internal.port || 443))}`;
+  return { urls: [...new Set([...advertised, guess, ...urls])], guessedHost: host };
+}
+
+/** Accepts a data plane of the cluster at any address, and another server by its name, unless its host is only a guess. */
+export function dataPlaneCheck(
+  authorities: string,
+  { guessedHost }: Bases,
+): (host: string, certificate: PeerCertificate) => Error | undefined {
+  return (host, certificate) => {
+    if (certifiedRole(authorities, certificate) === 'data-plane') return undefined;
+    return host === guessedHost ? wrongRole(host, 'data plane') : checkServerIdentity(host, certificate);
+  };
 }
 
 function givenOrigin(source: string, text: string): string {

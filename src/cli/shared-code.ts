@@ -53,7 +53,7 @@ async function surroundingsKey(
   try {
     return JSON.stringify(await surroundings());
   } catch (error) {
-    // Workers of several platforms have no common surroundings.
+    // The cluster does not report them, so the function's own keys stand in.
     if (isBatonError(error)) return JSON.stringify([document['env'], document['secrets']]);
     throw error;
   }

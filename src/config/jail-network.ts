@@ -1,7 +1,7 @@
 /** The worker's keys for the network of its jails. */
 import { isIPv4 } from 'node:net';
 import * as z from 'zod';
-import { NO_HOST_PORTS, type HostPorts } from '../lib/host-ports.ts';
+import { NO_HOST_PORTS, type HostPorts, type PublicPort } from '../lib/host-ports.ts';
 import { limits } from '../lib/limits.ts';
 import { isAddressRange } from './address-range.ts';
 
@@ -58,6 +58,26 @@ export const hostNetworksField: z.ZodType<readonly string[]> = z
     }),
   )
   .max(limits.hostNetworks);
+
+function publicPortOf(written: unknown): PublicPort | undefined {
+  const text = typeof written === 'number' || typeof written === 'string' ? String(written) : '';
+  const [, address, digits] = /^(?:([\d.]+):)?(\d{1,5})$/.exec(text) ?? [];
+  const port = Number(digits);
+  if (!(port >= 1 && port <= 65_535)) return undefined;
+  if (address === undefined) return { port };
+  return isIPv4(address) ? { address, port } : undefined;
+}
+
+export const publicPortsField: z.ZodType<readonly PublicPort[]> = z
+  .array(
+    z.unknown().refine((written) => publicPortOf(written) !== undefined, {
+      message: 'not a port',
+      params: { hint: 'write 443, or 192.0.2.1:443 for one IPv4 address' },
+    }),
+  )
+  .max(limits.hostPorts)
+  .transform((list) => list.flatMap((written) => publicPortOf(written) ?? []))
+  .prefault([]);
 
 export function isSandboxNetwork(text: string): boolean {
   const first = Number(text.split('.', 1)[0]);

@@ -8,7 +8,7 @@ import { availableParallelism } from 'node:os';
 import * as z from 'zod';
 import { workerId, type ClusterId, type WorkerId } from '../lib/ids.ts';
 import { BatonError } from '../lib/errors.ts';
-import type { HostPorts } from '../lib/host-ports.ts';
+import type { HostPorts, PublicPort } from '../lib/host-ports.ts';
 import { limits } from '../lib/limits.ts';
 import type { IdentityFiles } from '../tls/files.ts';
 import {
@@ -30,7 +30,13 @@ import {
   type LogSettings,
   type NatsClient,
 } from './common.ts';
-import { hostNetworksField, hostPortsField, sandboxNetworkField, withoutOwnPorts } from './jail-network.ts';
+import {
+  hostNetworksField,
+  hostPortsField,
+  publicPortsField,
+  sandboxNetworkField,
+  withoutOwnPorts,
+} from './jail-network.ts';
 import { logsField, type LogsKey } from './logs.ts';
 import { check, load, type ParseContext } from './parse.ts';
 import { volumesField, type VolumeSettings } from './volumes.ts';
@@ -49,6 +55,8 @@ export interface WorkerFile {
   readonly ociRuntime: string;
   /** Jails: the ports of this host that they may reach as localhost:PORT. */
   readonly hostPorts: HostPorts;
+  /** Jails with egress: the ports of this host that serve the public, which they reach at the host's own addresses. */
+  readonly publicPorts: readonly PublicPort[];
   /** Jails: the ranges of this host's containers and virtual machines that they may reach. */
   readonly hostNetworks: readonly string[] | undefined;
   /** Jails: the range of their addresses; left out: one that this host does not route. */
@@ -130,6 +138,7 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
       isolation: z.enum(ISOLATIONS).default('auto'),
       ociRuntime: ociRuntimeField.default('crun'),
       hostPorts: hostPortsField,
+      publicPorts: publicPortsField,
       hostNetworks: orUndefined(hostNetworksField),
       sandboxNetwork: orUndefined(sandboxNetworkField),
       startMs: milliseconds(10, 0, 600_000),

@@ -30,3 +30,9 @@ export function howToOpen(port: number, listed: readonly number[]): string {
   const flag = `--host-ports ${[...listed, port].join(',')}`;
   return `add it to hostPorts in the worker’s configuration (local cluster: baton up --detach ${flag})`;
 }
+
+/** A port of this host, at all its addresses or at one. */
+export interface PublicPort {
+  readonly address?: string;
+  readonly port: number;
+}

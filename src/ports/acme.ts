@@ -46,7 +46,12 @@ export interface AcmeSession {
 export interface CheckOptions extends Pick<AcmeOptions, 'resolver'> {
   readonly thumbprint: string;
   /** The data planes that answer challenges: their names or addresses, and their ports for plain HTTP. */
-  readonly listeners: readonly { readonly host: string; readonly port: number }[];
+  readonly listeners: readonly {
+    readonly host: string;
+    readonly port: number;
+    /** The host of its URL for callers, if that is another. */
+    readonly publicHost?: string;
+  }[];
 }
 
 export interface Acme {

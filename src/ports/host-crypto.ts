@@ -29,6 +29,7 @@ export interface HostIssuer extends AuthorityText {
 
 export interface CertifiedHost {
   readonly address: string;
+  readonly publicAddress?: string | undefined;
   readonly number: number;
   readonly publicKeys: PerProcess;
 }

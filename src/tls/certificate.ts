@@ -4,7 +4,7 @@ import { createHash, type KeyObject, type X509Certificate } from 'node:crypto';
 const NAME_CHARACTERS = 80;
 
 /** The first attribute of this type in a subject or an issuer, which Node gives one to a line; it gives no text if there is none. */
-function attribute(name: string | undefined, type: 'CN' | 'OU'): string | undefined {
+function attribute(name: string | undefined, type: 'CN' | 'OU' | 'O'): string | undefined {
   return new RegExp(`^${type}=(.*)$`, 'm').exec(name ?? '')?.[1];
 }
 
@@ -29,9 +29,19 @@ export const fingerprintOf = ({ raw }: X509Certificate): string => `sha256:${sha
 /** Identifies a public key in `tls.peers`, and in `pinned_certs` of NATS. */
 export const keyHashOf = (key: KeyObject): string => sha256(key.export({ type: 'spki', format: 'der' }));
 
+/** The kind of process that holds it, such as `replica`. */
+export const roleOf = ({ subject }: X509Certificate): string | undefined => attribute(subject, 'OU');
+
+/** baton has created it for one cluster. An operator's own authority may sign for anything. */
+export const isBatonAuthority = ({ subject, issuer }: X509Certificate): boolean =>
+  subject === issuer && attribute(subject, 'O') === 'baton';
+
+/** The code of the error for a certificate of the cluster that has another role. */
+export const WRONG_ROLE = 'ERR_BATON_WRONG_ROLE';
+
 /** @param role the kind of process that must hold it; undefined: any */
 export function roleProblem(certificate: X509Certificate, role: string | undefined): string | undefined {
-  if (role === undefined || attribute(certificate.subject, 'OU') === role) return undefined;
+  if (role === undefined || roleOf(certificate) === role) return undefined;
   return `${datedName(certificate)} does not have OU=${role}`;
 }
 
@@ -68,6 +78,7 @@ export const fromAnotherAuthority = (certificate: X509Certificate): string =>
 /** @param code why it was not verified (https://nodejs.org/api/tls.html#x509-certificate-error-codes) */
 export function verificationProblem(certificate: X509Certificate, code: string): string {
   if (/ISSUER|SELF_SIGNED|SIGNATURE/.test(code)) return fromAnotherAuthority(certificate);
+  if (code === WRONG_ROLE) return `${datedName(certificate)} has the role ${roleOf(certificate)}`;
   const why =
     code === 'ERR_TLS_CERT_ALTNAME_INVALID'
       ? `is for other hosts (${certificate.subjectAltName ?? 'none'})`

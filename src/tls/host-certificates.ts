@@ -10,7 +10,7 @@ const LOOPBACK = ['127.0.0.1', 'localhost'];
 
 export async function certifyHost(
   issuer: HostIssuer,
-  { address, number, publicKeys }: CertifiedHost,
+  { address, publicAddress, number, publicKeys }: CertifiedHost,
   nowMs: number = Date.now(),
 ): Promise<HostCertificates> {
   const { certify } = await import('./authority.ts');
@@ -31,10 +31,12 @@ export async function certifyHost(
     const holder = { id: `${prefix}${number}`, role, hosts: [...new Set([address, ...names])] };
     return [await certify(issuer, holder, key, validity), ...cross].join('');
   };
-  const callerNames = [`*.${DEFAULT_DOMAIN}`, ...issuer.callerNames, ...LOOPBACK];
+  const outside = publicAddress === undefined ? [] : [publicAddress];
+  const callerNames = [`*.${DEFAULT_DOMAIN}`, ...outside, ...issuer.callerNames, ...LOOPBACK];
+  const apiNames = [...outside, ...issuer.apiNames, ...LOOPBACK];
   const chains = {
     nats: await chain(publicKeys.nats, 'n', 'nats', LOOPBACK),
-    controlPlane: await chain(publicKeys.controlPlane, 'r', 'replica', [...issuer.apiNames, ...LOOPBACK]),
+    controlPlane: await chain(publicKeys.controlPlane, 'r', 'replica', apiNames),
     dataPlane: await chain(publicKeys.dataPlane, 'dp', 'data-plane', callerNames),
     worker: await chain(publicKeys.worker, 'w', 'worker', []),
   };

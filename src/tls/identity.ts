@@ -9,7 +9,9 @@
 import { constants, createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import {
+  checkServerIdentity,
   type ConnectionOptions,
+  type PeerCertificate,
   type SecureContext,
   type Server,
   type TlsOptions,
@@ -161,6 +163,11 @@ export class Identity implements ClientTls {
   isAnonymous(socket: TLSSocket): boolean {
     const { certificate, problem } = this.#clients.get(socket) ?? NO_CERTIFICATE;
     return problem !== undefined && (certificate === undefined || isOfClient(certificate));
+  }
+
+  /** TL2 */
+  checkServer(host: string, certificate: PeerCertificate): Error | undefined {
+    return checkServerIdentity(host, certificate);
   }
 
   /** TL2 */

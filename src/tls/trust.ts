@@ -2,27 +2,33 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import {
+  checkServerIdentity,
   connect,
   createSecureContext,
   type ConnectionOptions,
+  type PeerCertificate,
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
 import { assert } from '../lib/assert.ts';
 import { BatonError } from '../lib/errors.ts';
-import { verificationProblem } from './certificate.ts';
+import { verificationProblem, WRONG_ROLE } from './certificate.ts';
 import { canCarryTls } from './connect.ts';
 import { certificatesIn } from './files.ts';
+import { certifiedRole } from './roles.ts';
 
 export interface ClientTls {
   /** Another object after the files have changed. */
   readonly context: SecureContext;
   /** As PEM. */
   readonly authorities: string;
+  /** Decides whether a verified certificate is that of the server that was called. Undefined: it is. */
+  checkServer(host: string, certificate: PeerCertificate): Error | undefined;
   /** Begins TLS as the client. If the server's certificate is refused, the socket's error has the reason, and `isCertificateError` holds. */
   secure(plain: Socket, host: string, options?: ConnectionOptions): TLSSocket;
 }
 
+/** For connections to replicas. With the cluster's own authority, a replica is accepted at any address, and no other process at all. */
 export class Trust implements ClientTls {
   readonly context: SecureContext;
   readonly authorities: string;
@@ -38,10 +44,22 @@ export class Trust implements ClientTls {
     this.context = createSecureContext({ ca: authorities });
   }
 
+  checkServer(host: string, certificate: PeerCertificate): Error | undefined {
+    const role = certifiedRole(this.authorities, certificate);
+    if (role === undefined) return checkServerIdentity(host, certificate);
+    return role === 'replica' ? undefined : wrongRole(host, 'replica');
+  }
+
   secure(plain: Socket, host: string, options: ConnectionOptions = {}): TLSSocket {
-    return explaining(beginTls(plain, { ...options, ...verifying(this.context, host) }), host);
+    const check = {
+      checkServerIdentity: (_name: string, shown: PeerCertificate) => this.checkServer(host, shown),
+    };
+    return explaining(beginTls(plain, { ...options, ...verifying(this.context, host), ...check }), host);
   }
 }
+
+export const wrongRole = (host: string, role: string): Error =>
+  Object.assign(new Error(`the server at ${host} is no ${role} of the cluster`), { code: WRONG_ROLE });
 
 /** The only place that begins TLS on a client's socket. @param plain connected, or made by `connectTo` */
 export function beginTls(plain: Socket, options: ConnectionOptions): TLSSocket {

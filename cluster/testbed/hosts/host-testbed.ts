@@ -10,6 +10,7 @@ import { Trust } from '../../../src/tls/trust.ts';
 import { tlsDirectory } from '../../host/paths.ts';
 import { batonProgram } from '../../package-root.ts';
 import { HostMachine } from './machine.ts';
+import { rentedSwitchScript } from './rented.ts';
 import { execute, shell } from './shell.ts';
 import { Switch, SWITCH_ADDRESS } from './switch.ts';
 
@@ -48,9 +49,13 @@ export class HostTestbed {
   operatorToken = '';
   readonly #switch = new Switch();
 
-  /** @param directory exists; it has the hosts' logs afterwards */
-  constructor(directory: string) {
-    const host = (number: number): HostMachine => new HostMachine(directory, number, this.#switch);
+  /**
+   * @param directory exists; it has the hosts' logs afterwards
+   * @param layout `flat`: each host has one address. `rented`: see rented.ts
+   */
+  constructor(directory: string, layout: 'flat' | 'rented' = 'flat') {
+    const host = (number: number): HostMachine =>
+      new HostMachine(directory, number, this.#switch, layout === 'rented');
     this.directory = directory;
     this.hosts = [host(1), host(2), host(3)];
     this.authorityFile = join(directory, 'authority.crt');
@@ -62,6 +67,8 @@ export class HostTestbed {
     chmodSync(this.directory, 0o711);
     const tearDown = this.hosts.map((host) => host.removeScript).join('\n');
     await this.#switch.open({ isHere: isAtSwitch, address: SWITCH_ADDRESS, tearDown });
+    const rented = this.hosts.flatMap((host) => host.rented ?? []);
+    if (rented.length > 0) await this.shell(rentedSwitchScript(this.directory, rented));
     for (const host of this.hosts) await host.create(settings);
     const [first, ...others] = this.hosts;
     progress?.(`host ${first.name} founds the cluster …`);
@@ -73,7 +80,14 @@ export class HostTestbed {
     this.operatorToken = operatorToken;
     const authority = join(tlsDirectory(first.installation.paths, 'worker'), 'ca.crt');
     copyFileSync(first.fromOutside(authority), this.authorityFile);
-    await this.baton(['login', first.address, '--token', operatorToken, '--fingerprint', fingerprint]);
+    await this.baton([
+      'login',
+      first.rented?.publicName ?? first.address,
+      '--token',
+      operatorToken,
+      '--fingerprint',
+      fingerprint,
+    ]);
   }
 
   /** Runs a command at the switch. */

@@ -9,6 +9,7 @@ import type { Service } from '../../host/services.ts';
 import { PROCESS_FILE } from '../../processes.ts';
 import { HostCgroup } from './cgroup.ts';
 import { HostDisk } from './disk.ts';
+import { rentedPlace, type RentedPlace } from './rented.ts';
 import { hold, shell } from './shell.ts';
 import { NETWORK, type Switch } from './switch.ts';
 import { TestHost } from './test-host.ts';
@@ -17,6 +18,8 @@ export class HostMachine {
   /** a, b or c. */
   readonly name: string;
   readonly address: string;
+  /** Undefined: it has only `address`. */
+  readonly rented: RentedPlace | undefined;
   readonly replica: string;
   readonly dataPlane: string;
   readonly worker: string;
@@ -29,9 +32,10 @@ export class HostMachine {
   #holder: ChildProcess | undefined;
 
   /** @param number from 1, in the order of joining */
-  constructor(directory: string, number: number, at: Switch) {
+  constructor(directory: string, number: number, at: Switch, isRented = false) {
     this.name = 'abc'.charAt(number - 1);
     this.address = `${NETWORK}.${number}`;
+    this.rented = isRented ? rentedPlace(this.name, number) : undefined;
     this.replica = `r${number}`;
     this.dataPlane = `dp${number}`;
     this.worker = `w${number}`;
@@ -40,12 +44,17 @@ export class HostMachine {
     this.#cgroup = new HostCgroup(`baton-testbed-${randomBytes(4).toString('hex')}-${this.name}`);
     this.#disk = new HostDisk(join(directory, this.name, 'disk'));
     const prefix = (): readonly string[] => this.prefix;
-    this.installation = new TestHost(join(directory, this.name, 'root'), this.address, {
-      isolation: 'jail',
-      get prefix() {
-        return prefix();
+    this.installation = new TestHost(
+      join(directory, this.name, 'root'),
+      this.rented?.privateName ?? this.address,
+      {
+        publicAddress: this.rented?.publicName,
+        isolation: 'jail',
+        get prefix() {
+          return prefix();
+        },
       },
-    });
+    );
   }
 
   /** Runs a command on this host, until its next power loss. */
@@ -100,7 +109,12 @@ export class HostMachine {
       mkdir -m 1777 /run/tmp
       ${this.#disk.mountScript(this.installation.dir)}`,
     );
-    await this.#switch.plugIn(this.address, this.#holder);
+    for (const address of this.#addresses) await this.#switch.plugIn(address, this.#holder);
+    if (this.rented !== undefined) await this.shell(this.rented.bootScript);
+  }
+
+  get #addresses(): readonly string[] {
+    return this.rented === undefined ? [this.address] : [this.address, this.rented.privateAddress];
   }
 
   /** Ends it in any state. */
@@ -126,19 +140,19 @@ export class HostMachine {
   /** As a paused virtual machine: it runs nothing, and the switch drops its packets. No connection is closed. */
   async silence(): Promise<void> {
     this.freeze();
-    await this.#switch.setPackets(this.address, 'dropped');
+    for (const address of this.#addresses) await this.#switch.setPackets(address, 'dropped');
   }
 
   /** Ends {@link silence}. */
   async wake(): Promise<void> {
-    await this.#switch.setPackets(this.address, 'forwarded');
+    for (const address of this.#addresses) await this.#switch.setPackets(address, 'forwarded');
     this.thaw();
   }
 
   /** It goes silent, and loses its memory and all data that was not synced. */
   async powerOff(): Promise<void> {
     await this.silence();
-    await this.#switch.unplug(this.address);
+    for (const address of this.#addresses) await this.#switch.unplug(address);
     const steps = [this.#disk.powerLossScript, this.#cgroup.removeScript];
     await this.#switch.shell(steps.join('\n'));
   }
@@ -179,7 +193,7 @@ export class HostMachine {
 
   /** Drops a share of the packets that arrive from these hosts. */
   async drop(senders: readonly HostMachine[], lossPct: number): Promise<void> {
-    const addresses = senders.map(({ address }) => address).join(', ');
+    const addresses = senders.flatMap((sender) => sender.#addresses).join(', ');
     const share = lossPct < 100 ? `numgen random mod 100 < ${lossPct}` : '';
     await this.shell(`nft 'add table ip testbed
       add chain ip testbed loss { type filter hook prerouting priority raw; }

@@ -10,6 +10,9 @@ import { hold, shell } from './shell.ts';
 export const NETWORK = '192.0.2';
 export const SWITCH_ADDRESS: string = `${NETWORK}.100`;
 
+/** A second network, on which the switch itself has no address. */
+export const PRIVATE_NETWORK = '10.0.0';
+
 export interface SwitchOptions {
   /** Uses the network namespace of this process. */
   readonly isHere?: boolean;
@@ -22,6 +25,8 @@ export interface SwitchOptions {
 const hexBytes = (address: string): string[] =>
   address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'));
 const linkTo = (address: string): string => `to-${hexBytes(address).join('')}`;
+const isPrivate = (address: string): boolean => address.startsWith(`${PRIVATE_NETWORK}.`);
+const bridgeOf = (address: string): string => (isPrivate(address) ? 'br1' : 'br0');
 
 export class Switch {
   #holder: ChildProcess | undefined;
@@ -36,6 +41,7 @@ export class Switch {
       ['unshare', '--mount', ...(isHere ? [] : ['--net'])],
       `ip link set lo up
       ip link add br0 address 02:00:00:00:00:01 up type bridge
+      ip link add br1 address 02:00:00:00:00:02 up type bridge
       ${address === undefined ? '' : `ip address add ${address}/24 dev br0`}`,
       tearDown,
     );
@@ -61,13 +67,14 @@ export class Switch {
   async plugIn(address: string, holder?: ChildProcess): Promise<string> {
     await this.unplug(address);
     const { pid } = holder ?? (await this.#createNetwork());
-    const peer = `name eth0 address 02:00:${hexBytes(address).join(':')} netns ${pid}`;
-    await this.shell(`ip link add ${linkTo(address)} master br0 up type veth peer ${peer}`);
+    const device = isPrivate(address) ? 'eth1' : 'eth0';
+    const peer = `name ${device} address 02:00:${hexBytes(address).join(':')} netns ${pid}`;
+    await this.shell(`ip link add ${linkTo(address)} master ${bridgeOf(address)} up type veth peer ${peer}`);
     this.#addresses.add(address);
     const network = `/proc/${pid}/ns/net`;
     await shell(
       ['nsenter', `--net=${network}`],
-      `ip link set lo up; ip link set eth0 up; ip address add ${address}/24 dev eth0`,
+      `ip link set lo up; ip link set ${device} up; ip address add ${address}/24 dev ${device}`,
     );
     return network;
   }
@@ -85,7 +92,9 @@ export class Switch {
 
   /** The link stays up while its packets are dropped. */
   async setPackets(address: string, state: 'forwarded' | 'dropped'): Promise<void> {
-    await this.shell(`ip link set ${linkTo(address)} ${state === 'dropped' ? 'nomaster' : 'master br0'}`);
+    await this.shell(
+      `ip link set ${linkTo(address)} ${state === 'dropped' ? 'nomaster' : `master ${bridgeOf(address)}`}`,
+    );
   }
 
   async close(): Promise<void> {

@@ -37,6 +37,7 @@ export interface Ran {
 export interface HostOptions {
   /** Default: the next loopback address. */
   readonly address?: string;
+  readonly publicAddress?: string | undefined;
   /** Precedes each command, for example `ip netns exec a`. `stop` and `kill` need one that replaces itself with the command. */
   readonly prefix?: readonly string[];
   /** Default: none. */
@@ -79,10 +80,11 @@ export class TestHost {
   }
 
   get setupFlags(): readonly string[] {
-    const { isolation = 'none', program } = this.#options;
+    const { isolation = 'none', program, publicAddress } = this.#options;
     // The default depends on the machine. Earlier releases lack the flag.
     const dataPlanes = program === undefined ? ['--data-planes', '1'] : [];
-    return ['--no-systemd', '--address', this.address, '--isolation', isolation, ...dataPlanes];
+    const outside = publicAddress === undefined ? [] : ['--public-address', publicAddress];
+    return ['--no-systemd', '--address', this.address, ...outside, '--isolation', isolation, ...dataPlanes];
   }
 
   /** Any command, with this host's `--dir`. On a replica host it reaches the cluster. */

@@ -81,7 +81,9 @@ function probe(host: string, address: string, { thumbprint, listeners }: CheckOp
 
 /** A container's name, such as `dp1` or `data-plane-0.data-plane`, is no target for a public record. */
 function recordFor(host: string, { listeners }: CheckOptions): string {
-  const hosts = [...new Set(listeners.map((one) => one.host))];
+  const hosts = [...new Set(listeners.map((one) => one.publicHost ?? one.host))].filter(
+    (one) => one !== host,
+  );
   const addresses = hosts.filter((one) => isIP(one) !== 0).slice(0, 3);
   const name = hosts.find((one) => /\.[a-z]+$/.test(one));
   const records = addresses.map((one) => `${host} ${isIP(one) === 4 ? 'A' : 'AAAA'} ${one}`).join(', ');

@@ -49,6 +49,8 @@ export interface ServiceOptions {
   readonly authorities?: (() => string) | undefined;
   /** Absent in simulations. */
   readonly sendTestCall?: SendTestCall;
+  /** Absent in simulations. @returns the ports of the host that do not send the nonce */
+  readonly closedPortsOf?: (host: string, ports: readonly number[], nonce: string) => Promise<number[]>;
   readonly relayUpload?: RelayUpload;
   /** For the aliases of calls; the same on all replicas. Absent in simulations. */
   readonly aliasSecret?: string;

@@ -13,6 +13,7 @@ import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluste
 import { allScales, sumOf } from '../resources/function-views.ts';
 import { certificateProblems, listenerProblem, visibleRows } from '../resources/https-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
+import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
 import { disksOf } from '../resources/disks.ts';
 import { FAILURE_KINDS, problemsOf } from '../resources/health.ts';
 import { findProblems, MAX_PROBLEMS } from '../resources/problems.ts';
@@ -160,6 +161,17 @@ export const getReplica: Call<'getReplica'> = {
   handle: (_request, context) => thisReplica(context),
 };
 
+function serversOf(
+  members: readonly { readonly id: string; readonly grpc: string }[],
+  publicAddresses: ReadonlyMap<string, string>,
+): string[] {
+  const outside = members.flatMap(({ id, grpc }) => {
+    const host = publicAddresses.get(id);
+    return host === undefined ? [] : [joinHostPort(host, hostAndPort(grpc).port)];
+  });
+  return [...new Set([...outside, ...members.map(({ grpc }) => grpc)])];
+}
+
 /** The leader responds if there is one, since a follower may not know the latest members. */
 export const getCluster: Call<'getCluster'> = {
   role: 'view',
@@ -167,7 +179,7 @@ export const getCluster: Call<'getCluster'> = {
   isLocal: (_request, backend) => backend.leader().kind === 'none',
   handle: (_request, { backend, options }) => ({
     name: backend.cluster,
-    servers: backend.members.map(({ grpc }) => grpc),
+    servers: serversOf(backend.members, backend.hosts.publicAddresses()),
     authorities: options.authorities?.() ?? '',
     hasLeader: backend.leader().kind === 'self',
   }),

@@ -1,7 +1,8 @@
 /** API calls for the hosts that `baton host` manages. */
 import { ROOT } from '../../core/model/token.ts';
 import { limits } from '../../lib/limits.ts';
-import { hostAddress, hostKeys } from '../resources/host-identity.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { hostAddress, hostKeys, publicAddressField } from '../resources/host-identity.ts';
 import { parseInitialHosts } from '../resources/initial-hosts.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { hashOfHostSecret } from '../resources/join-token.ts';
@@ -11,6 +12,8 @@ import type { Call } from './call.ts';
 
 const DEFAULT_TOKEN_MS = 3_600_000;
 const ACTIONS: readonly HostAction[] = ['prepare-restart', 'end-restart', 'leave'];
+/** The ports at which the hosts of a cluster call each other. A join token lets nobody probe others. */
+const PROBED_PORTS = [4222, 6222, 7100, 7200, 7300, 8081];
 
 export const initHosts: Call<'initHosts'> = {
   role: 'operate',
@@ -62,22 +65,36 @@ export const rotateAuthority: Call<'rotateAuthority'> = {
   handle: (_request, { backend, by }) => backend.hosts.rotateAuthority(by),
 };
 
+function demandValidProbe({ nonce, ports }: api.PortProbe): void {
+  if (!/^[\w-]{16,64}$/.test(nonce))
+    throw invalidField('probe.nonce', 'not a nonce', 'send 16 to 64 letters, digits and hyphens');
+  if (ports.length > PROBED_PORTS.length || !ports.every((port) => PROBED_PORTS.includes(port)))
+    throw invalidField('probe.ports', 'not the ports of a host', `use ${PROBED_PORTS.join(', ')}`);
+}
+
 export const joinHost: Call<'joinHost'> = {
   role: 'view',
   checksOwnCredential: true,
   isRepeated: true,
   audit: ({ dryRun }) => (dryRun ? undefined : { token: '(join token)' }),
   http: [],
-  handle: ({ token, hostSecret, address, replica, publicKeys, dryRun }, { backend }) =>
-    backend.hosts.join({
+  async handle(request, { backend, options }) {
+    const { token, hostSecret, replica, publicKeys, dryRun, probe } = request;
+    const address = hostAddress(request.address, 'address');
+    if (probe !== undefined) demandValidProbe(probe);
+    const reply = await backend.hosts.join({
       token,
       // A dry run may come before the host has a secret.
       secretHash: dryRun && hostSecret === '' ? '' : hashOfHostSecret(hostSecret),
-      address: hostAddress(address, 'address'),
+      address,
+      ...publicAddressField(request.publicAddress, 'publicAddress'),
       isReplica: replica,
       isDryRun: dryRun,
       keys: dryRun && publicKeys === undefined ? undefined : hostKeys(publicKeys, replica, 'publicKeys'),
-    }),
+    });
+    if (!dryRun || probe === undefined || options.closedPortsOf === undefined) return reply;
+    return { ...reply, closedPorts: await options.closedPortsOf(address, probe.ports, probe.nonce) };
+  },
 };
 
 export const syncHost: Call<'syncHost'> = {
@@ -102,14 +119,18 @@ export const changeHost: Call<'changeHost'> = {
     return action === 'leave' ? { token: '(host)', action: 'remove-host', detail } : undefined;
   },
   http: [],
-  handle({ hostSecret, action, force, address = '', dataPlanes = 0 }, { backend }) {
+  handle({ hostSecret, action, force, address = '', publicAddress, dataPlanes = 0 }, { backend }) {
     if (action === 'set-data-planes') {
       if (dataPlanes < 1 || dataPlanes > limits.dataPlanesPerHost)
         throw invalidField('dataPlanes', 'out of range', `use 1 to ${limits.dataPlanesPerHost}`);
       return backend.hosts.setDataPlanes(hashOfHostSecret(hostSecret), dataPlanes);
     }
     if (action === 'set-address')
-      return backend.hosts.setAddress(hashOfHostSecret(hostSecret), hostAddress(address, 'address'));
+      return backend.hosts.setAddress(
+        hashOfHostSecret(hostSecret),
+        hostAddress(address, 'address'),
+        publicAddress && hostAddress(publicAddress, 'publicAddress'),
+      );
     const known = ACTIONS.find((one) => one === action);
     if (known === undefined)
       throw invalidField('action', 'unknown', `use ${ACTIONS.join(', ')}, set-address, set-data-planes`);

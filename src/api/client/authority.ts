@@ -42,7 +42,7 @@ export async function fetchAuthority(server: string, fingerprint: string | undef
     } catch (cause) {
       if (!isCertificateError(cause)) throw failureAt(server, cause);
       refusal = new BatonError('unauthorized', cause.message, {
-        hint: 'use an address that is in the replica’s certificate',
+        hint: 'use the address of a replica; with a CA of your own, one that is in its certificate',
       });
     }
   }

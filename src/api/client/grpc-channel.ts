@@ -1,7 +1,6 @@
 /** gRPC calls to one replica, used by the client and between replicas. Errors are rebuilt as BatonErrors. */
 import { once } from 'node:events';
 import { isIP } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
 import { promisify } from 'node:util';
 import {
   connectivityState,
@@ -69,7 +68,7 @@ function credentialsFor(host: string, identity: ClientTls | undefined): ChannelC
   };
   return credentials.createFromSecureContext(current, {
     rejectUnauthorized: true,
-    checkServerIdentity: (_name, certificate) => checkServerIdentity(host, certificate),
+    checkServerIdentity: (_name, certificate) => identity.checkServer(host, certificate),
   });
 }
 

@@ -45,6 +45,11 @@ export function hostAddress(text: string, path: string): string {
   return name;
 }
 
+/** As a field of a host's row, which has no undefined values. */
+export function publicAddressField(text: string | undefined, path: string): { publicAddress?: string } {
+  return text === undefined ? {} : { publicAddress: hostAddress(text, path) };
+}
+
 /** A further name of a certificate, which may begin with `*.`. */
 export function certificateName(text: string, path: string): string {
   return text.startsWith('*.') && isIP(text.slice(2)) === 0

@@ -3,7 +3,13 @@ import { keyHashesOf } from '../../core/model/host.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { InitialHost, InitialHosts } from '../server/backend.ts';
-import { authorityText, certificateName, hostAddress, hostKeys } from './host-identity.ts';
+import {
+  authorityText,
+  certificateName,
+  hostAddress,
+  hostKeys,
+  publicAddressField,
+} from './host-identity.ts';
 import { invalidField } from './invalid.ts';
 import { hashOfHostSecret } from './join-token.ts';
 
@@ -32,6 +38,7 @@ function hostOf(host: api.InitialHost, path: string): InitialHost {
   return {
     number,
     address: hostAddress(host.address, `${path}.address`),
+    ...publicAddressField(host.publicAddress, `${path}.publicAddress`),
     isReplica,
     keys: hostKeys(host.publicKeys, isReplica, `${path}.publicKeys`),
     secretHash: host.hostSecret === '' ? '' : hashOfHostSecret(host.hostSecret),

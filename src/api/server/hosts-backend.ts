@@ -43,6 +43,9 @@ export interface HostsBackend {
   /** On any replica. */
   sync(secretHash: string, request: api.SyncHostRequest): Promise<api.SyncHostReply>;
 
+  /** On any replica: the public addresses of the replica hosts, by replica. Empty in a cluster without hosts. */
+  publicAddresses(): ReadonlyMap<string, string>;
+
   // Leader only.
   init(initial: InitialHosts, by: ApiToken): Promise<api.InitHostsReply>;
   createToken(
@@ -56,7 +59,8 @@ export interface HostsBackend {
   remove(address: string, isForced: boolean, by: ApiToken): Promise<api.HostProgress>;
   removal(receipt: string): api.HostProgress;
   change(secretHash: string, action: HostAction, isForced: boolean): Promise<api.HostProgress>;
-  setAddress(secretHash: string, address: string): Promise<api.HostProgress>;
+  /** @param publicAddress undefined: it stays. Empty: the host has none */
+  setAddress(secretHash: string, address: string, publicAddress?: string): Promise<api.HostProgress>;
   setDataPlanes(secretHash: string, count: number): Promise<api.HostProgress>;
   rotateAuthority(by: ApiToken): Promise<api.AuthorityState>;
   /** Gives the replica hosts a new key for secrets, once per request id. Does nothing in a cluster without a table of hosts. */

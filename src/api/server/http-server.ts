@@ -5,6 +5,7 @@ import { createServer as createTlsServer } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import { pipeline } from 'node:stream/promises';
 import { Readable } from 'node:stream';
+import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
 import { expirySeries } from '../../core/model/process-info.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -134,7 +135,14 @@ export class HttpServer {
     const { request, response, path } = call;
     const { tokens } = this.#options;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
-    if (isRead && path === '/healthz') return sendText(response, 200, 'ok\n');
+    if (isRead && path === '/healthz') {
+      // Tells a host behind NAT, which is about to join, its address as the cluster sees it.
+      response.setHeader(
+        'x-baton-client-address',
+        (request.socket.remoteAddress ?? '').replace(MAPPED_IPV4, ''),
+      );
+      return sendText(response, 200, 'ok\n');
+    }
     if (isRead && path === '/readyz') return this.#ready(response, call.query.has('joined'));
     const isReplicasPage = shareWithReplicas(request, response, () => this.#backend.members);
     // Browsers send a preflight without a token or a certificate.

@@ -1,5 +1,6 @@
 /** One replica of the control plane as a process. */
 import { ApiService } from '../../api/server/service.ts';
+import { closedPortsOf } from '../../api/server/port-probe.ts';
 import { testCallSender } from '../../api/server/test-call.ts';
 import { Forwarder } from '../../api/server/forward.ts';
 import { GrpcServer } from '../../api/server/grpc-server.ts';
@@ -213,6 +214,7 @@ export async function serveReplica(
     authorities: identity && (() => identity.authorities),
     relayUpload: forwarder.relayUpload,
     sendTestCall: testCallSender(identity),
+    closedPortsOf,
   });
   const access = { tokens: file.tokens, identity, servesAnonymous: file.clientCertificates === 'optional' };
   const grpc = new GrpcServer(service, controlPlane, { ...file.grpc, ...access, logger });

@@ -1,6 +1,7 @@
 /** One data plane as a process. */
 import { join } from 'node:path';
 import { hostId } from '../../adapters/system/host-id.ts';
+import { JailAddresses } from '../../sandbox/jail/jail-addresses.ts';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { Certificates } from '../../proxy/server/tls.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';
@@ -61,7 +62,10 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
   const certificates = tls.length === 0 ? undefined : new Certificates(tls, logger);
   if (certificates === undefined) warnOfPlain({ caller: file.caller.host }, 'caller.tls', logger);
   const callerScheme = certificates === undefined ? 'http' : 'https';
-  const isTrustedProxy = withinRanges(file.trustedProxies);
+  const isListed = withinRanges(file.trustedProxies);
+  const jails = new JailAddresses();
+  // This host's functions reach the public ports directly, and a range such as 10.0.0.0/8 may include their addresses.
+  const isTrustedProxy = (address: string): boolean => isListed(address) && !jails.has(address);
   const proxyProtocolFrom = file.proxyProtocol ? isTrustedProxy : undefined;
   const forCallers = {
     shared,

@@ -13,6 +13,7 @@ import {
 } from '../../sandbox/jail/host.ts';
 import { Context } from '../../cli/context.ts';
 import { usage } from '../../cli/flags.ts';
+import { hostWarnings } from '../../cli/host-exposure.ts';
 import { isSandboxNetwork, SANDBOX_NETWORK_HINT } from '../../config/jail-network.ts';
 import { renderTable, type Column } from '../../cli/output.ts';
 import type { Terminal } from '../../cli/terminal.ts';
@@ -33,7 +34,9 @@ export async function runDoctor(command: Command, options: HostOptions, terminal
   const network = host.canIsolate ? await examineNetwork(options) : [];
   const warnings = host.canIsolate ? [await examineIpVersions()] : [];
   const report = { ...host, findings: [...host.findings, ...network, ...warnings] };
-  context.value(report, () => textOf(report));
+  const ofHost = await hostWarnings(context);
+  context.value({ ...report, ...(ofHost.length > 0 && { warnings: ofHost }) }, () => textOf(report));
+  for (const warning of ofHost) context.progress(warning);
   if (!report.canIsolate) throw notIsolated(report);
   const fault = networkFault(network) ?? stemCellFault(host);
   if (fault !== undefined) throw fault;

@@ -1,8 +1,8 @@
-/** The keys of a worker's file that change without a restart: the port of `callerUrl`, and further exceptions in `hostPorts`. */
+/** The keys of a worker's file that change without a restart: `publicPorts`, the port of `callerUrl`, and further exceptions in `hostPorts`. */
 import { isDeepStrictEqual } from 'node:util';
 import { WORKER_RELOADED, type WorkerFile } from '../../config/worker.ts';
 import { explain } from '../../lib/errors.ts';
-import { opensPort } from '../../lib/host-ports.ts';
+import { opensPort, type PublicPort } from '../../lib/host-ports.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { CallRelay } from '../../sandbox/process/call-relay.ts';
 
@@ -14,6 +14,7 @@ export class WorkerReload {
   /** Set by a driver that has them. */
   relay: CallRelay | undefined;
   closePorts: ((ports: readonly number[]) => Promise<void>) | undefined;
+  setPublicPorts: ((ports: readonly PublicPort[]) => Promise<void>) | undefined;
   readonly #logger: Logger;
   #applied: Keys;
   /** Changes wait for the worker's start, and for each other. */
@@ -30,8 +31,10 @@ export class WorkerReload {
     this.#onStarted();
   }
 
-  onFile({ callerUrl, hostPorts }: Keys): void {
+  onFile({ callerUrl, hostPorts, publicPorts = [] }: Keys & Partial<Pick<WorkerFile, 'publicPorts'>>): void {
     this.#queue = this.#queue
+      .then(() => this.setPublicPorts?.(publicPorts))
+      .catch((error: unknown) => this.#logger.warn({ error: explain(error) }, 'cannot change publicPorts'))
       .then(() => this.#apply({ callerUrl, hostPorts }))
       .catch((error: unknown) =>
         this.#logger.warn({ error: explain(error) }, 'cannot close further host ports'),

@@ -303,7 +303,7 @@ async function driverOf(
         random: systemRandom(),
         logger,
       };
-      const { hostPorts, hostNetworks, sandboxNetwork } = file;
+      const { hostPorts, publicPorts, hostNetworks, sandboxNetwork } = file;
       const { runtime, isolation } = jails;
       return runtime === undefined
         ? processDriver({ ...options, isolation })
@@ -312,10 +312,12 @@ async function driverOf(
             runtime,
             isolation,
             hostPorts,
+            publicPorts,
             hostNetworks,
             sandboxNetwork,
             memoryMiB: workerMemory(file.capacity.memoryMiB).jailsMiB,
             onClosePorts: (close) => void (reload.closePorts = close),
+            onPublicPorts: (set) => void (reload.setPublicPorts = set),
           });
     }
     case 'simulated':

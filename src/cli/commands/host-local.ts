@@ -3,8 +3,9 @@ import { Option } from 'commander';
 import { atAdoptedLeader } from '../../../cluster/host/adopt.ts';
 import { Agent } from '../../../cluster/host/agent.ts';
 import { completeDataPlanes, setDataPlanes } from '../../../cluster/host/data-planes.ts';
+import { exposureWarnings, ipv6Hint } from '../../../cluster/host/exposure.ts';
 import { initHost, invitationsOf, type Invitations } from '../../../cluster/host/init.ts';
-import { joinHost } from '../../../cluster/host/join.ts';
+import { joinHost, processorWarning } from '../../../cluster/host/join.ts';
 import { leaveHost } from '../../../cluster/host/leave.ts';
 import type { Surroundings } from '../../../cluster/host/machine.ts';
 import { servicesOf } from '../../../cluster/host/manager.ts';
@@ -36,6 +37,7 @@ const DATA_PLANES_HINT = `use a number from 1 to ${limits.dataPlanesPerHost}`;
 
 interface SetupFlags {
   readonly address?: string;
+  readonly publicAddress?: string;
   readonly dataPlanes?: number;
   readonly systemd: boolean;
   readonly isolation: HostRecord['isolation'];
@@ -56,8 +58,14 @@ interface ForceFlag {
   readonly force?: boolean;
 }
 
+const PUBLIC_ADDRESS_HELP = 'DNS name or IP address at which callers and operators reach this host';
+
+const publicAddressOf = (given: string | undefined): string | undefined =>
+  given === undefined ? undefined : hostAddress(given, '--public-address');
+
 const withSetupFlags = (command: UserCommand): UserCommand =>
   command
+    .option('--public-address <address>', `${PUBLIC_ADDRESS_HELP} (default: its --address)`)
     .option(
       '--data-planes <n>',
       'data planes on this host’s ports (default: one for every four cores)',
@@ -115,6 +123,7 @@ function addMemberCommands(host: UserCommand): void {
     .runs((context, given: string, { force }: ForceFlag) =>
       onThisHost(context, async (at) => {
         const done = await upgradeHost(at, given, force === true);
+        hintAtIpv6(at);
         context.value(done, () => `upgraded ${done.address} from ${done.from} to ${done.to}\n`);
       }),
     );
@@ -124,6 +133,7 @@ function addMemberCommands(host: UserCommand): void {
     .runs((context) =>
       onThisHost(context, async (at) => {
         await reloadHost(at);
+        hintAtIpv6(at);
         context.value(summaryOf(at), () => 'the settings are in effect\n');
       }),
     );
@@ -132,7 +142,13 @@ function addMemberCommands(host: UserCommand): void {
     .description('start a stopped host again; in the foreground if it was set up with --no-systemd')
     .runs((context) =>
       onThisHost(context, (at) =>
-        runHost(at, memberRecord(at.paths), { isPatient: true, onServing: () => printServing(at, context) }),
+        runHost(at, memberRecord(at.paths), {
+          isPatient: true,
+          onServing: () => {
+            hintAtIpv6(at);
+            printServing(at, context);
+          },
+        }),
       ),
     );
   host
@@ -169,10 +185,14 @@ function addRepairCommands(host: UserCommand): void {
   host
     .command('set-address')
     .description('tell the cluster this host’s new address, and restart its processes')
-    .argument('<address>', 'DNS name or IP address at which other hosts now reach this one')
-    .runs((context, given: string) =>
+    .argument('[address]', 'DNS name or IP address at which other hosts now reach this one')
+    .option('--public-address <address>', `${PUBLIC_ADDRESS_HELP}, or none`)
+    .runs((context, given: string | undefined, { publicAddress }: Pick<SetupFlags, 'publicAddress'>) =>
       onThisHost(context, async (at) => {
-        await setHostAddress(at, hostAddress(given, 'ADDRESS'));
+        if ((given ?? publicAddress) === undefined)
+          throw usage('ADDRESS', 'missing', 'give the new address, --public-address, or both');
+        const address = given === undefined ? undefined : hostAddress(given, 'ADDRESS');
+        await setHostAddress(at, address, publicAddress === 'none' ? '' : publicAddressOf(publicAddress));
         printServing(at, context);
       }),
     );
@@ -263,6 +283,7 @@ async function init(at: Surroundings, context: Context, flags: InitFlags): Promi
   const address = hostAddress(flags.address, '--address');
   const record = await initHost(at, {
     address,
+    publicAddress: publicAddressOf(flags.publicAddress),
     name,
     certificateLifetimeMs,
     usesSystemd,
@@ -274,6 +295,7 @@ async function init(at: Surroundings, context: Context, flags: InitFlags): Promi
     await completeDataPlanes(at, flags.dataPlanes);
     const invite = (): Promise<Invitations> => invitationsOf(at.paths, record);
     const invitations = await (record.isAdopted === true ? atAdoptedLeader(at, invite) : invite());
+    for (const warning of await exposureWarnings(at.machine, at.paths, record)) at.progress(warning);
     const summary = summaryOf(at);
     context.value(
       { ...summary, ...invitations },
@@ -289,9 +311,13 @@ async function join(at: Surroundings, context: Context, server: string, flags: J
     throw usage('--token', 'missing', 'run baton host token on a replica host, and copy the whole command');
   // Other users can read a command line, and this process may run for long.
   process.title = 'baton host join';
-  const record = await joinHost(at, {
+  const cluster = {
     server: hostAddress(server.replace(new RegExp(`(?<=^[^:]*|\\]):${PORTS.grpc}$`), ''), 'SERVER'),
     token: token.trim(),
+  };
+  const record = await joinHost(at, {
+    ...cluster,
+    publicAddress: publicAddressOf(flags.publicAddress),
     address: flags.address === undefined ? undefined : hostAddress(flags.address, '--address'),
     isReplica: flags.replica === true,
     usesSystemd: flags.systemd,
@@ -300,14 +326,25 @@ async function join(at: Surroundings, context: Context, server: string, flags: J
   });
   const onServing = async (): Promise<void> => {
     await completeDataPlanes(at, flags.dataPlanes);
+    const warnings = [
+      await exposureWarnings(at.machine, at.paths, record),
+      (await processorWarning(cluster, record)) ?? [],
+    ];
+    for (const warning of warnings.flat()) at.progress(warning);
     printServing(at, context);
   };
   await runHost(at, record, { isPatient: false, onServing });
 }
 
+function hintAtIpv6({ paths, progress }: Surroundings): void {
+  const hint = ipv6Hint(paths, memberRecord(paths));
+  if (hint !== undefined) progress(hint);
+}
+
 interface Summary {
   readonly cluster: string;
   readonly address: string;
+  readonly publicAddress: string | undefined;
   readonly processes: readonly string[];
   /** For callers of functions. */
   readonly url: string;
@@ -327,6 +364,7 @@ function summaryOf({ paths }: Surroundings): Summary {
   return {
     cluster,
     address,
+    publicAddress: recordFile.read(paths)?.publicAddress,
     processes,
     url: advertiseUrl ?? `https://${joinHostPort(address, caller.port)}`,
   };
@@ -345,7 +383,7 @@ function invitationText({ address, publicAddress }: HostRecord, tokens: Invitati
     publicAddress === undefined
       ? ''
       : `
-NAT maps ${publicAddress} to this host. Point your domains at it; other hosts use ${address}.
+This host’s public address is ${publicAddress}. Point your domains at it; other hosts use ${address}.
 For baton login, open its port ${PORTS.grpc} to your machine.
 `;
   return `${nat}
@@ -354,7 +392,7 @@ To add a worker host, run there:
 
 To add a replica host (three survive the loss of one), run there:
   baton host join ${address} --replica --token ${tokens.replicaToken}
-
+${publicAddress === undefined ? '' : '\nAdd --public-address with that host’s own public address.'}
 Each token admits ${limits.initTokenUses} hosts within an hour; baton host token prints a new one.
 
 Before production, set up alerts and backups: docs/operate/production.md

@@ -47,6 +47,8 @@ const columns: readonly Column<Host & { readonly unreachable: true | undefined }
   { title: 'PROCESSES', value: ({ processes }) => processes.join(',') },
 ];
 
+const PUBLIC_COLUMN: Column<Host> = { title: 'PUBLIC ADDRESS', value: ({ publicAddress }) => publicAddress };
+
 export function joinCommand(address: string, token: string, isReplica: boolean): string {
   return `baton host join ${address}${isReplica ? ' --replica' : ''} --token ${token}`;
 }
@@ -110,7 +112,8 @@ async function list(context: Context): Promise<void> {
     return { ...hosts, rows };
   });
   if (context.isStructured) return context.value(reply, () => '');
-  context.rows(reply.rows, columns, 'no hosts');
+  const hasPublic = reply.rows.some(({ publicAddress }) => publicAddress !== undefined);
+  context.rows(reply.rows, hasPublic ? [...columns, PUBLIC_COLUMN] : columns, 'no hosts');
   for (const { address, waitsFor, duplicated, unreachable } of reply.rows) {
     if (unreachable === true)
       context.progress(`${address}: data planes cannot connect to its worker; baton status has the cause`);

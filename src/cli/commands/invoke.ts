@@ -8,7 +8,7 @@ import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type { Context } from '../context.ts';
 import { collect, usage } from '../flags.ts';
 import { readInput } from '../input.ts';
-import { baseUrls, firstAnswer, notingFailures, type BaseFlags } from '../invoke-urls.ts';
+import { baseUrls, dataPlaneCheck, firstAnswer, notingFailures, type BaseFlags } from '../invoke-urls.ts';
 import type { UserCommand } from '../user-command.ts';
 
 interface InvokeFlags extends BaseFlags {
@@ -121,10 +121,14 @@ async function invoke(context: Context, name: string, path: string, flags: Invok
   const { request, Agent, buildConnector } = await import('undici');
   // Data planes may show callers a public certificate.
   const ca = context.identity()?.authorities;
-  const connect = buildConnector(ca === undefined ? {} : { ca: [ca, ...defaultAuthorities()] });
+  const connect = buildConnector(
+    ca === undefined
+      ? {}
+      : { ca: [ca, ...defaultAuthorities()], checkServerIdentity: dataPlaneCheck(ca, bases) },
+  );
   const dispatcher = new Agent({ connect: notingFailures(connect) });
   const send = (own: readonly string[]): Promise<Dispatcher.ResponseData> =>
-    firstAnswer(bases, (base) =>
+    firstAnswer(bases.urls, (base) =>
       request(`${base}${target}`, {
         dispatcher,
         method,

@@ -29,6 +29,8 @@ export class HostConfigs {
       version,
       cluster: this.#name,
       address: host.address,
+      publicAddress: host.publicAddress,
+      hostAddresses: layout.admitted.map(({ address }) => address),
       number: host.number,
       run: unitsOf(host),
       authorities: issuer.cert + (other?.cert ?? ''),

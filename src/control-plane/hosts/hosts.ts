@@ -32,7 +32,7 @@ import { addSecretsKey, initHosts } from './setup.ts';
 import { HostSync } from './sync.ts';
 import { clusterOf, HostsTerm, type HostsParts } from './term.ts';
 import { Vault } from './vault.ts';
-import { authorityView, hostProblems, hostView, replicaAddresses, stateOf } from './views.ts';
+import { authorityView, hostProblems, hostView, platformsOf, replicaAddresses, stateOf } from './views.ts';
 
 function knownHost({ table }: HostsTerm, secretHash: string): Host {
   const host = hostWithSecret(table, secretHash);
@@ -129,7 +129,19 @@ export class Hosts implements HostsBackend {
       host: host && hostView(host, nowMs, term),
       replicas: replicaAddresses(term.table),
       nowMs,
+      publicAddress: request.publicAddress,
+      closedPorts: [],
+      platforms: platformsOf(term),
     };
+  }
+
+  publicAddresses(): ReadonlyMap<string, string> {
+    const hosts = this.#parts.replica.driver().state.tables.hosts.list();
+    return new Map(
+      hosts.flatMap((host) =>
+        host.publicAddress === undefined ? [] : [[replicaOf(host), host.publicAddress]],
+      ),
+    );
   }
 
   async list(): Promise<api.ListHostsReply> {
@@ -208,10 +220,12 @@ export class Hosts implements HostsBackend {
     return this.#progressOf(term, host, waitsFor);
   }
 
-  async setAddress(secretHash: string, address: string): Promise<api.HostProgress> {
+  async setAddress(secretHash: string, address: string, publicAddress?: string): Promise<api.HostProgress> {
     const term = this.#term();
     this.#demandSingle(term, knownHost(term, secretHash).number);
-    await term.edit(ROOT, () => decideAddress(term.table, knownHost(term, secretHash), address));
+    await term.edit(ROOT, () =>
+      decideAddress(term.table, knownHost(term, secretHash), address, publicAddress),
+    );
     return this.#progressOf(term, knownHost(term, secretHash), undefined);
   }
 

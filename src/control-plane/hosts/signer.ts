@@ -16,7 +16,7 @@ const KEEP_MS = 10_000;
 export class Signer {
   readonly #vault: Vault;
   readonly #clock: Clock;
-  /** By issuer and host. */
+  /** By issuer, host and addresses. */
   readonly #ordered = new Map<string, Promise<HostCertificates>>();
   #last: Promise<unknown> = Promise.resolve();
 
@@ -27,14 +27,15 @@ export class Signer {
 
   /** Undefined: they are not ready yet, and a later call gets them. */
   async certificatesOf(cluster: HostsCluster, host: Host): Promise<HostCertificates | undefined> {
-    const key = `${cluster.authorities.issuer.fingerprint} ${host.number}`;
+    const key = `${cluster.authorities.issuer.fingerprint} ${host.number} ${host.address} ${host.publicAddress}`;
     const signed = this.#ordered.get(key) ?? this.#order(key, cluster, host);
     const certificates = await within(this.#clock, REPLY_MS, signed);
     if (certificates !== undefined) this.#ordered.delete(key);
     return certificates;
   }
 
-  #order(key: string, cluster: HostsCluster, { address, number, keys }: Host): Promise<HostCertificates> {
+  #order(key: string, cluster: HostsCluster, host: Host): Promise<HostCertificates> {
+    const { address, publicAddress, number, keys } = host;
     const vault = this.#vault;
     const publicKeys = {
       nats: keys.nats?.pem ?? '',
@@ -43,7 +44,11 @@ export class Signer {
       worker: keys.worker.pem,
     };
     const signed = this.#last.then(() =>
-      vault.crypto.certifyHost(vault.issuer(cluster), { address, number, publicKeys }, this.#clock.wall()),
+      vault.crypto.certifyHost(
+        vault.issuer(cluster),
+        { address, publicAddress, number, publicKeys },
+        this.#clock.wall(),
+      ),
     );
     const drop = (): void => {
       if (this.#ordered.get(key) === signed) this.#ordered.delete(key);

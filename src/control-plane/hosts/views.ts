@@ -27,6 +27,7 @@ export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined
   const waitsFor = term === undefined ? 'a leader' : (term.waits.get(number) ?? '');
   return {
     address,
+    publicAddress: host.publicAddress,
     number,
     role: roleOf(host),
     state: stateOf(host, wallMs),
@@ -76,6 +77,11 @@ export function authorityView(term: HostsTerm): api.AuthorityState {
     phase,
     waitsFor: phase === 'stable' ? '' : waitsFor,
   };
+}
+
+export function platformsOf({ leader }: HostsTerm): string[] {
+  const live = leader.workers().filter(({ state }) => state !== 'dead');
+  return [...new Set(live.flatMap(({ info }) => info?.machine?.platform ?? []))].sort();
 }
 
 export const replicaAddresses = (table: HostsView, except = 0): string[] =>

@@ -9,7 +9,7 @@ import type { ReadonlyTables } from '../../core/metadata/tables.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import type { AcmeAccount, HttpsEdit } from '../../core/model/https.ts';
 import { explain } from '../../lib/errors.ts';
-import { hostAndPort } from '../../lib/host-port.ts';
+import { hostAndPort, withoutBrackets } from '../../lib/host-port.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { Acme, CheckOptions } from '../../ports/acme.ts';
@@ -208,9 +208,12 @@ export class CertificateOrders implements LeaderService {
   }
 
   #listeners(): CheckOptions['listeners'] {
-    return this.#term.leader.dataPlanes().flatMap(({ live, peer, info }) => {
+    return this.#term.leader.dataPlanes().flatMap(({ live, peer, info, advertiseUrl }) => {
+      const publicHost = advertiseUrl && withoutBrackets(new URL(advertiseUrl).hostname);
       const port = info?.publicPorts?.http ?? 0;
-      return live && port !== 0 ? [{ host: hostAndPort(peer).host, port }] : [];
+      return live && port !== 0
+        ? [{ host: hostAndPort(peer).host, port, ...(publicHost && { publicHost }) }]
+        : [];
     });
   }
 

@@ -7,6 +7,7 @@ import { addressesOf, type Decision } from './facts.ts';
 
 export interface Applicant {
   readonly address: string;
+  readonly publicAddress?: string;
   readonly isReplica: boolean;
   readonly secretHash: string;
 }
@@ -75,7 +76,8 @@ export function joinedBefore(
     throw new BatonError('conflict', `host ${host.address} is being removed`, {
       hint: 'run baton host leave on it; it can then join again with a new token',
     });
-  if (host.address === applicant.address && isSame(host, applicant, keys)) return host;
+  const isSamePlace = host.address === applicant.address && host.publicAddress === applicant.publicAddress;
+  if (isSamePlace && isSame(host, applicant, keys)) return host;
   throw new BatonError(
     'conflict',
     `this host has already joined as the ${roleOf(host)} host ${host.address}`,
@@ -162,23 +164,37 @@ function demandOwnName({ cluster }: HostsView, address: string, argument: string
   });
 }
 
-/** Undefined: it has this address already. @throws BatonError `conflict` or `already-exists` */
-export function decideAddress(table: HostsView, host: Host, address: string): Decision | undefined {
-  if (host.address === address) return undefined;
+/**
+ * @param publicAddress undefined: it stays. Empty: the host has none
+ * @returns undefined if the host has these addresses already
+ * @throws BatonError `conflict` or `already-exists`
+ */
+export function decideAddress(
+  table: HostsView,
+  host: Host,
+  address: string,
+  publicAddress: string = host.publicAddress ?? '',
+): Decision | undefined {
+  const { publicAddress: before = '', ...row } = host;
+  if (host.address === address && before === publicAddress) return undefined;
   if (host.state !== 'active')
     throw new BatonError('conflict', `cannot change the address of ${host.address}: it is ${host.state}`, {
       hint: 'run baton host leave on it, and join again at the new address',
     });
-  if (table.list().some((other) => other.address === address))
+  if (table.list().some((other) => other.address === address && other.number !== host.number))
     throw new BatonError('already-exists', `${address} is the address of another host`, {
       fields: { path: 'address' },
       hint: `first change that host’s address, or run baton host remove ${address}`,
     });
   demandOwnName(table, address, 'baton host set-address');
   demandClaimedReplicas(table, `change the address of ${host.address}`);
+  const message =
+    host.address === address
+      ? `its public address was ${before || 'not set'}`
+      : `its address was ${host.address}`;
   return {
-    edit: { isShared: host.isReplica, hosts: [{ ...host, address }] },
-    event: { kind: 'host-moved', subject: address, message: `its address was ${host.address}` },
+    edit: { isShared: true, hosts: [{ ...row, address, ...(publicAddress !== '' && { publicAddress }) }] },
+    event: { kind: 'host-moved', subject: address, message },
   };
 }
 
@@ -213,12 +229,13 @@ export function decideJoin(
   token: JoinToken,
   passwordsOf: (number: number) => Host['passwords'],
 ): Decision {
-  const { address, isReplica, secretHash, keys } = applicant;
+  const { address, publicAddress, isReplica, secretHash, keys } = applicant;
+  const outside = publicAddress === undefined ? {} : { publicAddress };
   const tokens = [{ ...token, used: token.used + 1 }];
   const claimed = placeFor(table, applicant, keys);
   if (claimed !== undefined)
     return {
-      edit: { tokens, hosts: [{ ...claimed, secretHash }] },
+      edit: { tokens, hosts: [{ ...claimed, ...outside, secretHash }] },
       event: { kind: 'host-joined', subject: address, message: `adopted as host ${claimed.number}` },
     };
   const number = table.lastNumber + 1;
@@ -226,6 +243,7 @@ export function decideJoin(
   const host = {
     number,
     address,
+    ...outside,
     isReplica,
     state,
     keys,

@@ -80,6 +80,7 @@ function usedBy(command: ProposedCommand): Used {
       return [
         'hosts',
         command.edit.hosts?.some(({ dataPlanes }) => dataPlanes !== undefined) && 'hostDataPlanes',
+        command.edit.hosts?.some(({ publicAddress }) => publicAddress !== undefined) && 'publicAddresses',
       ];
     default:
       return unreachable(command, 'metadata command');

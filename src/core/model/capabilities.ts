@@ -73,6 +73,7 @@ export const CAPABILITIES = {
   defaults09: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a leader accepts the defaults of 0.9
   volumeIds: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a revision stores the ids of its volumes' data
   hasten: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a worker accepts the command hasten
+  publicAddresses: { release: '0.9', replica: 13, worker: 13, dataPlane: 13 }, // a host has a public address
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

@@ -35,6 +35,8 @@ export interface Host {
   /** Never used again. */
   readonly number: number;
   readonly address: string;
+  /** Where callers and operators reach it. Absent: at `address`. */
+  readonly publicAddress?: string;
   readonly isReplica: boolean;
   readonly state: HostState;
   readonly keys: HostKeys;

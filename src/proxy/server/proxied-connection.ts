@@ -3,6 +3,7 @@
  * and a balancer can be switched over while it serves. That gives the proxy no new right, since its `X-Forwarded-For` is trusted too.
  */
 import type { Socket } from 'node:net';
+import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
 import { tcpSocketOf } from '../common/reset.ts';
 import { parseProxyHeader } from './proxy-header.ts';
 
@@ -10,7 +11,9 @@ const sources = new WeakMap<Socket, string>();
 
 /** The address in the connection's PROXY header, or else that of its peer. */
 export function callerAddressOf(socket: Socket): string {
-  return sources.get(tcpSocketOf(socket) ?? socket) ?? socket.remoteAddress ?? '';
+  const address = sources.get(tcpSocketOf(socket) ?? socket) ?? socket.remoteAddress ?? '';
+  // A listener on `::` reports an IPv4 caller in the form of IPv6.
+  return address.replace(MAPPED_IPV4, '');
 }
 
 export class ProxiedConnection {

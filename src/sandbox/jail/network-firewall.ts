@@ -1,16 +1,17 @@
 /** A worker's table in the host's packet filter. It follows the host's forwarding, default routes and IPv6 listeners while the worker runs. */
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { BatonError, explain } from '../../lib/errors.ts';
-import { opensAnyPort } from '../../lib/host-ports.ts';
+import { opensAnyPort, type PublicPort } from '../../lib/host-ports.ts';
 import type { Logger } from '../../ports/system.ts';
 import { quoted, type Keeper } from './keeper.ts';
-import { INTERFACE } from './network-addresses.ts';
+import { INTERFACE, TRIAL_INTERFACE } from './network-addresses.ts';
 import { FIND_UPLINKS, HOST_FORWARDS, notForwarding, startForwarding } from './network-forwarding.ts';
 import { Ipv6Services } from './network-ipv6-services.ts';
 import type { Refusal } from './network-refusals.ts';
 import { RelayQuota } from './network-relay.ts';
-import { names, rulesOf, type RulesOptions } from './network-rules.ts';
+import { names, publicElements, rulesOf, type RulesOptions } from './network-rules.ts';
 import { changeRules, DEFAULT_ROUTES, loadRules, UNLOAD_RULES } from './network-scripts.ts';
 import { portElements } from './port-ranges.ts';
 
@@ -30,6 +31,7 @@ export class Firewall {
   #forwards = '';
   #routes = '';
   #uplinks: readonly string[] = [];
+  #publicPorts: readonly PublicPort[];
   #timer: NodeJS.Timeout | undefined;
   #refresh: Promise<void> | undefined;
   #isClosed = false;
@@ -38,6 +40,7 @@ export class Firewall {
     this.#keeper = keeper;
     this.#options = options;
     this.#logger = logger;
+    this.#publicPorts = options.publicPorts;
     this.#ipv6 = opensAnyPort(options.hostPorts)
       ? new Ipv6Services(options.hostPorts, new RelayQuota())
       : undefined;
@@ -71,6 +74,14 @@ export class Firewall {
   /** Opens all host ports except these, for running sandboxes too. */
   setClosedPorts(ports: readonly number[]): Promise<void> {
     return this.#replace('set', 'host_ports', portElements({ except: ports }));
+  }
+
+  /** For running sandboxes too. */
+  async setPublicPorts(ports: readonly PublicPort[]): Promise<void> {
+    if (isDeepStrictEqual(ports, this.#publicPorts)) return;
+    for (const [name, elements] of Object.entries(publicElements(ports)))
+      await this.#replace('set', name, elements);
+    this.#publicPorts = ports;
   }
 
   /** Leads the DNS queries for these addresses to the relay. */
@@ -117,9 +128,8 @@ export class Firewall {
   async #follow(): Promise<void> {
     try {
       await this.#followListeners();
-      const table = this.#routeTable();
-      await this.#followRoutes(defaultRoutesIn(table));
-      await this.#followForwarding(interfacesIn(table));
+      await this.#followRoutes(defaultRoutesIn(this.#routeTable()));
+      await this.#followForwarding(interfacesIn(readFileSync(this.#keeper.networkFile('dev'), 'latin1')));
     } catch (error) {
       this.#logger?.warn({ error: explain(error) }, 'cannot update the sandbox firewall rules');
     }
@@ -143,9 +153,9 @@ export class Firewall {
    * A write to `ip_forward` changes all interfaces: the host becomes a router, or stops forwarding for sandboxes too. NetworkManager
    * resets a single interface whenever it activates its connection, and a new interface begins without forwarding.
    */
-  async #followForwarding(routed: readonly string[]): Promise<void> {
+  async #followForwarding(present: readonly string[]): Promise<void> {
     const forwards = await this.#keeper.run(HOST_FORWARDS);
-    const needed = [...new Set([...this.#uplinks, ...routed])];
+    const needed = [...new Set([...this.#uplinks, ...present])];
     const interfaces = forwards.trim() === '0' ? await this.#lines(notForwarding(needed)) : [];
     if (forwards === this.#forwards && interfaces.length === 0) return;
     const uplinks = await this.#lines(FIND_UPLINKS);
@@ -176,8 +186,10 @@ function defaultRoutesIn(table: string): string {
   return table.match(/^\S+\t0{8}\t/gm)?.join() ?? '';
 }
 
-/** Those that lead to other hosts. */
-function interfacesIn(table: string): string[] {
-  const all = table.match(/^\S+(?=\t[\dA-F]{8}\t)/gm) ?? [];
-  return all.filter((name) => name !== 'lo' && !name.startsWith(INTERFACE));
+/** Those that may lead to other hosts. The main routing table does not show them all: a VPN often has a table of its own. */
+function interfacesIn(devices: string): string[] {
+  const all = devices.match(/[^\s:]+(?=:)/g) ?? [];
+  return all.filter(
+    (name) => name !== 'lo' && !name.startsWith(INTERFACE) && !name.startsWith(TRIAL_INTERFACE),
+  );
 }

@@ -2,13 +2,13 @@
  * The rules of the host's packet filter for sandboxes (nft(8)).
  *
  *   NR1  a sandbox's packets are judged before any other program's rules can translate their destination. They reach the open services, the
- *        open host ports and, with egress, the outside; no address of the host, no metadata service of a cloud, no other sandbox, and no
- *        container or virtual machine of the host outside `hostNetworks`;
+ *        open host ports and, with egress, the outside and the host's public ports; nothing else at an address of the host, no metadata
+ *        service of a cloud, no other sandbox, and no container or virtual machine of the host outside `hostNetworks`;
  *   NR2  only this host, and under `host` other hosts at the sandbox's port, can open a connection to a sandbox;
  *   NR3  a connection to a sandbox that has ended is refused at once. Other addresses of the range may belong to another program.
  */
 import { isIPv4 } from 'node:net';
-import { opensAnyPort, type HostPorts } from '../../lib/host-ports.ts';
+import { opensAnyPort, type HostPorts, type PublicPort } from '../../lib/host-ports.ts';
 import { limits } from '../../lib/limits.ts';
 import type { PortRange } from '../process/ports.ts';
 import { INTERFACE, type Addresses } from './network-addresses.ts';
@@ -39,6 +39,7 @@ export interface RulesOptions {
   readonly shut: number;
   readonly services: readonly OpenService[];
   readonly hostPorts: HostPorts;
+  readonly publicPorts: readonly PublicPort[];
   /** IPv4 ranges of the host's containers and virtual machines that sandboxes may reach. */
   readonly hostNetworks: readonly string[];
   readonly ports: PortRange;
@@ -72,9 +73,22 @@ export function names(interfaces: readonly string[]): readonly string[] {
   return interfaces.map((name) => `"${name}"`);
 }
 
+/** The elements of the sets for ports at all addresses of the host, and at one. */
+export function publicElements(
+  ports: readonly PublicPort[],
+): Record<'public_ports' | 'public_listeners', string[]> {
+  return {
+    public_ports: ports.flatMap(({ address, port }) => (address === undefined ? [`${port}`] : [])),
+    public_listeners: ports.flatMap(({ address, port }) =>
+      address === undefined ? [] : [`${address} . ${port}`],
+    ),
+  };
+}
+
 function setsOf(options: RulesOptions): string {
   const { addresses, services, ports, hostPorts, hostNetworks, exits, listenHost } = options;
   const all = Array.from({ length: ports.to - ports.from + 1 }, (_, i) => ports.from + i);
+  const forPublic = publicElements(options.publicPorts);
   const keyOf = ({ address, protocol, port }: OpenService): string => `${address} . ${protocol} . ${port}`;
   return `map address_by_interface {
     type ifname : ipv4_addr
@@ -88,6 +102,8 @@ function setsOf(options: RulesOptions): string {
   map ipv6_relays { type inet_service : inet_service; }
   set for_all { type ipv4_addr . inet_proto . inet_service; ${elements(services.filter(({ isForAll }) => isForAll).map(keyOf))} }
   set for_open { type ipv4_addr . inet_proto . inet_service; ${elements(services.map(keyOf))} }
+  set public_ports { type inet_service; ${elements(forPublic.public_ports)} }
+  set public_listeners { type ipv4_addr . inet_service; ${elements(forPublic.public_listeners)} }
   set exits { type ifname; ${elements(names(exits))} }
   set host_networks { type ipv4_addr; flags interval; auto-merge; ${elements(hostNetworks)} }
   set refused { type ipv4_addr . ipv4_addr . inet_service; flags dynamic, timeout; timeout 1m; size ${limits.recordedRefusals}; }
@@ -100,6 +116,9 @@ function fromSandboxes(options: RulesOptions): string {
   const { open, shut, services, addresses } = options;
   const mine = `{ ${open}, ${shut} }`;
   const admissions = services.map(admissionOf).join('\n    ');
+  const toHost = `iifgroup ${open} ip daddr != { 0.0.0.0/8, 127.0.0.0/8, ${addresses.range} } fib daddr type local`;
+  const toPublicPorts = `${toHost} tcp dport @public_ports accept
+    ${toHost} ip daddr . tcp dport @public_listeners accept`;
   return `chain leave_loopback {
     type filter hook prerouting priority raw
     iifgroup 0 accept
@@ -120,6 +139,7 @@ function fromSandboxes(options: RulesOptions): string {
     ip daddr { ${addresses.localhost}, ${addresses.closed} } drop
     iifgroup ${shut} reject
     ip daddr . meta l4proto . th dport @for_open accept
+    ${toPublicPorts}
     fib daddr type local ${RECORD}
     fib daddr type != unicast reject
     ip daddr { 0.0.0.0/8, 127.0.0.0/8, ${METADATA.join(', ')} } reject
@@ -137,6 +157,7 @@ function fromSandboxes(options: RulesOptions): string {
     ct state established,related accept
     ct original ip daddr ${addresses.localhost} accept
     ${admissions}
+    ${toPublicPorts}
     reject
   }
   chain to_outside {

@@ -8,7 +8,14 @@ import { isIPv4 } from 'node:net';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
-import { howToOpen, NO_HOST_PORTS, opensAnyPort, opensPort, type HostPorts } from '../../lib/host-ports.ts';
+import {
+  howToOpen,
+  NO_HOST_PORTS,
+  opensAnyPort,
+  opensPort,
+  type HostPorts,
+  type PublicPort,
+} from '../../lib/host-ports.ts';
 import type { Logger } from '../../ports/system.ts';
 import { accepts } from '../process/connecting.ts';
 import type { PortCursor } from '../process/ports.ts';
@@ -55,6 +62,10 @@ export interface NetworkSettings {
   readonly hostPorts?: HostPorts | undefined;
   /** Takes the function with which the worker closes further host ports while it runs. */
   readonly onClosePorts?: (close: (ports: readonly number[]) => Promise<void>) => void;
+  /** Undefined: none. */
+  readonly publicPorts?: readonly PublicPort[] | undefined;
+  /** Takes the function with which the worker replaces them while it runs. */
+  readonly onPublicPorts?: (set: (ports: readonly PublicPort[]) => Promise<void>) => void;
   readonly hostNetworks?: readonly string[] | undefined;
   /** Undefined: a range that the host does not route. */
   readonly sandboxNetwork?: string | undefined;
@@ -103,6 +114,7 @@ export class SandboxNetworks {
     this.#options = options;
     this.#listenHost = options.host === undefined ? undefined : (options.listenHost ?? '0.0.0.0');
     options.onClosePorts?.((ports) => this.#closePorts(ports));
+    options.onPublicPorts?.(async (ports) => this.#firewall?.setPublicPorts(ports));
   }
 
   /** Only for a worker that opens all ports with exceptions. */
@@ -261,7 +273,7 @@ export class SandboxNetworks {
   }
 
   async #loadRules(addresses: Addresses, relayUrl: string | undefined): Promise<void> {
-    const { keeper, ports, hostNetworks = [], logger } = this.#options;
+    const { keeper, ports, hostNetworks = [], publicPorts = [], logger } = this.#options;
     const { gateway } = addresses;
     this.#names = new JailNames(this.#options, gateway);
     const nameServers = await this.#names.open();
@@ -274,6 +286,7 @@ export class SandboxNetworks {
       services: [...nameServers, ...(direct?.services ?? []), ...(relayed?.services ?? [])],
       hostPorts: hostPorts ?? NO_HOST_PORTS,
       hostNetworks,
+      publicPorts,
       ports: ports.range,
       listenHost: this.#listenHost,
     };

@@ -39,6 +39,7 @@ export const LATE_MOUNTS = 'late mounts';
 const RULES = rulesOf({
   ...{ table: 'baton', open: 1, shut: 2, listenHost: undefined },
   ...{ services: [], ports: { from: 20_000, to: 20_000 }, uplinks: [], exits: [] },
+  publicPorts: [],
   ...{ addresses: new Addresses('198.18.0.0/16'), hostPorts: NO_HOST_PORTS, hostNetworks: [] },
 });
 const NETWORK = `ip link add one type veth peer name two && nft -f - <<'END'

@@ -8,6 +8,7 @@ import {
   type SandboxNetwork,
   type SandboxNetworksOptions,
 } from '../../../src/sandbox/jail/network.ts';
+import type { PublicPort } from '../../../src/lib/host-ports.ts';
 import type { SandboxId } from '../../../src/lib/ids.ts';
 import { PortCursor } from '../../../src/sandbox/process/ports.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
@@ -285,6 +286,50 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
     ]);
     for (const at of [machine.host, first.inside(one), second.inside(other)])
       expect(await ask(at, 'proxy=tcp:198.18.0.9:80')).toEqual({ proxy: `proxy ${HOST}` });
+  });
+
+  test('reaches the public ports at the host’s own addresses, with egress, for as long as they are listed', async () => {
+    await machine.serve(
+      machine.host,
+      'https=tcp:0.0.0.0:443',
+      'http=tcp:0.0.0.0:80',
+      'metrics=tcp:0.0.0.0:7400',
+    );
+    let setPorts: ((ports: readonly PublicPort[]) => Promise<void>) | undefined;
+    const { networks, inside } = await startWorker(20_000, {
+      publicPorts: [{ port: 443 }, { address: HOST, port: 80 }],
+      onPublicPorts: (set) => (setPorts = set),
+    });
+    const [open, shut] = [await networks.take(), await networks.take()];
+    await networks.confine(shut, { egress: 'none' });
+    const https = `https=tcp:${HOST}:443`;
+    const others = [`metrics=tcp:${HOST}:7400`, 'private=tcp:10.77.0.1:80', `gateway=tcp:${GATEWAY}:443`];
+    expect(await ask(inside(open), https, `http=tcp:${HOST}:80`, ...others)).toEqual({
+      https: `https ${open.address}`,
+      http: `http ${open.address}`,
+      metrics: REFUSED,
+      private: REFUSED,
+      gateway: REFUSED,
+    });
+    expect(await ask(inside(shut), https)).toEqual({ https: REFUSED });
+    await setPorts?.([]);
+    expect(await ask(inside(open), https)).toEqual({ https: REFUSED });
+  });
+
+  test('reaches a VPN that appears later, whose routes are in a table of its own', async () => {
+    const { networks, inside } = await startWorker(20_000);
+    await shell(
+      machine.host,
+      `ip link add vpn0 link eth1 up type macvlan && ip addr add 100.64.0.1/32 dev vpn0 &&
+       echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore &&
+       ip route add 100.64.0.9 dev vpn0 table 52 && ip rule add pref 5270 lookup 52`,
+    );
+    await shell(machine.private, 'ip addr add 100.64.0.9/24 dev eth0');
+    await machine.serve(machine.private, 'database=tcp:0.0.0.0:5432');
+    const sandbox = inside(await networks.take());
+    await expect
+      .poll(() => ask(sandbox, 'database=tcp:100.64.0.9:5432'), POLL)
+      .toEqual({ database: 'database 100.64.0.1' });
   });
 
   test('reaches containers of the host only in hostNetworks, or behind a default route', async () => {

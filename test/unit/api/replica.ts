@@ -104,7 +104,7 @@ export async function startReplica(
     backlogs: () => new Map(),
     clusterVersion: () => 0,
     term: () => undefined,
-    hosts: { problems: () => [] },
+    hosts: { problems: () => [], publicAddresses: () => new Map() },
     triggers: () => ({ deployed: async () => [], failing: () => [] }),
     alerts: () => ({ list: () => [], problems: () => [] }),
     schedule: () => ({ state: () => undefined, problems: () => [] }),

@@ -6,7 +6,7 @@ import { rootCertificates } from 'node:tls';
 import { Agent, buildConnector, request } from 'undici';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { defaultAuthorities } from '../../../src/cli/commands/invoke.ts';
-import { firstAnswer, listedUrls, notingFailures } from '../../../src/cli/invoke-urls.ts';
+import { firstAnswer, listedUrls, notingFailures, withLoginHost } from '../../../src/cli/invoke-urls.ts';
 
 const SHARED = 'https://fn.example';
 const PLANES = [
@@ -30,6 +30,15 @@ it('tries the internal URL first on a host of the cluster', () => {
 
 it('calls one data plane only at a URL that no other has', () => {
   expect(listedUrls(PLANES, 'dp2', false)).toEqual(['https://b:8080']);
+});
+
+it('tries the host of the login before addresses that nobody has advertised, if the cluster does not know it', () => {
+  const urls = listedUrls(PLANES, undefined, false);
+  expect(withLoginHost(urls, PLANES, '192.0.2.1')).toEqual({
+    urls: [SHARED, 'https://192.0.2.1:8080', ...urls.slice(1)],
+    guessedHost: '192.0.2.1',
+  });
+  for (const host of ['a', 'localhost']) expect(withLoginHost(urls, PLANES, host)).toEqual({ urls });
 });
 
 const dispatcher = new Agent({ connect: notingFailures(buildConnector({})) });

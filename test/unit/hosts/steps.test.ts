@@ -200,6 +200,15 @@ describe('a new address', () => {
     expect(decideAddress(world.table, world.host('x'), 'x')).toBeUndefined();
   });
 
+  it('keeps the public address, unless that is replaced or removed', () => {
+    const world = new World(1, 1);
+    world.commit(decideAddress(world.table, world.host('b'), 'b', 'b.example'));
+    world.commit(decideAddress(world.table, world.host('b'), 'x'));
+    expect(world.host('x').publicAddress).toBe('b.example');
+    world.commit(decideAddress(world.table, world.host('x'), 'x', ''));
+    expect(world.host('x')).not.toHaveProperty('publicAddress');
+  });
+
   it.each([
     ['a', 'a is the address of another host'],
     ['api.example', 'api.example is a name of the whole cluster'],

@@ -11,7 +11,7 @@ import { project } from './served.ts';
 async function prepared(functions: readonly Described[]): Promise<{ all: Prepared[]; firsts: number[] }> {
   const shared = new SharedCode();
   const all: Prepared[] = [];
-  for (const one of functions) all.push(await prepare(one, undefined, {}, shared));
+  for (const one of functions) all.push(await prepare(one, {}, shared));
   const contents = all.map(({ packaged }) => packaged?.content);
   return { all, firsts: contents.map((content) => contents.indexOf(content)) };
 }

@@ -224,14 +224,25 @@ describe('fetchAuthority', async () => {
     await expect(fetchAuthority(grpc, fingerprint(theirs))).rejects.toThrow('untrusted CA');
   });
 
-  it('refuses another authority, another host name, another port and a server without TLS', async () => {
-    const { grpc, http } = await serve(await ours.files(holder('r1', 'replica', ['a.example'])));
+  it('accepts a replica at an address that its certificate lacks, and so do calls', async () => {
+    const replica = await serve(await ours.files(holder('r1', 'replica', ['a.example'])));
+    const { pem } = await fetchAuthority(replica.grpc, fingerprint(ours));
+    const client = new ApiClient({
+      servers: [replica.grpc],
+      identity: new Trust(pem),
+      token: undefined,
+      timeoutMs: 30_000,
+    });
+    onTestFinished(() => client.close());
+    await expect(client.call('getCluster', {})).rejects.toThrow('token');
+  });
+
+  it('refuses another authority, a worker, another port and a server without TLS', async () => {
+    const { grpc, http } = await serve(await ours.files(holder('w1', 'worker')));
     await expect(fetchAuthority(grpc, fingerprint(theirs))).rejects.toThrow(
       'has another authority than sha256:',
     );
-    await expect(fetchAuthority(grpc, fingerprint(ours))).rejects.toThrow(
-      'is for other hosts (DNS:a.example)',
-    );
+    await expect(fetchAuthority(grpc, fingerprint(ours))).rejects.toThrow('has the role worker');
     await expect(fetchAuthority(new URL(http).host, undefined)).rejects.toThrow('not the gRPC port');
     const plain = await startReplica();
     onTestFinished(() => plain.close());

@@ -52,7 +52,7 @@ export interface GetClusterRequest {
 
 export interface Cluster {
   readonly name: string;
-  /** The gRPC addresses of all replicas. */
+  /** The gRPC addresses of all replicas. A replica whose host has a public address is listed at that one too, and those come first. */
   readonly servers: readonly string[];
   /** The certificates of the trusted authorities, as PEM. Empty without TLS. */
   readonly authorities: string;
@@ -2799,6 +2799,8 @@ export interface InitialHost {
     | undefined;
   /** Empty: the host is unclaimed, until a JoinHost with its address and public keys. */
   readonly hostSecret: string;
+  /** As in Host. */
+  readonly publicAddress?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2874,7 +2876,11 @@ export interface Host {
   /** During a join or removal: the condition for the next step, such as "b.example to apply the change". */
   readonly waitsFor: string;
   /** The agents of two machines act as this host: one has a copy of the other's disk. */
-  readonly duplicated?: boolean | undefined;
+  readonly duplicated?:
+    | boolean
+    | undefined;
+  /** The name or address at which callers and operators reach it, if that is not `address`. */
+  readonly publicAddress?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2952,6 +2958,20 @@ export interface JoinHostRequest {
     | undefined;
   /** Only checks the token, the role and the address. `public_keys` may be absent, and the reply has a `host` only if its row exists. */
   readonly dryRun: boolean;
+  /** As in Host. */
+  readonly publicAddress?:
+    | string
+    | undefined;
+  /** In a dry run: the leader connects to ports of `address`. */
+  readonly probe?: PortProbe | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface PortProbe {
+  /** The text that the host sends at each port: 16 to 64 characters. */
+  readonly nonce: string;
+  /** Of 4222, 6222, 7100, 7200, 7300 and 8081. */
+  readonly ports: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2965,6 +2985,14 @@ export interface JoinHostReply {
   readonly replicas: readonly string[];
   /** The leader's clock. */
   readonly nowMs: number;
+  /** As in the request. A leader of an earlier release ignores it, and omits it here. */
+  readonly publicAddress?:
+    | string
+    | undefined;
+  /** The ports of the request's `probe` at which the leader did not receive the nonce. */
+  readonly closedPorts: readonly number[];
+  /** The different platforms of the live workers, such as linux/amd64. */
+  readonly platforms: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3050,7 +3078,15 @@ export interface HostConfig {
     | ClusterTokens
     | undefined;
   /** Present on a replica host. */
-  readonly replica?: ReplicaHostConfig | undefined;
+  readonly replica?:
+    | ReplicaHostConfig
+    | undefined;
+  /** As in Host. */
+  readonly publicAddress?:
+    | string
+    | undefined;
+  /** The addresses of all hosts whose keys are accepted. */
+  readonly hostAddresses: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3107,7 +3143,11 @@ export interface ChangeHostRequest {
   /** Skips the drain. */
   readonly force: boolean;
   readonly address?: string | undefined;
-  readonly dataPlanes?: number | undefined;
+  readonly dataPlanes?:
+    | number
+    | undefined;
+  /** For set-address. Absent: it stays. Empty: the host has none from now on. */
+  readonly publicAddress?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -27073,6 +27113,7 @@ function createBaseInitialHost(): InitialHost {
     publicKeys: undefined,
     passwords: undefined,
     hostSecret: "",
+    publicAddress: undefined,
     _unknownFields: {},
   };
 }
@@ -27096,6 +27137,9 @@ export const InitialHost: MessageFns<InitialHost> = {
     }
     if (message.hostSecret !== "") {
       writer.uint32(50).string(message.hostSecret);
+    }
+    if (message.publicAddress !== undefined) {
+      writer.uint32(58).string(message.publicAddress);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -27167,6 +27211,14 @@ export const InitialHost: MessageFns<InitialHost> = {
             }
 
             message.hostSecret = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.publicAddress = reader.string();
             continue;
           }
         }
@@ -27627,6 +27679,7 @@ function createBaseHost(): Host {
     processes: [],
     waitsFor: "",
     duplicated: undefined,
+    publicAddress: undefined,
     _unknownFields: {},
   };
 }
@@ -27662,6 +27715,9 @@ export const Host: MessageFns<Host> = {
     }
     if (message.duplicated !== undefined) {
       writer.uint32(80).bool(message.duplicated);
+    }
+    if (message.publicAddress !== undefined) {
+      writer.uint32(90).string(message.publicAddress);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -27765,6 +27821,14 @@ export const Host: MessageFns<Host> = {
             }
 
             message.duplicated = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.publicAddress = reader.string();
             continue;
           }
         }
@@ -28350,6 +28414,8 @@ function createBaseJoinHostRequest(): JoinHostRequest {
     replica: false,
     publicKeys: undefined,
     dryRun: false,
+    publicAddress: undefined,
+    probe: undefined,
     _unknownFields: {},
   };
 }
@@ -28373,6 +28439,12 @@ export const JoinHostRequest: MessageFns<JoinHostRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(48).bool(message.dryRun);
+    }
+    if (message.publicAddress !== undefined) {
+      writer.uint32(58).string(message.publicAddress);
+    }
+    if (message.probe !== undefined) {
+      PortProbe.encode(message.probe, writer.uint32(66).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -28446,6 +28518,109 @@ export const JoinHostRequest: MessageFns<JoinHostRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.publicAddress = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.probe = PortProbe.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePortProbe(): PortProbe {
+  return { nonce: "", ports: [], _unknownFields: {} };
+}
+
+export const PortProbe: MessageFns<PortProbe> = {
+  encode(message: PortProbe, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.nonce !== "") {
+      writer.uint32(10).string(message.nonce);
+    }
+    if (message.ports.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.ports) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PortProbe {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePortProbe() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nonce = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.ports.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ports.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -28468,7 +28643,16 @@ export const JoinHostRequest: MessageFns<JoinHostRequest> = {
 };
 
 function createBaseJoinHostReply(): JoinHostReply {
-  return { cluster: "", host: undefined, replicas: [], nowMs: 0, _unknownFields: {} };
+  return {
+    cluster: "",
+    host: undefined,
+    replicas: [],
+    nowMs: 0,
+    publicAddress: undefined,
+    closedPorts: [],
+    platforms: [],
+    _unknownFields: {},
+  };
 }
 
 export const JoinHostReply: MessageFns<JoinHostReply> = {
@@ -28484,6 +28668,19 @@ export const JoinHostReply: MessageFns<JoinHostReply> = {
     }
     if (message.nowMs !== 0) {
       writer.uint32(32).uint64(message.nowMs);
+    }
+    if (message.publicAddress !== undefined) {
+      writer.uint32(42).string(message.publicAddress);
+    }
+    if (message.closedPorts.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.closedPorts) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.platforms) {
+      writer.uint32(58).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -28539,6 +28736,40 @@ export const JoinHostReply: MessageFns<JoinHostReply> = {
             }
 
             message.nowMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.publicAddress = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag === 48) {
+              message.closedPorts.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.closedPorts.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.platforms.push(reader.string());
             continue;
           }
         }
@@ -28977,6 +29208,8 @@ function createBaseHostConfig(): HostConfig {
     passwords: undefined,
     tokens: undefined,
     replica: undefined,
+    publicAddress: undefined,
+    hostAddresses: [],
     _unknownFields: {},
   };
 }
@@ -29015,6 +29248,12 @@ export const HostConfig: MessageFns<HostConfig> = {
     }
     if (message.replica !== undefined) {
       ReplicaHostConfig.encode(message.replica, writer.uint32(90).fork()).join();
+    }
+    if (message.publicAddress !== undefined) {
+      writer.uint32(98).string(message.publicAddress);
+    }
+    for (const v of message.hostAddresses) {
+      writer.uint32(106).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -29126,6 +29365,22 @@ export const HostConfig: MessageFns<HostConfig> = {
             }
 
             message.replica = ReplicaHostConfig.decode(reader, reader.uint32());
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.publicAddress = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.hostAddresses.push(reader.string());
             continue;
           }
         }
@@ -29512,7 +29767,15 @@ export const HostIssuer: MessageFns<HostIssuer> = {
 };
 
 function createBaseChangeHostRequest(): ChangeHostRequest {
-  return { hostSecret: "", action: "", force: false, address: undefined, dataPlanes: undefined, _unknownFields: {} };
+  return {
+    hostSecret: "",
+    action: "",
+    force: false,
+    address: undefined,
+    dataPlanes: undefined,
+    publicAddress: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
@@ -29531,6 +29794,9 @@ export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
     }
     if (message.dataPlanes !== undefined) {
       writer.uint32(40).uint32(message.dataPlanes);
+    }
+    if (message.publicAddress !== undefined) {
+      writer.uint32(50).string(message.publicAddress);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -29594,6 +29860,14 @@ export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
             }
 
             message.dataPlanes = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.publicAddress = reader.string();
             continue;
           }
         }

@@ -1,0 +1,27 @@
+/** The leader's check that an address leads to the host that asks to join. It sends nothing, and reveals only whether the nonce arrived. */
+import { connectTo } from '../../tls/connect.ts';
+
+const TIMEOUT_MS = 5_000;
+
+/** @returns the ports that do not send the nonce */
+export async function closedPortsOf(
+  host: string,
+  ports: readonly number[],
+  nonce: string,
+): Promise<number[]> {
+  const isOpen = await Promise.all(ports.map((port) => sendsNonce(host, port, nonce)));
+  return ports.filter((_port, i) => isOpen[i] !== true);
+}
+
+async function sendsNonce(host: string, port: number, nonce: string): Promise<boolean> {
+  let received = '';
+  try {
+    for await (const bytes of connectTo({ host, port, signal: AbortSignal.timeout(TIMEOUT_MS) })) {
+      received += String(bytes);
+      if (received.length >= nonce.length) break;
+    }
+  } catch {
+    return false;
+  }
+  return received === nonce;
+}
