@@ -19,7 +19,7 @@ function rankOf({ project, moduleId }: TestSpecification): number {
   return rank === -1 ? FIRST.length : rank;
 }
 
-const SHARING = ['logic', 'logic-slow'];
+const SHARING = new Set(['logic', 'logic-slow']);
 
 export class Sequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -27,7 +27,7 @@ export class Sequencer extends BaseSequencer {
     const projects = new Set(sorted.map(({ project }) => project));
     return [...projects].flatMap((project) => {
       const own = sorted.filter((file) => file.project === project);
-      return SHARING.includes(project.name)
+      return SHARING.has(project.name)
         ? own.sort((a, b) => rankOf(a) - rankOf(b) || a.moduleId.localeCompare(b.moduleId))
         : own;
     });

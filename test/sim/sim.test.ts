@@ -3,7 +3,7 @@
  * looked at throughout (election safety, log matching, leader completeness, persist before reply, R3, R7, fences) and once it
  * has settled (linearizability, R1, R5, R6).
  */
-import { describe, expect, it } from 'vitest';
+import { describe, it } from 'vitest';
 import { assertPromisesKept } from './assert-promises.ts';
 
 describe('simulated clusters', () => {

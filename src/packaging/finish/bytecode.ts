@@ -33,7 +33,7 @@ export interface BytecodeOptions {
 
 /** @param origin the absolute path of the function's code, which selects the cache */
 export async function withBytecode(plan: Plan, origin: string, options: BytecodeOptions): Promise<Plan> {
-  const { taskLines, pythonSurroundings, onLine } = options;
+  const { taskLines, pythonSurroundings } = options;
   const found = plan.entries.filter(
     (entry): entry is Module =>
       entry.kind === 'file' && entry.path.endsWith('.py') && !entry.path.includes('node_modules/'),
