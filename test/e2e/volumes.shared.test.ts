@@ -81,7 +81,7 @@ it('the manual’s commands back up a database under writes, and restore it besi
   ).map((block) =>
     block.replaceAll(/(?<=[ '])\/(?:var\/lib\/baton\/volumes|backups|srv)\b/g, `${folder.path}$&`),
   );
-  const follow = (block: string) => run('sh', ['-ec', block.replace(/^baton .*/m, '')]);
+  const follow = (block: string) => run('sh', ['-ec', block.replace(/baton volume .*/, 'true')]);
   const database = folder.at('var/lib/baton/volumes/db/db.sqlite3');
   folder.write({ 'var/lib/baton/volumes/db/.baton-volume': 'original\n', 'srv/other': '' });
   await run('sqlite3', [database, 'pragma journal_mode=wal; create table t (x)']);

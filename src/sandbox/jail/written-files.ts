@@ -14,9 +14,13 @@ const DISPOSABLE_NAME =
 const DISPOSABLE_FILE = /.\.(?:pyc|pid|lock|log|tmp)$/;
 /** The runtime and entry scripts write these at each start of an image. */
 const OF_SYSTEM = new Set(['dev', 'etc', 'run', 'var/run', 'var/log']);
-/** The output of builds and tools, and the companions of other files. They are lost too, but are no data. */
-const NOT_DATA =
-  /(?:^|\/)(?:dist|build|staticfiles|site-packages|logs?|\.(?:venv|local|nuxt|output|svelte-kit|pm2|yarn))(?:\/|$)|(?:\.(?:[cm]?js|css|map|py|conf|temp|swp|tsbuildinfo)|-(?:wal|shm|journal)|~|-lock\.\w+)$/;
+/** These are lost too, but are no data: the output of builds and tools, the companions of other files, caches and drafts. */
+const NOT_DATA: readonly RegExp[] = [
+  /(?:^|\/)(?:dist|build|staticfiles|site-packages|logs?|\.(?:venv|local|nuxt|output|svelte-kit|pm2|yarn))(?:\/|$)/,
+  /\.(?:[cm]?js|html|css|map|py|conf|tsbuildinfo|log\.\d+)$|-lock\.\w+$/,
+  /(?:-(?:wal|shm|journal)|\.(?:temp|swp)|~)$/,
+  /(?:^|[\W_])(?:cache[sd]?|tmp)(?:[\W_]|$)|(?:^|\/)(?:tmp|temp[-_])[^/]*$/i,
+];
 const SQLITE_HEADER = 'SQLite format 3';
 const NO_LINK = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
@@ -42,7 +46,7 @@ export function dataFiles(upper: string): readonly WrittenFile[] {
   const others: WrittenFile[] = [];
   const directories: WrittenFile[] = [];
   for (const { path, handle, stat } of entriesBelow(upper)) {
-    if (NOT_DATA.test(path) || path.length > MAX_PATH_CHARS) continue;
+    if (NOT_DATA.some((pattern) => pattern.test(path)) || path.length > MAX_PATH_CHARS) continue;
     const siblings = others.filter((other) => dirname(other.path) === dirname(path)).length;
     if (stat === undefined) directories.push({ path, kind: 'directory' });
     else if (isSqlite(handle, stat)) databases.push({ path, kind: 'sqlite' });

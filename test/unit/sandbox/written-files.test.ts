@@ -9,7 +9,17 @@ it.runIf(process.platform === 'linux')(
   () => {
     const folder = new Folder();
     onTestFinished(() => folder.remove());
-    const noData = ['a.db-wal', '.cache/a', 'tmp/a', 'a.log', '.db.json.tmp', 'dist/a.png', 'public/app.js'];
+    const noData = [
+      'a.db-wal',
+      '.cache/a',
+      'tmp/a',
+      'a.log',
+      'http_cache.sqlite',
+      'tmpx81k',
+      '.db.json.tmp',
+      'dist/a.png',
+      'public/app.js',
+    ];
     folder.write({
       'upper/store/main': 'SQLite format 3\0',
       'upper/nedb.db': '{}',
