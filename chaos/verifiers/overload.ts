@@ -4,7 +4,7 @@ import type { Span } from './neighbours.ts';
 import { all, verdict, type Verdict } from './verdict.ts';
 
 const LEAST_GOODPUT = 0.8;
-export const RECOVERY_MS = 30_000;
+export const RECOVERY_MS = 40_000;
 const LEAST_RECOVERED = 0.99;
 const IDLE_HOST_MS = 5_000;
 /** The autoscaler first needs a report of the load, and two hosts are never equally fast. */

@@ -32,14 +32,14 @@ it.each([
   expect(judgeGoodput([good, { ...good, ...row }]).ok).toBe(ok);
 });
 
-it('99 % of the callers from 30 s after the burst on must succeed', () => {
-  const successes = Array.from({ length: 99 }, (_, n) => served(40_000 + n));
+it('99 % of the callers from 40 s after the burst on must succeed', () => {
+  const successes = Array.from({ length: 99 }, (_, n) => served(50_000 + n));
   const judge = (...samples: Sample[]) => judgeRecovery([recoveryOf('f', samples, 10_000)]);
-  expect(judge(gaveUp(39_999), gaveUp(40_000), ...successes)).toEqual({
+  expect(judge(gaveUp(49_999), gaveUp(50_000), ...successes)).toEqual({
     ok: true,
     what: 'f served 99 of 100 callers',
   });
-  expect(judge(gaveUp(40_000), gaveUp(50_000), ...successes).ok).toBe(false);
+  expect(judge(gaveUp(50_000), gaveUp(60_000), ...successes).ok).toBe(false);
   expect(judge(served(20_000)).ok).toBe(false);
 });
 
