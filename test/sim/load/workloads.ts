@@ -106,6 +106,10 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'a batch of 72 × 0.5 s': batchOf(72, 500),
   'a batch of 130 × 0.25 s': batchOf(130, 250),
   'a batch of 25 × 1.5 s': batchOf(25, 1_500),
+  'a batch with a short queue timeout': {
+    ...batchOf(16, 4_000),
+    keys: { timeoutMs: 180_000, queueTimeoutMs: 4_000, ...loadsFor(20) },
+  },
   'a steady 1.2 cores': {
     cores: 2,
     keys: NO_LIMIT,

@@ -7,8 +7,10 @@ import type { RevisionNode } from '../nodes.ts';
 
 /** It covers several reports of the data planes. */
 const REVIEW_MS = 3_000;
-/** Callers must keep leaving for this many reviews, without any response. */
-const FUTILE_REVIEWS = 3;
+/** A queue with a shorter timeout is reviewed sooner, and leaves no time to raise the scale in steps. */
+const SHORT_QUEUE = { timeoutMs: 10_000, reviewMs: 1_000 } as const;
+/** Callers must keep leaving for this long, without any response. */
+const FUTILE_MS = 9_000;
 
 /** The totals of a revision's requests at one time. */
 interface Progress {
@@ -27,7 +29,7 @@ export class LongRequests {
   /** The scale that they need. */
   floor = 0;
   #reviewed: Progress;
-  #futileReviews = 0;
+  #futileMs = 0;
   #cappedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: RevisionNode, nowMs: number) {
@@ -42,21 +44,23 @@ export class LongRequests {
   /** @param cores of the workers that the revision saturates */
   review(node: RevisionNode, ready: number, cores: number, nowMs: number): void {
     const before = this.#reviewed;
-    if (nowMs - before.atMs < REVIEW_MS) return;
+    const passedMs = nowMs - before.atMs;
+    const isShort = node.spec.routing.queueTimeoutMs < SHORT_QUEUE.timeoutMs;
+    if (passedMs < (isShort ? SHORT_QUEUE.reviewMs : REVIEW_MS)) return;
     const now = progressOf(node, nowMs);
     this.#reviewed = now;
     const haveLeft = now.abandoned > before.abandoned;
-    this.#futileReviews = haveLeft && now.responses === before.responses ? this.#futileReviews + 1 : 0;
+    this.#futileMs = haveLeft && now.responses === before.responses ? this.#futileMs + passedMs : 0;
     // Without a limit, the data planes' throttle lowers the number of requests that share a core.
-    if (this.#futileReviews >= FUTILE_REVIEWS && node.isLimited) {
+    if (this.#futileMs >= FUTILE_MS && node.isLimited) {
       this.#cappedUntilMs = nowMs + node.spec.scaling.stableWindowMs;
       this.floor = 0;
     }
     if (haveLeft || this.isCapped(nowMs)) return;
     const isStalled = now.responses - before.responses < cores;
-    // They only double, because requests that share a core all finish later.
-    if (isStalled || this.isLateBatch(node, before, now))
-      this.floor = Math.min(node.load, 2 * Math.max(ready, this.floor));
+    if (!isStalled && !this.isLateBatch(node, before, now)) return;
+    // If there is time, they only double, because requests that share a core all finish later.
+    this.floor = isShort ? node.load : Math.min(node.load, 2 * Math.max(ready, this.floor));
   }
 
   /** Few requests arrive, and those that wait would miss the queue's timeout, but not the function's. */
