@@ -175,6 +175,19 @@ describe('on a host that minimums have filled', () => {
     });
   });
 
+  it('a function in light use keeps its sandbox, although that is in the reserve', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await fill(hosts);
+      await hosts.add('small', 20, { initial: 0 }, false);
+      for (let calls = 0; calls < 10; calls++) {
+        expect((await hosts.send('/function/small', { plan: [{ takesMs: 2 }] })).status).toBe(200);
+        await hosts.sleep(2_000);
+      }
+      expect(await hosts.events('placed', 'small')).toHaveLength(1);
+    });
+  });
+
   it('a deployment that does not fit beside its predecessor fails, and its hint works', async () => {
     const hosts = new Hosts();
     await hosts.run(async () => {
@@ -194,6 +207,69 @@ describe('on a host that minimums have filled', () => {
       expect(hosts.killed).toEqual(['late']);
       expect(await hosts.problems()).toEqual(['late waits for memory: no host has room for a sandbox']);
     });
+  });
+});
+
+describe('the kernel does not have to kill again and again', () => {
+  it.each([
+    ['min', { min: 8 }, 0],
+    ['a burst', { concurrency: 1 }, 24],
+  ])('the starts for %s, if they need more memory than a ready sandbox', async (_, keys, callers) => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await hosts.add('report', 200, { ...keys, env: { PEAK_MIB: '700' } });
+      await Promise.all([hosts.burst('report', callers, 30_000), hosts.sleep(30_000)]);
+      expect(await hosts.ready()).toHaveLength(5);
+      expect(hosts.killed.length).toBeLessThanOrEqual(3);
+    });
+  });
+
+  it('a function that fills its host after each start, and describe reports it', async () => {
+    const hosts = new Hosts();
+    await hosts.run(async () => {
+      await hosts.add('hog', 20, { min: 1, env: { LEAK_MIB: '2000' }, memoryLimitMiB: 4_000 });
+      await hosts.sleep(40_000);
+      expect(hosts.killed.length).toBeLessThan(15);
+      expect((await hosts.scaleOf('hog'))?.waitingFor.join()).toMatch(/exited unexpectedly .*host ran out/);
+    });
+  });
+});
+
+it('an old peak does not keep a sandbox from being replaced in its own room', async () => {
+  const hosts = new Hosts();
+  await hosts.run(async () => {
+    await hosts.add('shop', 1_000, { min: 1 });
+    await hosts.add('shop', 450, { min: 1 });
+    await hosts.add('other', 950, { min: 1 });
+    await hosts.sleep(5_000);
+    const secrets = [{ key: 'A', asFile: false, value: Buffer.from('new') }];
+    await hosts.api('setSecrets', {
+      name: 'shop',
+      secrets,
+      stage: false,
+      trial: false,
+      requestId: '0-secret',
+    });
+    const hasSecret = (): boolean =>
+      [...hosts.world.sandboxes.served.values()].some(({ body }) => body.includes('"A":"new"'));
+    await hosts.until('the new secret', hasSecret, 10_000);
+    expect(hosts.killed).toEqual([]);
+  });
+});
+
+it('a background process leaves a drained worker, although its guessed size fits nowhere', async () => {
+  const hosts = new Hosts(2);
+  hosts.world.sandboxes.commandOf = () => ({ takesMs: undefined });
+  await hosts.run(async () => {
+    await hosts.add('shop', 1_200, { min: 2, memoryLimitMiB: 2_000 });
+    await hosts.add('jobs', 20, { web: false, processes: { mail: { command: 'mail', count: 1 } } });
+    await hosts.sleep(15_000);
+    const workers = async (): Promise<string[]> =>
+      (await hosts.events('placed', 'jobs')).map((message) => message.replace('mail on ', ''));
+    const [worker = ''] = await workers();
+    await hosts.api('drainWorker', { worker });
+    await hosts.sleep(15_000);
+    expect((await workers()).sort()).toEqual(['w1', 'w2']);
   });
 });
 

@@ -33,7 +33,7 @@ export interface SimHost {
 const variableOf = ({ spec }: StartRequest, name: string): number =>
   Number(spec.env.find((one) => one.name === name)?.value ?? 0);
 
-/** A sandbox allocates its function's variable `MIB` as it loads, and then `LEAK_MIB` each second. */
+/** A sandbox allocates its variable `MIB` as it loads, after a short peak of `PEAK_MIB`, and then `LEAK_MIB` each second. */
 export class SizedDriver extends SimulatedDriver {
   readonly #clock: Clock;
   readonly #host: SimHost;
@@ -79,8 +79,10 @@ export class SizedDriver extends SimulatedDriver {
       await Promise.race([killed, this.#gate.enter(request, () => true)]);
       await Promise.race([killed, sleep(this.#clock, LOAD_MS)]);
       const starting = super.start(request);
-      sized.usedMiB = variableOf(request, 'MIB') || SMALLEST_MIB;
+      const loadedMiB = variableOf(request, 'MIB') || SMALLEST_MIB;
+      sized.usedMiB = Math.max(loadedMiB, variableOf(request, 'PEAK_MIB'));
       this.#killWhileFull();
+      sized.usedMiB = loadedMiB;
       const started = await starting;
       sized.readyMs = this.#clock.now();
       this.#gate.addServing(request, () => 0);

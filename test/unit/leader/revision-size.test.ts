@@ -46,3 +46,19 @@ it('of a new revision begins with that of the last one, which never refuses its 
   size.inherit(300);
   expect([size.usualMiB, size.leastMiB(0)]).toEqual([300, 0]);
 });
+
+it('is not raised by one killed start of a measured revision, which may be a bystander', () => {
+  const size = sizeOf();
+  size.observe(500, 500, 0);
+  size.onKilledStart(100, 0);
+  expect([size.expectedMiB(true), size.leastMiB(0)]).toEqual([500, 500]);
+});
+
+it('exceeds the room in which starts were killed, although running sandboxes use less', () => {
+  const size = sizeOf();
+  size.observe(200, 200, 0);
+  size.onKilledStart(400, 0);
+  size.onKilledStart(400, 0);
+  size.observe(200, 200, 0);
+  expect([size.expectedMiB(false), size.leastMiB(0)]).toEqual([600, 600]);
+});

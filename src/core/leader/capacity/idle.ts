@@ -11,7 +11,8 @@
  *        asynchronous calls, not the last one of a revision in use, and no fair share that was just won;
  *   ID6  the first sandbox of a rollout gets room from other functions without a request, because its requests go to the previous revision.
  *        So do the sandboxes of a minimum;
- *   ID7  idle sandboxes also stop when their host is in its reserve of memory (MM4).
+ *   ID7  idle sandboxes also stop when their host is in its reserve of memory (MM4). The last one of a revision in use stays: its next
+ *        request would start it again.
  */
 import type { FunctionUid, SandboxId } from '../../../lib/ids.ts';
 import { capacityOf } from '../../autoscaler/kpa.ts';
@@ -119,7 +120,7 @@ export function relieveHost(s: LeaderState, worker: WorkerNode): void {
   for (const placed of idleSandboxes(s, undefined).get(worker) ?? []) {
     if (missingMiB <= 0) return;
     if (placed.state !== 'ready' || !s.sandboxes.placed.has(placed.id) || sizeMiBOf(placed) === 0) continue;
-    if (spareOf(s, s.revisions.get(placed.revision), 0) === 0) continue;
+    if (spareOf(s, s.revisions.get(placed.revision), 1) === 0) continue;
     missingMiB -= sizeMiBOf(placed);
     evict(s, placed, 'its host is short of memory', undefined, 'stop');
   }

@@ -2,7 +2,9 @@
  * The memory that one sandbox of a revision needs, by the workers' measurements. It is soft state, which a new leader learns again.
  *
  *   RS1  the usual size rises at once to that of the largest sandbox, and falls slowly while sandboxes run;
- *   RS2  the least size is the lowest use of a ready sandbox. It fades while none runs, so no old figure blocks a start for ever.
+ *   RS2  the least size is the lowest use of a ready sandbox. It fades while none runs, so no old figure blocks a start for ever;
+ *   RS3  if the kernel kills a start on a full host, both sizes rise above the room that it had: a start can need more than a ready
+ *        sandbox. The first kill of a revision that has started before proves nothing, because the kernel kills starts first.
  */
 import { MEMORY_LIMIT_MIB } from '../../model/function.ts';
 import { unmeasuredMiB, type MemoryKeys } from '../../model/memory.ts';
@@ -10,6 +12,15 @@ import { unmeasuredMiB, type MemoryKeys } from '../../model/memory.ts';
 const HALF_LIFE_MS = 600_000;
 /** RS1: a longer time between two reports means that no sandbox ran. */
 const LONGEST_STEP_MS = 10_000;
+/** RS3. */
+const GROWTH_AFTER_KILL = 1.5;
+/** The kills within this time of the first one form a series. */
+const KILL_SERIES_MS = 60_000;
+
+interface Figure {
+  readonly mebibytes: number;
+  readonly atMs: number;
+}
 
 const faded = (mebibytes: number, ageMs: number): number => mebibytes * 2 ** (-ageMs / HALF_LIFE_MS);
 
@@ -17,7 +28,10 @@ export class RevisionSize {
   readonly #keys: MemoryKeys;
   #usualMiB: number | undefined;
   #observedMs = Number.NEGATIVE_INFINITY;
-  #least = { mebibytes: 0, atMs: 0 };
+  #least: Figure = { mebibytes: 0, atMs: 0 };
+  /** RS3: the room that a start needs after the last killed one. */
+  #afterKill: Figure = { mebibytes: 0, atMs: 0 };
+  #firstKillMs = Number.NEGATIVE_INFINITY;
 
   constructor(keys: MemoryKeys) {
     this.#keys = keys;
@@ -36,7 +50,8 @@ export class RevisionSize {
 
   /** RS2. 0: it is not known. */
   leastMiB(nowMs: number): number {
-    return faded(this.#least.mebibytes, nowMs - this.#least.atMs);
+    const figures = [this.#least, this.#afterKill];
+    return Math.max(...figures.map(({ mebibytes, atMs }) => faded(mebibytes, nowMs - atMs)));
   }
 
   /** One worker's report. @param leastMiB 0: none of its sandboxes has completed a start there */
@@ -56,10 +71,19 @@ export class RevisionSize {
     this.#usualMiB ??= usualMiB;
   }
 
-  /** The kernel has killed a start on a full host, so the next one waits for twice the room. @param roomMiB of that host, afterwards */
+  /** The kernel has killed one of its sandboxes on a full host. @returns when the series began; undefined: with this kill */
+  noteKill(nowMs: number): number | undefined {
+    if (nowMs - this.#firstKillMs < KILL_SERIES_MS) return this.#firstKillMs;
+    this.#firstKillMs = nowMs;
+    return undefined;
+  }
+
+  /** RS3. @param roomMiB of that host, afterwards. It is too high if the kernel has killed another sandbox too */
   onKilledStart(roomMiB: number, nowMs: number): void {
-    const triedMiB = Math.max(this.leastMiB(nowMs), Math.min(this.expectedMiB(true), roomMiB), 1);
-    const mebibytes = Math.min(2 * triedMiB, this.#keys.memoryLimitMiB ?? MEMORY_LIMIT_MIB);
-    this.#least = { mebibytes, atMs: nowMs };
+    if (this.noteKill(nowMs) === undefined && this.#least.mebibytes > 0) return;
+    const triedMiB = Math.max(this.leastMiB(nowMs), Math.min(2 * this.expectedMiB(true), roomMiB), 1);
+    const mebibytes = Math.min(GROWTH_AFTER_KILL * triedMiB, this.#keys.memoryLimitMiB ?? MEMORY_LIMIT_MIB);
+    this.#afterKill = { mebibytes, atMs: nowMs };
+    if (mebibytes > this.expectedMiB(false)) this.#usualMiB = mebibytes;
   }
 }

@@ -111,8 +111,10 @@ export function withdrawWithheld(s: LeaderState): void {
 /** OU3. @returns false: none was withdrawn */
 export function withdrawOutdated(s: LeaderState, node: RevisionNode, leaving: readonly Placed[]): boolean {
   if ([...node.placed].some(({ state }) => state !== 'ready')) return false;
+  // An old peak must not keep an outdated sandbox in service.
+  const least = { name: node.name, spec: node.spec, sizeMiB: node.size.leastMiB(s.nowMs) };
   const first = leaving.find(
-    (placed) => movesFor(s, placed, 'outdated') && wouldFit(node, placed.worker, [placed]),
+    (placed) => movesFor(s, placed, 'outdated') && wouldFit(least, placed.worker, [placed]),
   );
   if (first === undefined) return false;
   withdraw(

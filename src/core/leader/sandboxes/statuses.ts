@@ -17,7 +17,7 @@ import { publish } from '../rollouts/handover.ts';
 import { proceed, settleTrial } from '../rollouts/trials.ts';
 import { decideAfterReport, watchScale } from '../scaling/agenda.ts';
 import { noteHeld } from '../scaling/cpu-limit.ts';
-import { endedByItself, startFailed, withNextTry } from '../scaling/failures.ts';
+import { endedByItself, killedOnFullHost, startFailed, withNextTry } from '../scaling/failures.ts';
 import type { LeaderState } from '../state.ts';
 import { superviseSoon } from '../tasks/agenda.ts';
 import { processExited } from '../tasks/processes.ts';
@@ -144,7 +144,10 @@ function gone(s: LeaderState, placed: Sandbox, status: SandboxStatus | undefined
     if (node !== undefined) s.sandboxEvent('start-failed', placed, message);
   } else if (placed.state === 'ready' || placed.state === 'unconfirmed') {
     if (!isFullHost(reason)) endedByItself(s, placed, reason);
-    else if (node !== undefined) repeatCanaryStep(s, node.record.uid);
+    else if (node !== undefined) {
+      killedOnFullHost(s, placed, reason);
+      repeatCanaryStep(s, node.record.uid);
+    }
     const exit = exitOf(reason, (node?.backoffUntilMs ?? 0) - s.nowMs);
     s.sandboxEvent('sandbox-gone', placed, withNextTry(s, node, reason), exit);
   }

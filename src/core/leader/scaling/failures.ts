@@ -43,6 +43,16 @@ export function endedByItself(s: LeaderState, placed: Placed, reason: string): v
   else if (hasStarted(s, node, placed)) edit(node).startFailures = 0;
 }
 
+/**
+ * It was ready, and the kernel killed it on a full host. That is no failure, because another function may have filled the host.
+ * But if its replacement is killed soon too, the revision gets the usual pauses: each start would fill the host again.
+ */
+export function killedOnFullHost(s: LeaderState, placed: Placed, reason: string): void {
+  const firstKillMs = s.revisions.get(placed.revision)?.size.noteKill(s.nowMs);
+  if (firstKillMs !== undefined && (placed.readySinceMs ?? firstKillMs) > firstKillMs)
+    endedByItself(s, placed, reason);
+}
+
 /** It was never ready. */
 export function startFailed(s: LeaderState, placed: Placed, reason: string): void {
   const node = s.revisions.get(placed.revision);

@@ -59,13 +59,12 @@ function sizedOf(s: LeaderState, { task, spec }: TaskPlan): NamedSpec {
   return { name: task.function, spec, sizeMiB };
 }
 
-/** The worker that the task would get. */
-export function workerFor(
-  s: LeaderState,
-  plan: TaskPlan,
-  named: NamedSpec = sizedOf(s, plan),
-): WorkerNode | string {
-  const { task, spec } = plan;
+/** The worker that the task would get if no sandbox gave way. Its size is only a guess, so that refuses no task (MM2). */
+export function workerFor(s: LeaderState, plan: TaskPlan): WorkerNode | string {
+  return placeTask(s, plan, inReserve(s, sizedOf(s, plan), 0));
+}
+
+function placeTask(s: LeaderState, { task, spec }: TaskPlan, named: NamedSpec): WorkerNode | string {
   const { placed, turn } = tasksOf(s, task.function);
   const isSibling = (one: PlacedTask): boolean =>
     one.task.name === task.name && !isEnding(one) && !one.worker.view.draining;
@@ -96,11 +95,10 @@ export function startTask(s: LeaderState, plan: TaskPlan): PlacedTask | TaskLack
   // A full quota must not block every deployment (QT2).
   const lack = quotaLack(s, s.quotasOf(task.function), resources, task.kind === 'release');
   if (lack !== undefined) return makeRoom(s, plan, lackText(lack, task.name), lack.quota);
-  let worker = workerFor(s, plan);
+  let worker = placeTask(s, plan, sizedOf(s, plan));
   if (typeof worker === 'string') {
     const noRoom = makeRoom(s, plan, lackText({ why: worker }, task.name), undefined);
-    // The size is only a guess, so it refuses no task (MM2).
-    if (!noRoom.isEnding) worker = workerFor(s, plan, inReserve(s, sizedOf(s, plan), 0));
+    if (!noRoom.isEnding) worker = workerFor(s, plan);
     if (typeof worker === 'string') return noRoom;
   }
   const placed = createSandbox(s, worker, {
