@@ -45,8 +45,13 @@ interface PartialInventory {
   readonly ids: Set<SandboxId>;
 }
 
-function meansOf({ revisions, mebibytes, sandboxes }: MemoryUsage): Map<RevisionId, number> {
-  return new Map(revisions.map((id, i) => [id, (mebibytes[i] ?? 0) / (sandboxes[i] || 1)]));
+/** The memory that the end of one sandbox frees. The last clone also frees its template, which only `least` includes. */
+function meansOf({ revisions, mebibytes, sandboxes, least }: MemoryUsage): Map<RevisionId, number> {
+  const meanOf = (i: number): number =>
+    sandboxes[i] === 1
+      ? Math.max(mebibytes[i] ?? 0, least[i] ?? 0)
+      : (mebibytes[i] ?? 0) / (sandboxes[i] || 1);
+  return new Map(revisions.map((id, i) => [id, meanOf(i)]));
 }
 
 export class WorkerView {

@@ -5,7 +5,8 @@
  *   PC2  paused sandboxes use only the memory and the sandbox slots that running ones leave;
  *   PC3  the least valuable one is evicted first: boot time saved, times uses, per MiB and per time since the last use;
  *   PC4  paused sandboxes leave a reserve of the host's memory, which other workers and programs use too, and room for the starts;
- *   PC5  a template counts as a paused sandbox that each clone uses, and no create resumes.
+ *   PC5  a template counts as a paused sandbox that each clone uses, and no create resumes;
+ *   PC6  while a template has running clones, it is not evicted for the host: they keep its pages, and the next clone would load a copy.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -67,11 +68,11 @@ export class PauseCache {
     return this.#nextExpiryMs;
   }
 
-  /** For the leader. A template does not count as free, because its clones use its pages. */
+  /** For the leader. */
   get room(): MemoryRoom | undefined {
     if (this.host === undefined) return undefined;
     let pausedMiB = sum(this.#evicted.values());
-    for (const paused of this.#paused.values()) if (!paused.isTemplate) pausedMiB += sizeMiBOf(paused);
+    for (const [, paused] of this.#unused()) pausedMiB += sizeMiBOf(paused);
     const room = roomOf(this.host);
     return { ...room, freeMiB: room.freeMiB + pausedMiB, lastMiB: room.lastMiB + pausedMiB };
   }
@@ -83,7 +84,8 @@ export class PauseCache {
       if (!paused.isTemplate && create.task === undefined && isSameRevision(paused, create)) found = id;
     const { bootMs = 0, uses = 0, usedMiB } = (found && this.#paused.get(found)) ?? {};
     if (found !== undefined) this.#paused.delete(found);
-    else this.#booting.set(create.sandbox, create.sizeMiB ?? unmeasuredMiB(create.spec));
+    else if (!this.#hasTemplateFor(create))
+      this.#booting.set(create.sandbox, create.sizeMiB ?? unmeasuredMiB(create.spec));
     this.#running.set(create.sandbox, { create, bootMs, uses: uses + 1, usedMiB });
     this.#mayBeOverfull = true;
     return found;
@@ -168,7 +170,7 @@ export class PauseCache {
     for (const { create, usedMiB = 0 } of this.#running.values())
       freeMiB -= Math.max(create.spec.resources.memoryMiB, usedMiB);
     for (const paused of this.#paused.values()) freeMiB -= sizeMiBOf(paused);
-    return this.#takeUntilFree(freeSlots, freeMiB, nowMs);
+    return this.#takeUntilFree(this.#paused, freeSlots, freeMiB, nowMs);
   }
 
   /** PC4. The memory of evicted sandboxes counts as available, so that a slow shutdown does not evict the others too. */
@@ -179,13 +181,36 @@ export class PauseCache {
     // The queue runs only a few starts at a time, so the largest one needs room, and not all.
     const besideStartMiB = roomOf(this.host).freeMiB - Math.max(0, ...this.#booting.values());
     const freeMiB = Math.min(besideReserveMiB, besideStartMiB) + sum(this.#evicted.values());
-    return this.#takeUntilFree(0, freeMiB, nowMs);
+    return this.#takeUntilFree(this.#unused(), 0, freeMiB, nowMs);
   }
 
-  #takeUntilFree(freeSlots: number, freeMiB: number, nowMs: number): readonly Eviction[] {
+  /** PC6: the paused sandboxes, and the templates without running clones. */
+  *#unused(): Iterable<readonly [SandboxId, Paused]> {
+    let running: ReadonlySet<string> | undefined;
+    for (const [id, paused] of this.#paused) {
+      if (paused.isTemplate) {
+        running ??= new Set(Array.from(this.#running.values(), ({ create }) => templateKeyOf(create)));
+        if (running.has(templateKeyOf(paused.create))) continue;
+      }
+      yield [id, paused];
+    }
+  }
+
+  #hasTemplateFor(create: CreateSandbox): boolean {
+    if (create.spec.clone !== true) return false;
+    const key = templateKeyOf(create);
+    return [...this.#paused.values()].some((one) => one.isTemplate && templateKeyOf(one.create) === key);
+  }
+
+  #takeUntilFree(
+    candidates: Iterable<readonly [SandboxId, Paused]>,
+    freeSlots: number,
+    freeMiB: number,
+    nowMs: number,
+  ): readonly Eviction[] {
     if (freeSlots >= 0 && freeMiB >= 0) return NONE;
     const surplus: Eviction[] = [];
-    const byValue = [...this.#paused].sort(([, a], [, b]) => valueOf(a, nowMs) - valueOf(b, nowMs));
+    const byValue = [...candidates].sort(([, a], [, b]) => valueOf(a, nowMs) - valueOf(b, nowMs));
     for (const [id, paused] of byValue) {
       if (freeSlots >= 0 && freeMiB >= 0) break;
       surplus.push(this.#take(id, freeMiB < 0 ? 'its memory is needed' : 'its sandbox slot is needed'));
@@ -213,6 +238,10 @@ function isSameRevision({ revision, create: first }: Paused, create: CreateSandb
     canonicalSpec(first.spec) === canonicalSpec(create.spec)
   );
 }
+
+/** The same for a template and its clones. A trial has no revision id yet, and a task is no clone. */
+const templateKeyOf = ({ name, number, task }: CreateSandbox): string =>
+  task === undefined ? `${name}/${number}` : '';
 
 const sum = (sizes: Iterable<number>): number => [...sizes].reduce((total, size) => total + size, 0);
 

@@ -37,6 +37,19 @@ describe('a heartbeat', () => {
     });
   });
 
+  it('gives the memory that each sandbox would free, for the last clone with its template', () => {
+    const revisions = [revisionId(1), revisionId(2)];
+    const memory = {
+      revisions,
+      mebibytes: [30, 10],
+      sandboxes: [3, 1],
+      largest: [10, 10],
+      least: [410, 410],
+    };
+    view.merge(heartbeat(0, 0, [], { memory }));
+    expect([...view.sandboxMiB.values()]).toEqual([10, 410]);
+  });
+
   it('that comes twice or late changes nothing, and brings back nothing that is gone', () => {
     const first = heartbeat(0, 1, [status('s-1', 1)]);
     const gone = heartbeat(1, 2, [status('s-1', 2, 'gone')]);

@@ -133,6 +133,19 @@ describe('a template', () => {
     expect(holder.core.sandboxes.has(TEMPLATE)).toBe(false);
   });
 
+  it('stays on a full host while a clone uses its pages, and is free memory after that', () => {
+    const holder = new Holder().clone('a', 't');
+    const at = (availableMiB: number): [number | undefined, string[]] => {
+      holder.core.onHostMemory({ totalMiB: 10_000, availableMiB, sandboxesMiB: 200 }, holder.nowMs);
+      return [holder.core.room?.freeMiB, holder.effects()];
+    };
+    holder.core.onMemory(TEMPLATE, 150);
+    expect(at(900)).toEqual([700, ['start a']]);
+    holder.core.onGone(sandboxId('a'), 'drained', '');
+    expect(at(1_200)).toEqual([1_150, []]);
+    expect(at(900)).toEqual([850, ['drain t']]);
+  });
+
   it('ends an hour after its last fork', () => {
     const holder = new Holder().clone('a', 't');
     holder.nowMs += 3_000_000;
