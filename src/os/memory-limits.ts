@@ -11,7 +11,7 @@ const VERSIONS = [
     mount: '/sys/fs/cgroup',
     limit: 'memory.max',
     usage: 'memory.current',
-    cache: /^(?:in)?active_file (\d+)$/gm,
+    cache: /^(?:(?:in)?active_file|slab_reclaimable) (\d+)$/gm,
   },
   {
     own: /^\d+:memory:(\/.*)$/m,

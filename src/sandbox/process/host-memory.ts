@@ -4,6 +4,15 @@ import { textOf } from '../../os/kernel-files.ts';
 import { memoryLimits } from '../../os/memory-limits.ts';
 
 const KIB_PER_MIB = 1_024;
+const MIB = 1_048_576;
+
+/** ZFS has its own cache of files, which shrinks to `c_min` on demand. `MemAvailable` omits it (https://github.com/openzfs/zfs/issues/10255). */
+function zfsCacheMiB(read: (file: string) => string): number {
+  const statistics = read('/proc/spl/kstat/zfs/arcstats');
+  const bytes = Number(/^size +\d+ +(\d+)$/m.exec(statistics)?.[1] ?? 0);
+  const leastBytes = Number(/^c_min +\d+ +(\d+)$/m.exec(statistics)?.[1] ?? 0);
+  return Math.max(0, bytes - leastBytes) / MIB;
+}
 
 /** @param read the text of a file; empty if there is none @returns undefined without Linux' /proc */
 export function hostMemory(
@@ -18,6 +27,10 @@ export function hostMemory(
   return {
     swapMiB: swapKiB === undefined ? undefined : Number(swapKiB) / KIB_PER_MIB,
     totalMiB: Math.min(machineMiB, ...limits.map(({ limitMiB }) => limitMiB)),
-    availableMiB: Math.min(availableMiB, ...limits.map(({ limitMiB, usedMiB }) => limitMiB - usedMiB())),
+    availableMiB: Math.min(
+      machineMiB,
+      availableMiB + zfsCacheMiB(read),
+      ...limits.map(({ limitMiB, usedMiB }) => limitMiB - usedMiB()),
+    ),
   };
 }

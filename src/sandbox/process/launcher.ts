@@ -256,7 +256,8 @@ export class Launcher {
     const isPaused = (): boolean => running.isPaused === true;
     const countCpuMs = place?.usedCpuMs?.bind(place);
     const onCpu = (usedMs: number): void => this.#options.onCpu(running, usedMs);
-    running.watched = { pid, limitMiB, count, countCpuMs, onCpu, onOver, onMeasured, isPaused };
+    const isHandler = running.shim !== undefined;
+    running.watched = { pid, limitMiB, count, isHandler, countCpuMs, onCpu, onOver, onMeasured, isPaused };
     void lifecycle.over.then(this.#options.memory.add(running.watched));
     if (!this.#places.isolates) this.#sharedLimit.add(pid, lifecycle);
   }

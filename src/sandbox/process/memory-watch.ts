@@ -3,7 +3,7 @@ import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import { roomOf } from '../../core/worker/host-room.ts';
 import type { HostMemory } from '../../core/worker/types.ts';
 import { hostMemory } from './host-memory.ts';
-import { sharedOnce, usageOf } from './memory.ts';
+import { ownMiB, sharedOnce, usageOf } from './memory.ts';
 import { cpuMsOf } from './proc.ts';
 
 const LOOK_EVERY_MS = 1_000;
@@ -20,6 +20,8 @@ export interface Watched {
   readonly limitMiB: number;
   /** The kernel's count of its MiB. Undefined: its processes are searched among all of the host. */
   readonly count: (() => number) | undefined;
+  /** Its first process has loaded the function, so the size of that process is a good estimate. A program's may be a shell. */
+  readonly isHandler?: boolean;
   readonly onOver: (usedMiB: number) => void;
   readonly onMeasured: (usedMiB: number) => void;
   /** The kernel's count of its CPU time. Undefined: that of its processes is added up. */
@@ -54,9 +56,13 @@ export class MemoryWatch {
     return () => void this.#watched.delete(watched);
   }
 
-  /** Its present use if the kernel counts it, and otherwise that of the last look. */
+  /** Its present use if the kernel counts it. Otherwise that of the last look, or of a handler's process before the first one. */
   measure(watched: Watched): number | undefined {
-    if (watched.count !== undefined && this.#watched.has(watched)) this.#note(watched, watched.count());
+    const { pid, count, limitMiB, isHandler } = watched;
+    if (!this.#watched.has(watched)) return undefined;
+    if (count !== undefined) this.#note(watched, count());
+    else if (isHandler === true && this.#watched.get(watched) === undefined)
+      this.#note(watched, Math.min(limitMiB, ownMiB(pid)));
     return this.#watched.get(watched);
   }
 

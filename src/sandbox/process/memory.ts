@@ -46,6 +46,13 @@ export async function usageOf(roots: ReadonlySet<number>): Promise<ReadonlyMap<n
   return usage;
 }
 
+/** Of one process, without its children. 0: the system has no /proc. */
+export function ownMiB(pid: number): number {
+  return residentKiBOf(fieldsOf(`/proc/${pid}/status`)) / KIB_PER_MIB;
+}
+
+const residentKiBOf = (status: (name: string) => number): number => status('RssAnon') + status('RssShmem');
+
 /** Pages that several processes share count once, where the system tells (Linux). This takes milliseconds. */
 export function sharedOnce({ residentMiB, pids }: Usage): number {
   let sumKiB = 0;
@@ -69,7 +76,7 @@ async function fromProc(): Promise<readonly Process[]> {
     const status = fieldsOf(`/proc/${name}/status`);
     const pid = Number(name);
     const [parent, group] = [status('PPid'), status('NSpgid')];
-    found.push({ pid, parent, group, residentKiB: status('RssAnon') + status('RssShmem') });
+    found.push({ pid, parent, group, residentKiB: residentKiBOf(status) });
   }
   return found;
 }

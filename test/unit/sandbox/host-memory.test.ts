@@ -29,10 +29,44 @@ test.each([
   },
 );
 
+test('a cgroup’s cache of directory entries is available', () => {
+  const files = {
+    ...HOST,
+    '/proc/self/cgroup': '0::/\n',
+    '/sys/fs/cgroup/memory.max': `${1_000 * MIB}\n`,
+    '/sys/fs/cgroup/memory.current': `${900 * MIB}\n`,
+    '/sys/fs/cgroup/memory.stat': `slab_reclaimable ${300 * MIB}\nslab_unreclaimable ${50 * MIB}\n`,
+  };
+  expect(memoryOf(files)?.availableMiB).toBe(400);
+});
+
+test('the cache of ZFS is available, down to its minimum', () => {
+  const arcstats = `name     type data\nc_min    4    ${250 * MIB}\nsize     4    ${3_000 * MIB}\nl2_size  4    9\n`;
+  expect(memoryOf({ ...HOST, '/proc/spl/kstat/zfs/arcstats': arcstats })?.availableMiB).toBe(6_750);
+});
+
 test('free swap space is reported', () => {
   const files = { '/proc/meminfo': `${HOST['/proc/meminfo']}SwapFree:  2048000 kB\n` };
   expect(memoryOf(files)?.swapMiB).toBe(2_000);
 });
+
+test.runIf(process.platform === 'linux')(
+  'without a jail, only a handler has a size before the first look',
+  () => {
+    const watch = new MemoryWatch();
+    const sizeOf = (isHandler: boolean): number => {
+      const ignore = (): void => undefined;
+      const callbacks = { onOver: ignore, onMeasured: ignore, isPaused: () => false };
+      const watched = { pid: process.pid, limitMiB: 4_096, count: undefined, isHandler, ...callbacks };
+      const unwatch = watch.add(watched);
+      const usedMiB = watch.measure(watched) ?? 0;
+      unwatch();
+      return usedMiB;
+    };
+    expect(sizeOf(true)).toBeGreaterThan(10);
+    expect(sizeOf(false)).toBe(0);
+  },
+);
 
 test('without /proc, the memory is unknown', () => {
   expect(memoryOf({})).toBeUndefined();
