@@ -89,6 +89,9 @@ export interface StatusView {
     cordoned: boolean;
     draining: boolean;
     version: string;
+    /** Of its host. Undefined: the worker does not measure it. */
+    usedMemoryMib: number | undefined;
+    hostMemoryMib: number | undefined;
   }[];
   readonly functions: readonly {
     name: string;
@@ -153,6 +156,8 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
       cordoned: workers.get(id)?.cordoned ?? false,
       draining: workers.get(id)?.draining ?? false,
       version: workers.get(id)?.version ?? '',
+      usedMemoryMib: workers.get(id)?.usedMemoryMib,
+      hostMemoryMib: workers.get(id)?.hostMemoryMib,
     })),
     functions: status.functions.map((fn) => ({
       ...pick(fn, ['name', 'ready', 'desired', 'generation']),
@@ -306,6 +311,10 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
       ['STATE', workerState],
       ['SANDBOXES', ({ sandboxes }) => sandboxes],
       ['VERSION', versionOf],
+      [
+        'HOST MEMORY USED',
+        (one) => (one.hostMemoryMib ? `${one.usedMemoryMib}/${one.hostMemoryMib}Mi` : '-'),
+      ],
     ]),
     view.disks.length === 0 ? '' : `\nDISKS\n${renderTable(view.disks, DISK_COLUMNS, false)}`,
     view.volumes === undefined ? '' : `\nVOLUMES\n${renderTable(view.volumes, VOLUME_COLUMNS, false)}`,
