@@ -6,7 +6,8 @@
  *   PC3  the least valuable one is evicted first: boot time saved, times uses, per MiB and per time since the last use;
  *   PC4  paused sandboxes leave a reserve of the host's memory, which other workers and programs use too, and room for the starts;
  *   PC5  a template counts as a paused sandbox that each clone uses, and no create resumes;
- *   PC6  while a template has running clones, it is not evicted for the host: they keep its pages, and the next clone would load a copy.
+ *   PC6  on a measured host, a template with running clones is not evicted for memory: they keep its pages, and the next clone
+ *        would load a copy.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -170,7 +171,8 @@ export class PauseCache {
     for (const { create, usedMiB = 0 } of this.#running.values())
       freeMiB -= Math.max(create.spec.resources.memoryMiB, usedMiB);
     for (const paused of this.#paused.values()) freeMiB -= sizeMiBOf(paused);
-    return this.#takeUntilFree(this.#paused, freeSlots, freeMiB, nowMs);
+    const candidates = this.host === undefined || freeSlots < 0 ? this.#paused : this.#unused();
+    return this.#takeUntilFree(candidates, freeSlots, freeMiB, nowMs);
   }
 
   /** PC4. The memory of evicted sandboxes counts as available, so that a slow shutdown does not evict the others too. */

@@ -146,6 +146,12 @@ describe('a template', () => {
     expect(at(900)).toEqual([850, ['drain t']]);
   });
 
+  it('stays for its clones on a measured host, although it exceeds the worker’s capacity', () => {
+    const holder = new Holder();
+    holder.core.onHostMemory({ totalMiB: 10_000, availableMiB: 5_000, sandboxesMiB: 0 }, holder.nowMs);
+    expect(holder.clone('a', 't').clone('b', 't').clone('c', 't').effects()).not.toContain('drain t');
+  });
+
   it('ends an hour after its last fork', () => {
     const holder = new Holder().clone('a', 't');
     holder.nowMs += 3_000_000;
