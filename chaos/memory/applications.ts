@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Caller, failureOf } from '../../cluster/testbed/caller.ts';
 import { Load, type Sample, type Send } from '../../cluster/testbed/load.ts';
-import type { WrittenDocument } from '../../src/api/resources/spec.ts';
 import type { Play } from '../play.ts';
 
 /** Longer than the queue's timeout, so that every request gets baton's own response. */
@@ -53,7 +52,7 @@ export class Applications {
   async deploy(
     name: string,
     appetite: Appetite,
-    keys: Partial<WrittenDocument>,
+    keys: Readonly<Record<string, unknown>>,
     trial = false,
   ): Promise<string> {
     const env = Object.fromEntries(

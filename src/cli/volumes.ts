@@ -1,6 +1,6 @@
 /** The table of volumes, and the notices that state what depends on them. */
 import type { ApiClient, ClusterStatus } from '../api/client/client.ts';
-import { isOpenToStopFirst } from '../api/resources/volumes.ts';
+import { isOpenToStopFirst } from '../lib/stop-first.ts';
 import { parseFunctionDocument } from '../api/resources/spec.ts';
 import { mountOf, volumeNames } from '../config/volumes.ts';
 import { sizeText } from '../lib/quantities.ts';

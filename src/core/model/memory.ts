@@ -1,6 +1,5 @@
 /** The memory that sandboxes really use, as workers and the leader count it (docs/internals/adr/0079-measured-memory.md). */
-import { MEMORY_LIMIT_MIB, type SandboxSpec } from './function.ts';
-import { DEFAULT_MEMORY_MIB } from './resources.ts';
+import { DEFAULT_MEMORY_MIB, type ResourceSpec } from './resources.ts';
 
 /** The memory that a worker's host has left. Paused sandboxes count as free, because the worker evicts them. */
 export interface MemoryRoom {
@@ -22,10 +21,14 @@ export const isFullHost = (reason: string | undefined): boolean => reason?.start
 /** Most applications use less. */
 const LARGE_APPLICATION_MIB = 400;
 
-export type MemoryKeys = Pick<SandboxSpec, 'resources' | 'memoryLimitMiB'>;
+/** The keys `memory` and `memoryLimit` of a revision. */
+export interface MemoryKeys {
+  readonly resources: ResourceSpec;
+  readonly memoryLimitMiB?: number | undefined;
+}
 
 /** The size to expect of a sandbox whose function has never been measured: its declared `memory`, or a cautious guess. */
-export function unmeasuredMiB({ resources, memoryLimitMiB = MEMORY_LIMIT_MIB }: MemoryKeys): number {
+export function unmeasuredMiB({ resources, memoryLimitMiB = Infinity }: MemoryKeys): number {
   const isDeclared = resources.memoryMiB !== DEFAULT_MEMORY_MIB;
   return Math.min(memoryLimitMiB, isDeclared ? resources.memoryMiB : LARGE_APPLICATION_MIB);
 }

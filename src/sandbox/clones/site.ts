@@ -1,5 +1,5 @@
 /** The jail of a template, as its clones use it (../jail/clone-site.ts). They share its namespaces. */
-import type { OomKiller } from '../process/place.ts';
+import type { OomKiller } from '../process/oom-killer.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { BeginClone } from '../../runtime/protocol-clones.ts';
 

@@ -11,6 +11,7 @@ import type { CloneSite } from '../clones/site.ts';
 import type { ImageProgram } from '../images/image-program.ts';
 import type { CallRelay } from './call-relay.ts';
 import type { PortUse } from './connected-ports.ts';
+import type { OomKiller } from './oom-killer.ts';
 import type { PortChoice } from './port-choice.ts';
 import type { PortCursor, PortRange } from './ports.ts';
 import type { Terminal } from './terminal.ts';
@@ -140,14 +141,6 @@ export interface Place extends Enclosure {
   onResize?(size: TerminalSize): void;
   /** For clones of its process. */
   cloneSite?(spec: SandboxSpec): CloneSite;
-}
-
-/** The kernel's out-of-memory killer, for the processes of one sandbox. */
-export interface OomKiller {
-  /** It has killed one of them because the host was full, and not at the sandbox's own limit. */
-  hasKilledForHost(): boolean;
-  /** @param score of core/worker/kill-score.ts */
-  setScore(score: number): void;
 }
 
 /** The part of a place that a running sandbox needs. A clone has only this, inside the place of its template. */

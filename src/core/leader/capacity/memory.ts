@@ -4,27 +4,18 @@
  *
  *   MM1  a start needs its revision's size beyond its host's reserve. Otherwise it goes elsewhere, makes room, or waits;
  *   MM2  a revision's first sandbox, and those of its minimum, are essential. If no other sandbox gives way, they may use the reserve,
- *        and need only the least size;
+ *        and need only the least size (reserve.ts);
  *   MM3  a start that its worker holds for lack of memory is canceled, so that MM1 decides again;
  *   MM4  when running sandboxes grow into the reserve, idle ones stop (idle.ts).
  */
 import type { FunctionRecord } from '../../model/function.ts';
 import type { MemoryUsage } from '../../model/worker-report.ts';
 import { fits } from '../../placement/filter.ts';
-import { fitRequestOf, type NamedSpec, type RevisionNode, type WorkerNode } from '../nodes.ts';
-import { isRoomToCome } from '../rollouts/handover.ts';
+import { fitRequestOf, type NamedSpec, type WorkerNode } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
-import { leavingOf } from '../scaling/draining.ts';
-import { scaleOf } from '../scaling/scale.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
-import { hasIdle, relieveHost } from './idle.ts';
-import { hasGivers } from './preemption.ts';
-
-/** MM2: longer than the patience of preemption.ts; and while withdrawn sandboxes finish their requests. */
-const PATIENCE_MS = { usual: 750, whileWithdrawing: 3_000 } as const;
-/** A revision that lacks room is decided several times a second. After a longer pause, its wait begins again. */
-const LACK_ENDS_MS = 1_000;
+import { relieveHost } from './idle.ts';
 
 export function noteSizes(s: LeaderState, { revisions, largest, least }: MemoryUsage): void {
   for (const [i, id] of revisions.entries()) {
@@ -53,24 +44,6 @@ export function reviewMemory(s: LeaderState, worker: WorkerNode): void {
     if (start.kind === 'server' && worker.view.sandboxes.get(start.id)?.lacksMemory === true)
       withdraw(s, start, 0, `${worker.id} has no free memory for it`);
   relieveHost(s, worker);
-}
-
-/** MM2. Call this each time that a start has found no room. */
-export function mayUseReserve(s: LeaderState, node: RevisionNode): boolean {
-  const { ready, starting } = scaleOf(s, node);
-  const kept = Math.max(1, node.min);
-  if (ready + starting - leavingOf(s, node).length >= kept) return false;
-  // Nothing gives way to a replacement, or during reconstruction.
-  if (ready + starting >= kept || !s.closed) return true;
-  const isLasting = node.lack !== undefined && s.nowMs - node.lack.seenMs < LACK_ENDS_MS;
-  const sinceMs = isLasting ? node.lack.sinceMs : s.nowMs;
-  edit(node).lack = { sinceMs, seenMs: s.nowMs };
-  const isEvicting = node.evictions.some(({ sandboxes }) =>
-    sandboxes.some(({ id }) => s.sandboxes.placed.has(id)),
-  );
-  if (isEvicting || s.capacity.preemptions.has(node) || isRoomToCome(s, node))
-    return s.nowMs - sinceMs >= PATIENCE_MS.whileWithdrawing;
-  return s.nowMs - sinceMs >= PATIENCE_MS.usual || !(hasIdle(s) || hasGivers(s));
 }
 
 /** MM2. It asks for as much of its size as any worker has, so that it gets the emptiest host. */

@@ -12,16 +12,7 @@ import { restart } from '../sandboxes/outdated.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { isListed } from './forgetting.ts';
-
-export interface WorkerOffer extends VolumeOffer {
-  readonly worker: WorkerNode;
-}
-
-export function allOffers(s: LeaderState): WorkerOffer[] {
-  return [...s.cluster.offers].flatMap(([worker, offers]) =>
-    isListed(worker) ? offers.map((offer) => ({ worker, ...offer })) : [],
-  );
-}
+import { allOffers } from './offers.ts';
 
 const keyOf = (offers: readonly VolumeOffer[] = []): string =>
   offers.map(({ name, id, fault, allowed }) => [name, id, fault, ...allowed].join()).join('\n');

@@ -3,7 +3,7 @@ import type { DataPlaneId, FunctionName, SandboxId } from '../../../lib/ids.ts';
 import type { Readable } from '../editing.ts';
 import type { Placed, Sandbox } from '../nodes.ts';
 import { PausedIndex } from './paused-index.ts';
-import type { DiscardedFile } from './written.ts';
+import type { WrittenFile } from '../../model/volume.ts';
 
 /** A move whose replacement has started on a chosen worker. */
 export interface PairedMove {
@@ -23,6 +23,11 @@ export type MoveReason =
   /** Data planes cannot use it (refusals.ts). `isFailing`: it responds, but with errors. */
   | { readonly kind: 'refusing'; readonly reporters: ReadonlySet<DataPlaneId>; readonly isFailing: boolean }
   | PairedMove;
+
+export interface DiscardedFile extends WrittenFile {
+  /** The number of the revision that wrote it. */
+  readonly number: number;
+}
 
 export class SandboxTables {
   readonly placed: ReadonlyMap<SandboxId, Sandbox> = new Map();

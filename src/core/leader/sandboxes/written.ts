@@ -6,13 +6,9 @@ import type { SandboxStatus } from '../../model/sandbox.ts';
 import { isWithin, mountsOf, type WrittenFile } from '../../model/volume.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
+import type { DiscardedFile } from './tables.ts';
 
 const MAX_FUNCTIONS = 1_000;
-
-export interface DiscardedFile extends WrittenFile {
-  /** The number of the revision that wrote it. */
-  readonly number: number;
-}
 
 /** For a sandbox that has ended. Runs and release commands also write dumps and assets, so only their databases count. */
 export function noteDiscarded(s: LeaderState, { written, task, revision }: SandboxStatus): void {

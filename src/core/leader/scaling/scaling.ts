@@ -15,9 +15,9 @@ import type { SandboxOwner } from '../../model/sandbox.ts';
 import { blockedBy, mayExceed, workerToExceed } from '../capacity/chains.ts';
 import { evictIdle } from '../capacity/idle.ts';
 import { noteChained } from '../capacity/marks.ts';
-import { mayUseReserve } from '../capacity/memory.ts';
 import { preempt, takePromisedQuota, takePromisedRoom } from '../capacity/preemption.ts';
 import { awaitsCount, endWaits, quotaLack, takesOver } from '../capacity/quotas.ts';
+import { mayUseReserve } from '../capacity/reserve.ts';
 import { isAwaitingWorkers } from '../cluster/roster.ts';
 import {
   isEnding,

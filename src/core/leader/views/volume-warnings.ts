@@ -8,7 +8,7 @@ import {
   type FunctionSpec,
 } from '../../model/function.ts';
 import { allows, flagOf, mountsOf, volumeNames, type VolumeMount } from '../../model/volume.ts';
-import { allOffers } from '../cluster/volumes.ts';
+import { allOffers } from '../cluster/offers.ts';
 import type { LeaderState } from '../state.ts';
 
 const writableMounts = ({ sandbox }: FunctionSpec): VolumeMount[] =>
