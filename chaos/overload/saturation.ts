@@ -13,8 +13,8 @@ import { deleteFunction, deployCopy, type Kind } from './functions.ts';
 
 /** One sandbox can use a host's whole quota, and a second one fills the gaps between its requests. */
 const FIXED = { scales: [1, 2], requests: 4, warmUpMs: 2_000, measuredMs: 10_000 } as const;
-/** The warm-up covers the time until callers have kept giving up for long enough to reverse the queue. */
-const OVERLOAD = { factors: [2, 5], warmUpMs: 15_000, measuredMs: 20_000 } as const;
+/** No caller gives up during the warm-up, so it would flatter the result. */
+const OVERLOAD = { factors: [2, 5], warmUpMs: 5_000, measuredMs: 20_000 } as const;
 /** The factors are multiples of the capacity. */
 const BURST = {
   usualFactor: 0.55,
