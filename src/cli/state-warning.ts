@@ -19,7 +19,9 @@ export interface Deployment extends Omit<FileFacts, 'mounts'> {
 /** @returns lines, of which the first names the files; none if there is nothing to warn of */
 export function stateWarning(deployment: Deployment): string[] {
   const { document, written, lacksVolume } = deployment;
-  const mounts = [document['volumes'] ?? []].flat().map((text) => mountOf(String(text)));
+  const mounts = [document['volumes']]
+    .flat()
+    .flatMap((text) => (typeof text === 'string' ? mountOf(text) : []));
   const facts = { ...deployment, mounts };
   const open = openSigns(facts, document['env'] ?? {});
   const files = written.filter(({ kind }) => kind !== 'directory').map(({ path }) => path);

@@ -154,18 +154,13 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       '--volume=other:/new/b.db:file',
       ...(runtime === 'runsc' ? ['--defaults=0.8'] : []),
     ];
-    for (const user of ['web', '2000']) {
-      if (user !== 'web')
-        expect((await cluster.run('deploy', ...flags, '--user', user)).stderr).toContain('as another user');
-      await cluster.json(
-        'deploy',
-        ...flags,
-        '--user',
-        user,
-        ...(user === 'web' ? ['--min=1'] : ['--stop-first']),
-      );
+    const writeAs = async (user: string, flag: string): Promise<void> => {
+      await cluster.json('deploy', ...flags, '--user', user, flag);
       expect(await run('image', `echo ${user} >> /srv/says && echo ${user} >> /new/b.db`)).toBe('');
-    }
+    };
+    await writeAs('web', '--min=1');
+    expect((await cluster.run('deploy', ...flags, '--user', '2000')).stderr).toContain('as another user');
+    await writeAs('2000', '--stop-first');
     expect(readFileSync(folder.at('image/says'), 'utf8')).toBe('helloweb\n2000\n');
     expect(readFileSync(folder.at('other/b.db'), 'utf8')).toBe('web\n2000\n');
   });
@@ -178,9 +173,11 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
 
   it('refuses a rename over a file, or warns of it', async () => {
     const { stderr } = await deploy('renames', 'json:db.json:file');
-    if (runtime === 'crun' || runtime === 'runc')
-      expect(await run('renames', 'echo 1 > db.json && echo 2 > new && mv new db.json')).toContain('busy');
-    else expect(stderr).toContain('renames a new file over db.json');
+    const canRefuse = runtime === 'crun' || runtime === 'runc';
+    const output = canRefuse
+      ? await run('renames', 'echo 1 > db.json && echo 2 > new && mv new db.json')
+      : stderr;
+    expect(output).toContain(canRefuse ? 'busy' : 'renames a new file over db.json');
     await cluster.json('delete', 'renames');
   });
 

@@ -87,7 +87,7 @@ it('the manual’s commands back up a database under writes, and restore it besi
   await run('sqlite3', [database, 'pragma journal_mode=wal; create table t (x)']);
   await rows(database, 'insert into t select zeroblob(3000) from generate_series(1, 10000);');
   // A restore without a backup must change nothing.
-  await expect(follow(restore)).rejects.toThrow();
+  await expect(follow(restore)).rejects.toThrow('Command failed');
 
   const loop =
     'while echo "insert into t values (1);"; do sleep 0.01; done | exec sqlite3 -cmd ".timeout 30000" "$0"';

@@ -108,9 +108,12 @@ it('passes on the start of a range before the store has sent its end', async () 
 it('repeats a range that breaks before its first byte', async () => {
   let requests = 0;
   const url = await serve(({ socket }, response) => {
-    if (++requests > 1) return void beginRange(response, 5).end('whole');
-    beginRange(response, 5).flushHeaders();
-    socket.end();
+    const range = beginRange(response, 5);
+    if (++requests > 1) range.end('whole');
+    else {
+      range.flushHeaders();
+      socket.end();
+    }
   });
   expect(String(await buffer(bucketAt(url).read('key')))).toBe('whole');
 });

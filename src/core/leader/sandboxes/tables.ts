@@ -24,7 +24,7 @@ export type MoveReason =
   | { readonly kind: 'refusing'; readonly reporters: ReadonlySet<DataPlaneId>; readonly isFailing: boolean }
   | PairedMove;
 
-export interface DiscardedFile extends WrittenFile {
+interface DiscardedFile extends WrittenFile {
   /** The number of the revision that wrote it. */
   readonly number: number;
 }

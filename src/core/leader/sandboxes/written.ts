@@ -6,7 +6,6 @@ import type { SandboxStatus } from '../../model/sandbox.ts';
 import { isWithin, mountsOf, type WrittenFile } from '../../model/volume.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
-import type { DiscardedFile } from './tables.ts';
 
 const MAX_FUNCTIONS = 1_000;
 
