@@ -122,6 +122,7 @@ export async function startReplica(
       volumeRisks: () => [],
       blamedHosts: () => [],
       unspread: () => [],
+      memory: () => ({ waiting: [], hostLoss: undefined }),
       volumes: () => ({ rows: [], lacks: [] }),
       reconstruction: () => ({ ageMs: 0 }),
       scales: () =>
