@@ -18,7 +18,7 @@ import { deployedNames, lookUpIn } from '../lambda-project/existing.ts';
 import { importProject, type Imported } from '../lambda-project/import.ts';
 import { withCacheUse, type CacheUse } from '../../packaging/builds/cache-use.ts';
 import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
-import { PLATFORM_HELP } from '../../packaging/images/platform.ts';
+import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { defaultsOf, deployOptions, imagePlatform, pathRequest } from '../prepare.ts';
 import { summaryLine, working } from '../progress.ts';
@@ -266,7 +266,10 @@ async function deployTarget(
     const { packageImage } = await import('../../packaging/images/package-image.ts');
     const name = functionName(overrides.name ?? imageFunctionName(image), '--name');
     const given = { document: { name, image }, path: undefined, base: undefined, where: '' };
-    const platform = await imagePlatform(deployOptions(context, given, flags, overrides.changes));
+    const platform =
+      flags.platform === undefined
+        ? await imagePlatform(deployOptions(context, given, flags, overrides.changes))
+        : platformOf(flags.platform);
     const packaged = await packageImage(image, overrides.command, platform, '.', {
       destination: destinationOf(context),
     });

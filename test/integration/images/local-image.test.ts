@@ -76,7 +76,9 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
     // Nothing writes to it, so skopeo waits.
     const pipe = join(directory, 'pipe.tar');
     execFileSync('mkfifo', [pipe]);
-    const words = ['--import', 'tsx', 'src/bin/baton.ts', 'deploy', '--image', `docker-archive:${pipe}`];
+    // With a platform, no cluster is asked before the image is read.
+    const flags = ['--image', `docker-archive:${pipe}`, '--platform', 'linux/amd64'];
+    const words = ['--import', 'tsx', 'src/bin/baton.ts', 'deploy', ...flags];
     const env = { ...process.env, TMPDIR: temporary };
     const deploy = spawn(process.execPath, words, { env, stdio: 'ignore' });
     const ended = once(deploy, 'exit');
