@@ -28,7 +28,7 @@ export interface OwnAddress {
   readonly name: string;
 }
 
-/** What the warnings depend on. */
+/** The inputs of the warnings about a host's open ports. */
 export interface Exposure {
   readonly record: Pick<HostRecord, 'address' | 'publicAddress' | 'listenHost' | 'isDualStack' | 'isReplica'>;
   readonly own: readonly OwnAddress[];

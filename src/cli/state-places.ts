@@ -14,7 +14,7 @@ export interface Place extends SignOfState {
   readonly isSqlite: boolean;
 }
 
-/** What is known about a function's files. */
+/** The facts about a function's files that its warnings need. */
 export interface FileFacts {
   /** Of the function's code on this machine. Undefined: it is an image. */
   readonly directory: string | undefined;
