@@ -92,7 +92,8 @@ export async function examineNetwork({ sandboxNetwork }: HostOptions): Promise<r
       return `a firewall of this host drops their packets; run: ${commands.join('; ')}`;
     return 'allow the interfaces baton-* in this host’s firewall (docs/operate/jail-network.md)';
   };
-  return (await tryNetwork(addresses.detail)).map((tried) => findingOf(tried, 'network', remedyOf));
+  const trials = await tryNetwork(addresses.detail, commands.length > 0);
+  return trials.map((tried) => findingOf(tried, 'network', remedyOf));
 }
 
 /** A warning only: functions may need nothing outside the host. */

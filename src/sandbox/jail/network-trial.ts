@@ -16,7 +16,8 @@ import { explain } from '../../lib/errors.ts';
 import { opensAnyPort } from '../../lib/host-ports.ts';
 import { PortCursor } from '../process/ports.ts';
 import { Keeper, quoted } from './keeper.ts';
-import { TRIAL_INTERFACE } from './network-addresses.ts';
+import { INTERFACE, TRIAL_INTERFACE } from './network-addresses.ts';
+import { divert, STAND_IN_MAC, type StandIn } from './network-detour.ts';
 import { SandboxNetworks } from './network.ts';
 import type { Tried } from './trial.ts';
 
@@ -26,7 +27,8 @@ const PORTS = { from: 64_000, to: 64_255 };
 const ANSWER_WITHIN = { seconds: 3, starts: 20 };
 export const NO_MODULES = 'the kernel lacks nft_socket or nft_dup_ipv4';
 
-const OTHER_HOST = `require('net').createServer((socket) => socket.on('error', () => {}).end('!')).listen(80, console.log);
+const OTHER_PORT = 80;
+const OTHER_HOST = `require('net').createServer((socket) => socket.on('error', () => {}).end('!')).listen(${OTHER_PORT}, console.log);
 process.stdin.on('end', process.exit).resume();`;
 /** Prints the result of each attempt; null is success. */
 const SANDBOX = `const [gateway, other, port] = process.argv.slice(1);
@@ -35,15 +37,15 @@ resolver.setServers([gateway]);
 const read = (host, port) => require('events').once(require('net').connect(port, host), 'data');
 const seconds = Math.max(${ANSWER_WITHIN.seconds}, Math.round(${ANSWER_WITHIN.starts} * process.uptime()));
 const late = new Promise((resolve) => setTimeout(resolve, seconds * 1000, 'no response in ' + seconds + ' s'));
-const attempts = [resolver.resolve4('baton.test'), read(other, 80), read('127.0.0.1', port)];
+const attempts = [resolver.resolve4('baton.test'), read(other, ${OTHER_PORT}), read('127.0.0.1', port)];
 Promise.all(attempts.map((attempt) => Promise.race([attempt.then(() => null, (error) => error.code), late])))
   .then((results) => process.stdout.write(JSON.stringify(results), () => process.exit()));`;
 
-/** Nothing of it is left. */
-export async function tryNetwork(sandboxNetwork: string): Promise<readonly Tried[]> {
+/** Nothing of it is left. @param hasFirewall another firewall may end packets, so it matters by which interface they leave */
+export async function tryNetwork(sandboxNetwork: string, hasFirewall: boolean): Promise<readonly Tried[]> {
   const cleanUps: (() => unknown)[] = [];
   try {
-    return await attempt(sandboxNetwork, (cleanUp) => cleanUps.unshift(cleanUp));
+    return await attempt(sandboxNetwork, hasFirewall, (cleanUp) => cleanUps.unshift(cleanUp));
   } catch (error) {
     return [{ name: 'sandbox network', error: explain(error) }];
   } finally {
@@ -53,22 +55,29 @@ export async function tryNetwork(sandboxNetwork: string): Promise<readonly Tried
 
 type Defer = (cleanUp: () => unknown) => void;
 
-async function attempt(sandboxNetwork: string, defer: Defer): Promise<readonly Tried[]> {
+async function attempt(
+  sandboxNetwork: string,
+  hasFirewall: boolean,
+  defer: Defer,
+): Promise<readonly Tried[]> {
   const folder = mkdtempSync(join(tmpdir(), 'baton-trial-'));
   defer(() => rmSync(folder, { recursive: true }));
   const keeper = new Keeper();
   defer(() => keeper.close());
   const [nameServerPort, port] = [await startNameServer(defer), await startService(defer)];
-  const other = await startOtherHost(keeper, defer);
+  const standIn = await startOtherHost(keeper, defer);
   const networks = new SandboxNetworks({
     ...{ keeper, keep: 0, sandboxNetwork, nameServerPort },
-    ...{ hostPorts: { only: [port] }, hostNetworks: [other] },
+    ...{ hostPorts: { only: [port] }, hostNetworks: [standIn.far] },
     ...{ callerUrl: undefined, host: undefined, listenHost: undefined },
     ports: new PortCursor(folder, PORTS, systemClock, systemRandom()),
   });
   defer(() => networks.close());
   await networks.prepare();
-  const { path } = await networks.take();
+  const { path, address, port: number } = await networks.take();
+  const isDiverted =
+    hasFirewall && (await divert(keeper, standIn, { address, link: `${INTERFACE}${number}` }));
+  const other = isDiverted ? standIn.outside : standIn.far;
   const words = [process.execPath, '-e', SANDBOX, networks.addresses.gateway, other, String(port)];
   const output = await keeper.runBeside(`nsenter --net=${path} ${words.map(quoted).join(' ')}`);
   const [dns, forwarding, localhost] = JSON.parse(output) as readonly (string | null)[];
@@ -106,8 +115,8 @@ async function startService(defer: Defer): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Its interface is not named like a sandbox's, so a firewall treats it as any other. @returns its address */
-async function startOtherHost(keeper: Keeper, defer: Defer): Promise<string> {
+/** Its interface is not named like a sandbox's, so a firewall treats it as any other. */
+async function startOtherHost(keeper: Keeper, defer: Defer): Promise<StandIn> {
   const child = spawn('unshare', ['--net', process.execPath, '-e', OTHER_HOST], {
     stdio: ['pipe', 'pipe', 'ignore'],
     env: { PATH: keeper.path },
@@ -119,11 +128,14 @@ async function startOtherHost(keeper: Keeper, defer: Defer): Promise<string> {
   const number = randomInt(1_024);
   const link = `${TRIAL_INTERFACE}${number}`;
   const at = (first: number): string => `198.19.${first + (number >> 8)}.${number & 255}`;
-  const [near, far] = [at(240), at(244)];
-  await keeper.run(`ip link add ${link} type veth peer name eth0 netns ${child.pid ?? 0}`);
+  const [near, far, outside] = [at(240), at(244), at(236)];
+  const pid = child.pid ?? 0;
+  await keeper.run(
+    `ip link add ${link} address ${STAND_IN_MAC} type veth peer name eth0 address ${STAND_IN_MAC} netns ${pid}`,
+  );
   await keeper.atEnd(`ip link delete ${link}`);
   await keeper.run(`echo 1 >/proc/sys/net/ipv4/conf/${link}/forwarding &&
 ip link set ${link} up && ip addr add ${near} peer ${far} dev ${link} &&
-nsenter --target ${child.pid ?? 0} --net sh -c 'ip link set eth0 up && ip addr add ${far} peer ${near} dev eth0'`);
-  return far;
+nsenter --target ${pid} --net sh -c 'ip link set eth0 up && ip addr add ${far} peer ${near} dev eth0'`);
+  return { link, near, pid, port: OTHER_PORT, far, outside };
 }

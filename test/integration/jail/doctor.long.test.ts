@@ -52,6 +52,42 @@ describe.runIf(canRun)('with root and crun', () => {
     },
   );
 
+  const filtering = (...rules: readonly string[]): Promise<string> =>
+    shell(
+      machine.host,
+      `sysctl -qw net.ipv4.conf.all.rp_filter=1 &&
+       nft 'add table inet own; add chain inet own through { type filter hook forward priority 0; }
+         ${rules.map((rule) => `add rule inet own through ${rule}`).join('; ')}'`,
+    );
+
+  it.each(['oifname eth0 reject', 'iifname eth0 drop'])(
+    'baton doctor finds the rule "%s", which names the interface of the default route',
+    async (rule) => {
+      await filtering(rule);
+      const [, commands = 'false'] =
+        /jails have no forwarding: .* run: (.*)\nexit 1\n$/.exec(await doctor()) ?? [];
+      await shell(machine.host, commands);
+      expect(await doctor()).toMatch(/forwarding +yes[^]*exit 0\n$/);
+      expect(await shell(machine.host, 'ip -o link; nft list tables')).not.toContain('baton');
+    },
+  );
+
+  it('baton doctor accepts a firewall that lets jails out only by that interface, and sends nothing there', async () => {
+    await filtering('ct state established accept', 'oifname eth0 accept', 'reject');
+    await shell(
+      machine.outside,
+      `nft 'add table ip seen; add chain ip seen in { type filter hook prerouting priority 0; }; add rule ip seen in counter'`,
+    );
+    expect(await doctor()).toMatch(/forwarding +yes[^]*exit 0\n$/);
+    expect(await shell(machine.outside, 'nft list table ip seen')).toContain('packets 0 ');
+  });
+
+  it('baton doctor does not blame a firewall for a gateway that is down', async () => {
+    await filtering('tcp dport 25 reject');
+    await shell(machine.outside, 'ip addr flush dev eth0');
+    expect(await doctor()).toMatch(/forwarding +yes[^]*exit 0\n$/);
+  });
+
   it('baton doctor accepts the range of its own stand-in host', async () => {
     expect(await doctor('--sandbox-network 198.19.0.0/16')).toMatch(/forwarding +yes[^]*exit 0\n$/);
   });
