@@ -4,7 +4,7 @@ import { on, once } from 'node:events';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
-import { fingerprintOf } from '../../tls/certificate.ts';
+import { fingerprintOf, roleOf } from '../../tls/certificate.ts';
 import { connectTo } from '../../tls/connect.ts';
 import { certificatesIn } from '../../tls/files.ts';
 import { beginTls, isCertificateError, serverNameOf, Trust } from '../../tls/trust.ts';
@@ -60,8 +60,9 @@ async function offeredBy(server: string): Promise<X509Certificate[]> {
   });
   try {
     await once(socket, 'secureConnect', { signal });
-    // Earlier releases always demand one.
-    if (socket.alpnProtocol === 'h2') throw certificateRefused(`${server} requires a client certificate`);
+    // Replicas of earlier releases always demand one.
+    if (socket.alpnProtocol === 'h2' && !isOtherProcess(socket.getPeerX509Certificate()))
+      throw certificateRefused(`${server} requires a client certificate`);
     let pem = '';
     if (socket.alpnProtocol === AUTHORITY_PROTOCOL)
       for await (const [bytes] of on(socket, 'data', { signal, close: ['end'] })) {
@@ -74,6 +75,12 @@ async function offeredBy(server: string): Promise<X509Certificate[]> {
   } finally {
     socket.on('error', () => undefined).destroy();
   }
+}
+
+/** Data planes and workers serve HTTP/2 too, and their address is easily mistaken for the API's. */
+function isOtherProcess(certificate: X509Certificate | undefined): boolean {
+  const role = certificate && roleOf(certificate);
+  return role === 'data-plane' || role === 'worker';
 }
 
 async function verify(server: string, authority: string): Promise<void> {

@@ -2,7 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createSecureServer } from 'node:http2';
 import { Agent, get, type RequestOptions } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -247,5 +249,14 @@ describe('fetchAuthority', async () => {
     const plain = await startReplica();
     onTestFinished(() => plain.close());
     await expect(fetchAuthority(plain.grpc, undefined)).rejects.toThrow('does not use TLS');
+  });
+
+  it('does not ask for a client certificate at the port of a data plane', async () => {
+    const { cert, key } = await ours.files(holder('dp1', 'data-plane'));
+    const server = createSecureServer({ cert: readFileSync(cert), key: readFileSync(key) });
+    onTestFinished(() => void server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    await expect(fetchAuthority(`127.0.0.1:${port}`, undefined)).rejects.toThrow('not the gRPC port');
   });
 });
