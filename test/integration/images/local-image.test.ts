@@ -38,6 +38,18 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
     expect(packaged?.origin).toContain(`:oci:${layout}`);
   });
 
+  it('must be for the workers’ processor, not for this machine’s', async () => {
+    const described = {
+      document: { name: 'app', image: 'oci:layout' },
+      path: undefined,
+      base: directory,
+      where: '',
+    };
+    const workers = { platform: 'linux/riscv64', node: '24', pythons: [] };
+    const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
+    await expect(prepare(described, { surroundings })).rejects.toThrow('not for riscv64');
+  });
+
   it('that is there and cannot be read is refused with the reason', async () => {
     const two = `oci:${directory}/two`;
     for (const tag of ['a', 'b']) copyTo(`${two}:${tag}`);
