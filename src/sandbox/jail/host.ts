@@ -81,7 +81,7 @@ export async function examineHost({ runtime, sandboxNetwork }: HostOptions): Pro
   };
 }
 
-/** Tries name resolution, forwarding and host ports, on a host that can isolate functions. */
+/** Tries name resolution, forwarding, host ports and incoming connections, on a host that can isolate functions. */
 export async function examineNetwork({ sandboxNetwork }: HostOptions): Promise<readonly Finding[]> {
   const addresses = await examineAddresses(sandboxNetwork);
   if (!addresses.isOk) return [];

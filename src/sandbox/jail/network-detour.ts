@@ -3,12 +3,11 @@
  * interface. Packets for the stand-in pass all rules as if they left there, and are diverted just before they would. Its responses are
  * injected as if they arrived there.
  */
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { quoted, type Keeper } from './keeper.ts';
 import { DEFAULT_ROUTES } from './network-scripts.ts';
 
-const CONNECT_MS = 3_000;
+const CONNECT_S = 3;
 
 /** Another host, in a network namespace at the end of a veth pair. */
 export interface StandIn {
@@ -47,13 +46,21 @@ export async function divert(
     if (exit === undefined || exit !== ofSandbox || !exits.includes(exit)) return false;
     await keeper.atEnd(`nft delete table netdev ${link}`);
     await keeper.run(detour(standIn, exit));
-    const socket = connect({ host: outside, port, signal: AbortSignal.timeout(CONNECT_MS) });
-    await once(socket, 'connect');
-    socket.on('error', () => undefined).resetAndDestroy();
-    return true;
+    return (await connectionError(outside, port)) === undefined;
   } catch {
     return false;
   }
+}
+
+/** Connects from this host. Undefined: the server has accepted. */
+export function connectionError(host: string, port: number): Promise<string | undefined> {
+  const socket = connect({ host, port });
+  return new Promise<string | undefined>((resolve) => {
+    socket.on('error', ({ code, message }: NodeJS.ErrnoException) => resolve(code ?? message));
+    socket.on('connect', () => resolve(undefined));
+    // If this process was only slow, it sees the connection before it gives up.
+    socket.setTimeout(CONNECT_S * 1_000, () => setImmediate(resolve, `no response in ${CONNECT_S} s`));
+  }).finally(() => socket.destroy());
 }
 
 function detour({ link, near, pid, outside }: StandIn, exit: string): string {

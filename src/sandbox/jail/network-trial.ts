@@ -17,7 +17,7 @@ import { opensAnyPort } from '../../lib/host-ports.ts';
 import { PortCursor } from '../process/ports.ts';
 import { Keeper, quoted } from './keeper.ts';
 import { INTERFACE, TRIAL_INTERFACE } from './network-addresses.ts';
-import { divert, STAND_IN_MAC, type StandIn } from './network-detour.ts';
+import { connectionError, divert, STAND_IN_MAC, type StandIn } from './network-detour.ts';
 import { SandboxNetworks } from './network.ts';
 import type { Tried } from './trial.ts';
 
@@ -28,7 +28,7 @@ const ANSWER_WITHIN = { seconds: 3, starts: 20 };
 export const NO_MODULES = 'the kernel lacks nft_socket or nft_dup_ipv4';
 
 const OTHER_PORT = 80;
-const OTHER_HOST = `require('net').createServer((socket) => socket.on('error', () => {}).end('!')).listen(${OTHER_PORT}, console.log);
+const SERVER = `require('net').createServer((socket) => socket.on('error', () => {}).end('!')).listen(process.argv[1], console.log);
 process.stdin.on('end', process.exit).resume();`;
 /** Prints the result of each attempt; null is success. */
 const SANDBOX = `const [gateway, other, port] = process.argv.slice(1);
@@ -79,12 +79,17 @@ async function attempt(
     hasFirewall && (await divert(keeper, standIn, { address, link: `${INTERFACE}${number}` }));
   const other = isDiverted ? standIn.outside : standIn.far;
   const words = [process.execPath, '-e', SANDBOX, networks.addresses.gateway, other, String(port)];
-  const output = await keeper.runBeside(`nsenter --net=${path} ${words.map(quoted).join(' ')}`);
+  await startServer(['nsenter', `--net=${path}`], number, keeper, defer);
+  const [output, incoming] = await Promise.all([
+    keeper.runBeside(`nsenter --net=${path} ${words.map(quoted).join(' ')}`),
+    connectionError(address, number),
+  ]);
   const [dns, forwarding, localhost] = JSON.parse(output) as readonly (string | null)[];
   return [
     { name: 'name resolution', error: dns ?? undefined },
     { name: 'forwarding', error: forwarding ?? undefined },
     { name: 'host ports', error: opensAnyPort(networks.hostPorts) ? (localhost ?? undefined) : NO_MODULES },
+    { name: 'incoming connections', error: incoming },
   ];
 }
 
@@ -115,9 +120,14 @@ async function startService(defer: Defer): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Its interface is not named like a sandbox's, so a firewall treats it as any other. */
-async function startOtherHost(keeper: Keeper, defer: Defer): Promise<StandIn> {
-  const child = spawn('unshare', ['--net', process.execPath, '-e', OTHER_HOST], {
+/** @param enter the command that leads into its network namespace @returns its process id, once it listens */
+async function startServer(
+  [program = '', ...flags]: readonly string[],
+  port: number,
+  keeper: Keeper,
+  defer: Defer,
+): Promise<number> {
+  const child = spawn(program, [...flags, process.execPath, '-e', SERVER, String(port)], {
     stdio: ['pipe', 'pipe', 'ignore'],
     env: { PATH: keeper.path },
   });
@@ -125,11 +135,16 @@ async function startOtherHost(keeper: Keeper, defer: Defer): Promise<StandIn> {
   child.stdin.on('error', () => undefined);
   defer(() => (child.stdin.end(), ended.catch(() => undefined)));
   await Promise.race([once(child.stdout, 'data'), ended]);
+  return child.pid ?? 0;
+}
+
+/** Its interface is not named like a sandbox's, so a firewall treats it as any other. */
+async function startOtherHost(keeper: Keeper, defer: Defer): Promise<StandIn> {
+  const pid = await startServer(['unshare', '--net'], OTHER_PORT, keeper, defer);
   const number = randomInt(1_024);
   const link = `${TRIAL_INTERFACE}${number}`;
   const at = (first: number): string => `198.19.${first + (number >> 8)}.${number & 255}`;
   const [near, far, outside] = [at(240), at(244), at(236)];
-  const pid = child.pid ?? 0;
   await keeper.run(
     `ip link add ${link} address ${STAND_IN_MAC} type veth peer name eth0 address ${STAND_IN_MAC} netns ${pid}`,
   );

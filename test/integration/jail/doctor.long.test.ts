@@ -23,8 +23,9 @@ describe.runIf(canRun)('with root and crun', () => {
         add rule inet own in iif lo accept; add chain inet own through { type filter hook forward priority 0; policy drop; }'`,
     );
     const [, commands = ''] =
-      /jails have no name resolution, forwarding, host ports: .* run: (.*)\nexit 1\n$/.exec(await doctor()) ??
-      [];
+      /jails have no name resolution, forwarding, host ports, incoming connections: .* run: (.*)\nexit 1\n$/.exec(
+        await doctor(),
+      ) ?? [];
     await shell(machine.host, commands);
     expect(await doctor()).toMatch(/name resolution +yes.*\nforwarding +yes.*\nhost ports +yes[^]*exit 0\n$/);
     expect(await shell(machine.host, 'ip -o link; nft list tables')).not.toContain('baton');
@@ -47,7 +48,7 @@ describe.runIf(canRun)('with root and crun', () => {
       await after(watch.fault.hint.split("run: ")[1]);
     })`;
       expect(await shell(machine.host, `'${process.execPath}' -e '${script}'`)).toMatch(
-        /^works\njails have no forwarding: .*\nworks\njails have no name resolution, host ports: .*\nworks\n$/,
+        /^works\njails have no forwarding: .*\nworks\njails have no name resolution, host ports, incoming connections: .*\nworks\n$/,
       );
     },
   );
@@ -71,6 +72,18 @@ describe.runIf(canRun)('with root and crun', () => {
       expect(await shell(machine.host, 'ip -o link; nft list tables')).not.toContain('baton');
     },
   );
+
+  it('baton doctor finds a firewall that keeps the host from calling jails', async () => {
+    await shell(
+      machine.host,
+      `nft 'add table inet own; add chain inet own out { type filter hook output priority 0; }
+        add rule inet own out ct state new oifname != { lo, eth0 } reject'`,
+    );
+    const [, commands = 'false'] =
+      /jails have no incoming connections: .* run: (.*)\nexit 1\n$/.exec(await doctor()) ?? [];
+    await shell(machine.host, commands);
+    expect(await doctor()).toMatch(/incoming connections +yes[^]*exit 0\n$/);
+  });
 
   it('baton doctor accepts a firewall that lets jails out only by that interface, and sends nothing there', async () => {
     await filtering('ct state established accept', 'oifname eth0 accept', 'reject');
