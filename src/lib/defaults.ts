@@ -98,6 +98,14 @@ export const DEFAULTS = {
     release: '0.9',
     text: 'under gVisor, only one sandbox at a time may write to a volume',
   },
+  soleVolumeUser: {
+    release: '0.9',
+    text: 'a jail does not take over a volume while a sandbox of another user writes to it',
+  },
+  volumeOnOneDisk: {
+    release: '0.9',
+    text: 'a jail refuses a volume that has another disk mounted inside it',
+  },
   cpuScaling: {
     release: '0.9',
     text: 'without a target or concurrency, sandboxes that each fill a core get a further one',

@@ -35,9 +35,10 @@ os._exit(0)`,
 for path in ['store', '.cache']: os.makedirs(path, exist_ok=True)
 sqlite3.connect(os.path.join('store', 'shop')).execute('create table if not exists t (x)')
 with open('.cache/page', 'w') as file: file.write('page')
+notes = open('notes.json', 'a', buffering=1)
 class Handler(http.server.SimpleHTTPRequestHandler):
     def do_GET(self):
-        with open('notes.json', 'w') as file: file.write('[]')
+        print('[]', file=notes)
         super().do_GET()
 http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), Handler).serve_forever()`,
   'counter.mjs': `import fs from 'node:fs';
@@ -159,7 +160,8 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       expect(await run('image', `echo ${user} >> /srv/says && echo ${user} >> /new/b.db`)).toBe('');
     };
     await writeAs('web', '--min=1');
-    expect((await cluster.run('deploy', ...flags, '--user', '2000')).stderr).toContain('as another user');
+    const { stderr } = await cluster.run('deploy', ...flags, '--user', '2000');
+    expect(stderr.includes('as another user'), 'only the later defaults refuse it').toBe(runtime !== 'runsc');
     await writeAs('2000', '--stop-first');
     expect(readFileSync(folder.at('image/says'), 'utf8')).toBe('helloweb\n2000\n');
     expect(readFileSync(folder.at('other/b.db'), 'utf8')).toBe('web\n2000\n');
