@@ -45,10 +45,15 @@ export function stateWarning(deployment: Deployment): string[] {
   const guessed = places.filter(({ text, isDeclared }) => isDeclared !== true && !files.includes(text));
   const check =
     guessed.length === 0 ? '' : ` Check the guessed paths: ${guessed.map(({ path }) => path).join(', ')}.`;
+  const plainFiles = places.filter(({ isFile, isSqlite }) => isFile === true && !isSqlite);
   return [
     `${warning}; to keep them on one host:`,
     ...commandsFor(places, deployment, new Set(mounts.map(({ name }) => name))).map((line) => `  ${line}`),
     `  Run volume add on that host.${check} Files that are already written are not copied (docs/functions/volumes.md).`,
+    ...plainFiles.map(
+      ({ path }) =>
+        `  If the program saves ${path} by renaming a new file over it, :file cannot keep it; move it into a directory of its own, and mount that.`,
+    ),
   ];
 }
 
@@ -71,16 +76,19 @@ function commandsFor(
     .filter((pair) => !Object.hasOwn(document['env'] ?? {}, pair.replace(/=.*/, '')));
   // A program that rewrites a whole file would overwrite the writes of the sandbox beside it.
   const stopsFirst = document['web'] !== false && places.some(({ isSqlite }) => !isSqlite);
+  const excessive = ['min', 'max'].filter((key) => stopsFirst && Number(document[key] ?? 0) > 1);
   const flags = [
     ...mounts.map((text) => commandText(['--volume', text])),
     ...variables.map((pair) => commandText(['--env', pair])),
     ...(stopsFirst ? ['--stop-first'] : []),
+    ...excessive.map((key) => `--${key} 1`),
   ];
   // The key replaces the function's volumes, so it repeats them.
   const all = [document['volumes'] ?? [], mounts].flat().map(String);
   const keys = [
     `volumes: [${all.map((text) => (/^[\w./:-]+$/.test(text) ? text : JSON.stringify(text))).join(', ')}]`,
     ...(stopsFirst ? ['stopFirst: true'] : []),
+    ...excessive.map((key) => `${key}: 1`),
     ...(variables.length === 0 ? [] : [`to env ${variables.join(' ')}`]),
   ];
   return [

@@ -23,10 +23,10 @@ const READ_BYTES = 65_536;
 /** Packages and modules of Node and Python. */
 const STORES = new Set([
   ...['sqlite3', 'sqlite', 'better-sqlite3', 'node:sqlite', 'lowdb', 'nedb', 'level', 'session-file-store'],
-  ...['aiosqlite', 'shelve', 'tinydb'],
+  ...['json-server', 'aiosqlite', 'shelve', 'tinydb'],
 ]);
 const GO_STORES = /github\.com\/mattn\/go-sqlite3|modernc\.org\/sqlite|go\.etcd\.io\/bbolt/g;
-const DATABASE_PATH = /^(sqlite(?:\+\w+)?:(?:\/\/\/?)?|file:)?([\w./-]*\w\.(?:db|sqlite3?))(?:\?.*)?$/;
+const DATABASE_PATH = /^(?:sqlite(?:\+\w+)?:(?:\/\/\/?)?|file:)?([\w./-]*\w\.(?:db|sqlite3?))(?:\?.*)?$/;
 const SQLITE_SETTING =
   /sqlite(?:\+\w+)?:\/\/\/[^:]|backends\.sqlite3|(?:provider *= *|dialect: *|Open\()['"]sqlite/;
 const UPLOADS = /^(?:(?:public|static)\/)?uploads?$/;
@@ -59,7 +59,7 @@ export async function signsOfState(
 
 /** @param text a path or a URL. @returns nothing if it names no SQLite file */
 function databaseAt(text: string): SignOfState[] {
-  const [, , file] = DATABASE_PATH.exec(text) ?? [];
+  const [, file] = DATABASE_PATH.exec(text) ?? [];
   if (file === undefined) return [];
   const path = normalize(file);
   return [{ text: `SQLite in ${path}`, path, isFile: true }];

@@ -17,7 +17,7 @@ const OF_SYSTEM = new Set(['dev', 'etc', 'run', 'var/run', 'var/log']);
 /** These are lost too, but are no data: the output of builds and tools, the companions of other files, caches and drafts. */
 const NOT_DATA: readonly RegExp[] = [
   /(?:^|\/)(?:dist|build|staticfiles|site-packages|logs?|\.(?:venv|local|nuxt|output|svelte-kit|pm2|yarn))(?:\/|$)/,
-  /\.(?:[cm]?js|html|css|map|py|conf|tsbuildinfo|log\.\d+)$|-lock\.\w+$/,
+  /\.(?:[cm]?js|html|css|map|py|conf|out|tsbuildinfo|log\.\d+)$|-lock\.\w+$/,
   /(?:-(?:wal|shm|journal)|\.(?:temp|swp)|~)$/,
   /(?:^|[\W_])(?:cache[sd]?|tmp)(?:[\W_]|$)|(?:^|\/)(?:tmp|temp[-_])[^/]*$/i,
 ];

@@ -60,7 +60,19 @@ test.each<[string[], Files, string]>([
   [['public/files/a.png'], { 'public/index.html': '' }, 'a-files:public/files --stop-first'],
   [['data/shop.db', 'data/a.png'], {}, 'a-data:data --stop-first'],
 ])('the written files %j beside %j need %s', async (written, files, flags) => {
-  expect((await warningFor(files, { written })).at(-2)).toBe(`baton deploy --volume ${flags}`);
+  expect(await warningFor(files, { written })).toContain(`baton deploy --volume ${flags}`);
+});
+
+test('the advice on a file that is not SQLite names the rename', async () => {
+  expect((await warningFor({}, { written: ['db.json'] })).at(-1)).toContain('saves db.json by renaming');
+  expect((await warningFor({}, { written: ['shop.db'] })).join()).not.toContain('renaming');
+});
+
+test('the command lowers the limits that --stop-first would refuse', () => {
+  const facts = { written: writtenAt(['/data/a.json']), document: { min: 1, max: 4 } };
+  expect(stateWarning({ ...IMAGE, ...facts })).toContain(
+    '  baton deploy --volume a-data:/data --stop-first --max 1',
+  );
 });
 
 test('a volume at the wrong path does not end the warning, and its name is not used again', async () => {
@@ -85,6 +97,7 @@ test.each<[Files, string[], string]>([
 test.each<Files>([
   USES_SQLITE,
   { 'package.json': '{"dependencies":{"better-sqlite3":"1"}}' },
+  { 'package.json': '{"dependencies":{"json-server":"1"}}' },
   { 'a.py': 'URI = "sqlite:///a.db"' },
   { 'a.js': 'multer({ dest: "files/" })' },
 ])('%j is a guess without a path, so it gets no commands', async (files) => {

@@ -14,6 +14,7 @@ it.runIf(process.platform === 'linux')(
       '.cache/a',
       'tmp/a',
       'a.log',
+      'nohup.out',
       'http_cache.sqlite',
       'tmpx81k',
       '.db.json.tmp',
