@@ -11,7 +11,7 @@ const WORDS: Partial<Record<Cause, string>> = {
   unreachable: 'the peer is unreachable',
   lost: 'the connection closes before the response',
   exited: 'the worker reports the exit of the sandbox',
-  closed: 'the sandbox closes a reused connection under the defaults of 0.6 or older',
+  closed: 'the sandbox closes a reused connection under older defaults',
   'peer-lost': 'the peer is lost',
 };
 
