@@ -43,9 +43,12 @@ describe.skipIf(!canIsolate || !Minio.isAvailable)('the example volume-backup', 
 
   const up = (cluster: TestCluster) =>
     cluster.up('--replicas=1', '--data-planes=1', '--workers=1', `--host-ports=${new URL(minio.url).port}`);
-  const call = async (cluster: TestCluster, method: string): Promise<[number, string, string]> => {
+  const shopOf = async (cluster: TestCluster): Promise<string> => {
     const { dataPlanes } = await cluster.json<{ dataPlanes: { url: string }[] }>('status');
-    const response = await fetch(`${dataPlanes[0]?.url}/function/shop`, { method });
+    return `${dataPlanes[0]?.url}/function/shop`;
+  };
+  const call = async (url: string, method: string): Promise<[number, string, string]> => {
+    const response = await fetch(url, { method });
     return (await response.json()) as [number, string, string];
   };
   const follow = (cluster: TestCluster, heading: string) => {
@@ -85,10 +88,11 @@ describe.skipIf(!canIsolate || !Minio.isAvailable)('the example volume-backup', 
   });
 
   it('copies the volumes under writes', async () => {
-    [copied.least] = await call(old, 'POST');
+    const shop = await shopOf(old);
+    [copied.least] = await call(shop, 'POST');
     const stop = new AbortController();
     const write = async (): Promise<void> => {
-      while (!stop.signal.aborted) [copied.most] = await call(old, 'POST');
+      while (!stop.signal.aborted) [copied.most] = await call(shop, 'POST');
     };
     const writing = write();
     try {
@@ -109,7 +113,7 @@ describe.skipIf(!canIsolate || !Minio.isAvailable)('the example volume-backup', 
     writeFileSync(join(fresh.dir, 'secrets.key'), keys, { flag: 'a' });
     await fresh.json('restore', backup);
     await follow(fresh, 'Restore');
-    const [rows, ...rest] = await call(fresh, 'GET');
+    const [rows, ...rest] = await call(await shopOf(fresh), 'GET');
     expect(rest).toEqual(['ok', 'photo']);
     expect(rows).toBeGreaterThan(copied.least);
     expect(rows).toBeLessThanOrEqual(copied.most);
