@@ -7,6 +7,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '../../lib/limits.ts';
 import { bodyOf } from './lambda-events.ts';
 
@@ -127,6 +128,8 @@ export class RuntimeApi {
       settle(call, action, incoming, body);
     }
     const status = body === undefined ? 413 : id === undefined || isCurrent ? 202 : 400;
+    // The caller's response goes first: the client would compete with it for the processor.
+    await nextTurn();
     response.writeHead(status, { 'content-length': 0 }).end();
     this.#dispatch();
   }
