@@ -142,6 +142,8 @@ export const limits = {
   lambdaBodyBytes: 10_485_760,
   /** A SAM template or a serverless.yml. CloudFormation has the same limit. */
   templateBytes: 1_048_576,
+  /** Its functions. CloudFormation has this limit for all resources. */
+  templateFunctions: 500,
   envVars: 256,
   envBytes: 65_536,
   /** Of one function. */

@@ -122,7 +122,7 @@ async function projectIn(file: string, isCertain: boolean): Promise<LambdaProjec
     const project = readLambdaProject(file);
     return project && !(await hasOwnApplication(dirname(file), project.functions)) ? project : undefined;
   } catch (error) {
-    if (isBatonError(error) && (await hasOwnApplication(dirname(file), []))) return undefined;
+    if (isBatonError(error) && (await hasOwnApplication(dirname(file), undefined))) return undefined;
     throw error;
   }
 }

@@ -1,7 +1,10 @@
 /** Finds the access rules that another platform's file has for code which is deployed without that file. */
 import { dirname, join, relative, resolve } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
+import { contains } from '../files/left-out.ts';
 import { statOf } from '../files/source.ts';
+import { codeOf, isRunnable } from '../lambda-projects/code.ts';
+import type { DeclaredFunction } from '../lambda-projects/declared.ts';
 import { lambdaFileIn, readLambdaProject } from '../lambda-projects/project.ts';
 import { findHandler } from './lambda-handler.ts';
 import { containerFunctionsOf } from './container-files.ts';
@@ -24,12 +27,7 @@ export function reasonToClose(path: string, handler: string | undefined): string
 
 function reasonIn(file: string, directory: string, handler: string | undefined): string | undefined {
   try {
-    const own = handler ? identityOf(directory, handler) : undefined;
-    const functions = (readLambdaProject(file)?.functions ?? []).filter((one) =>
-      own === undefined
-        ? resolve(one.directory) === directory
-        : identityOf(one.directory, one.handler) === own,
-    );
+    const functions = functionsFor(readLambdaProject(file)?.functions ?? [], directory, handler);
     const routes = functions.flatMap((one) => [...one.routes, ...(one.url ? [one.url] : [])]);
     // Without the file, the function would serve every path.
     const guarded = routes.find(({ isProtected }) => isProtected);
@@ -40,6 +38,23 @@ function reasonIn(file: string, directory: string, handler: string | undefined):
     if (!isBatonError(error)) throw error;
     return handler === undefined ? undefined : `its access rules cannot be read (${error.message})`;
   }
+}
+
+/** The declared functions that may be this code. */
+function functionsFor(
+  all: readonly DeclaredFunction[],
+  directory: string,
+  handler: string | undefined,
+): readonly DeclaredFunction[] {
+  // A server may be the application that a function in one of its subdirectories wraps.
+  if (!handler) return all.filter((one) => contains(directory, resolve(one.directory)));
+  const own = identityOf(directory, handler);
+  const same = all.filter((one) => {
+    const code = codeOf(one);
+    return identityOf(one.directory, (typeof code === 'object' && code.handler) || one.handler) === own;
+  });
+  // The file does not say where the sources of an image or an archive are.
+  return same.length > 0 ? same : all.filter((one) => !isRunnable(one));
 }
 
 /** The same for `src/app.run` in a directory, and `app.run` in its `src`. */

@@ -5,6 +5,7 @@ import { readSourceText } from '../../config/text.ts';
 import { isBatonError, type BatonError } from '../../lib/errors.ts';
 import type { LambdaEvent } from '../../lib/formats.ts';
 import { invalidPath, shellWord, statOf } from '../files/source.ts';
+import { codeOf, isRunnable } from '../lambda-projects/code.ts';
 import type { DeclaredFunction } from '../lambda-projects/declared.ts';
 import { isLambdaFile, lambdaFileIn, readLambdaProject } from '../lambda-projects/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
@@ -87,12 +88,13 @@ export function unusedFileHint(shown: string, name: string, kind: string | undef
     const hints = containerFile(file, readSourceText(file))?.functions.map(({ hint }) => hint);
     return hints && `its settings need: ${hints.join('; ')}`;
   }
-  if (
-    !/^(?:serverless|template)\.ya?ml$/.test(name) ||
-    functionsIn(isLambdaFile(file) ? file : undefined).length === 0
-  )
-    return undefined;
-  const whole = `baton deploy ${shellWord(file)} applies its routes, schedules and access rules`;
+  const isProject = /^(?:serverless|template)\.ya?ml$/.test(name) && isLambdaFile(file);
+  const declared = functionsIn(isProject ? file : undefined);
+  const obstacle = declared.map(codeOf).find((code) => typeof code === 'string');
+  if (declared.length === 0) return undefined;
+  const whole = declared.some(isRunnable)
+    ? `baton deploy ${shellWord(file)} applies its routes, schedules and access rules`
+    : `baton cannot import ${declared[0]?.field.key}, because ${obstacle}`;
   const { file: read, functions = [] } = serverlessFunctionsIn(shown) ?? {};
   if (read !== name || kind !== 'lambda' || functions.length !== 1) return whole;
   const unset = functions

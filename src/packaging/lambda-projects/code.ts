@@ -27,15 +27,19 @@ export function isCustomRuntime(runtime: string): boolean {
 export function codeOf(declared: DeclaredFunction): LambdaCode | string {
   const { obstacle, directory, runtime, handler } = declared;
   if (obstacle !== undefined) return obstacle;
+  if (!isCustomRuntime(runtime) && !/^(?:nodejs|python)/.test(runtime))
+    return runtime === '' ? 'it has no known runtime' : `baton does not have the runtime ${runtime}`;
   if (statOf(directory)?.isDirectory() !== true) return `its code, ${directory}, is not a directory`;
   if (isCustomRuntime(runtime)) return clientOf(declared);
-  if (!/^(?:nodejs|python)/.test(runtime))
-    return runtime === '' ? 'it has no known runtime' : `baton does not have the runtime ${runtime}`;
   const found = [...bundledHandlers(declared), normalize(handler)].find((one) => findHandler(directory, one));
   if (found !== undefined) return { handler: found };
   const manifest = join(directory, 'package.json');
   const mayBeBuilt = statOf(manifest) !== undefined && /"build"\s*:/.test(readSourceText(manifest));
   return mayBeBuilt && handler.includes('.') ? { handler } : `there is no file for its handler ${handler}`;
+}
+
+export function isRunnable(declared: DeclaredFunction): boolean {
+  return typeof codeOf(declared) !== 'string';
 }
 
 /** SAM's esbuild names the handler by its bundle. baton bundles the entry point itself. */
@@ -53,7 +57,9 @@ function bundledHandlers({ build, handler }: DeclaredFunction): readonly string[
 /** Sources come before a compiled program, which may be stale, or for another processor. */
 function clientOf({ field, directory, handler, runtime, build }: DeclaredFunction): LambdaCode | string {
   const isFile = (name: string): boolean => statOf(join(directory, name))?.isFile() === true;
-  const method = build?.at('BuildMethod').take();
+  const method = build?.at('BuildMethod');
+  // For Go and Rust a Makefile is named as not applied, because it usually compiles for AWS's processor.
+  if (method?.text !== 'makefile') method?.take();
   const names = [basename(handler, '.go'), field.key].filter((name) => name !== '');
   const places = names.flatMap((name) => ['.', 'cmd', 'functions', 'src'].map((at) => join(at, name)));
   const goPackage =
@@ -68,10 +74,13 @@ function clientOf({ field, directory, handler, runtime, build }: DeclaredFunctio
     const compile = `CARGO_TARGET_DIR=../target cargo build --release --bin ${name}`;
     return { command: BOOTSTRAP, build: `${compile} && cp ../target/release/${name} bootstrap` };
   }
+  if (method?.take() === 'makefile') {
+    // Such a rule copies files to ARTIFACTS_DIR, which therefore must be another directory.
+    const make = `make ${shellWord(`build-${field.key}`)} ARTIFACTS_DIR="$out"`;
+    return { command: BOOTSTRAP, build: `out=$(mktemp -d) && ${make} && cp -Rf "$out"/. . && rm -r "$out"` };
+  }
   if (runtime === 'go1.x' && isFile(handler)) return { command: [`./${normalize(handler)}`] };
   if (isFile('bootstrap')) return { command: BOOTSTRAP };
-  if (method === 'makefile')
-    return { command: BOOTSTRAP, build: `make ${shellWord(`build-${field.key}`)} ARTIFACTS_DIR="$PWD"` };
   return `${directory} has no bootstrap, no main package in Go and no Cargo.toml`;
 }
 

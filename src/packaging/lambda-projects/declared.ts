@@ -75,20 +75,31 @@ export function triggersOf(expressions: Field, timeZone: Field, others: readonly
     .map((cron) => ({ cron, ...(zone !== undefined && cron.startsWith('cron') && { timeZone: zone }) }));
 }
 
-type CorsKey = 'origins' | 'methods' | 'headers' | 'exposeHeaders' | 'credentials' | 'maxAgeSeconds';
+/** baton's keys for CORS, and their names in the REST and HTTP APIs of both formats. */
+const CORS_KEYS = {
+  origins: ['AllowOrigin', 'AllowOrigins', 'origins', 'origin', 'allowedOrigins'],
+  methods: ['AllowMethods', 'allowedMethods'],
+  headers: ['AllowHeaders', 'headers', 'allowedHeaders'],
+  exposeHeaders: ['ExposeHeaders', 'exposedResponseHeaders'],
+  maxAgeSeconds: ['MaxAge', 'maxAge'],
+};
 
-/** @param origins the default. @returns undefined if the origins are unknown */
-export function corsOf(fields: Partial<Record<CorsKey, Field>>, origins?: string): object | undefined {
-  const { credentials, ...lists } = fields;
-  const known = [fields.origins, ...(fields.origins?.children ?? [])].every((one) => one?.isUnknown !== true);
-  if (!known || (origins === undefined && fields.origins?.exists !== true)) return undefined;
+/** @param origins the default. @returns undefined if CORS is off, or its origins are unknown */
+export function corsOf(cors: Field, origins?: string): object | undefined {
+  if (cors.take()?.toLowerCase() === 'true') return { origins: '*' };
+  const first = (names: readonly string[]): Field | undefined =>
+    names.map((name) => cors.at(name)).find((one) => one.exists);
   // A REST API takes the values of the headers, in quotes of their own.
-  const written = Object.entries(lists).map(([key, one]) => [key, one.takeList().join().replaceAll("'", '')]);
-  const rule = { origins, ...Object.fromEntries(written.filter(([, text]) => text !== '')) } as {
-    origins?: string;
-  };
-  if (rule.origins === undefined) return undefined;
+  const textOf = (one?: Field): string | undefined => one?.takeList().join().replaceAll("'", '') || undefined;
+  const listed = cors.text === undefined ? first(CORS_KEYS.origins) : cors;
+  if (!cors.isOn || listed?.isUnknown || listed?.children.some((one) => one.isUnknown)) return undefined;
+  const allowed = textOf(listed) ?? origins;
+  if (allowed === undefined) return undefined;
+  const written = Object.entries(CORS_KEYS).map(([key, names]) => [key, textOf(first(names))] as const);
+  const rule = { ...Object.fromEntries(written.filter(([, text]) => text !== undefined)), origins: allowed };
   // baton refuses credentials for all origins, as browsers do.
-  const isForAll = rule.origins.split(',').includes('*');
-  return isForAll || credentials?.take() !== 'true' ? rule : { ...rule, credentials: true };
+  if (allowed.split(',').includes('*')) return rule;
+  return first(['AllowCredentials', 'allowCredentials'])?.take() === 'true'
+    ? { ...rule, credentials: true }
+    : rule;
 }

@@ -5,6 +5,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { PRIVATE_SUFFIX, type LambdaRoute } from '../../lib/formats.ts';
+import { limits } from '../../lib/limits.ts';
 import { invalidPath } from '../files/source.ts';
 import { nameOf } from '../formats/function-name.ts';
 import { codeOf, type LambdaCode } from './code.ts';
@@ -32,9 +33,12 @@ export interface Layout {
 type TargetRoute = DeclaredRoute & Pick<LambdaRoute, 'target'>;
 
 const MAX_NAME_CHARS = 63;
+/** A route as JSON, without its path. */
+const MAX_ROUTE_BYTES = 80 + MAX_NAME_CHARS;
 
 /** @throws BatonError `invalid-argument` if no function can be deployed */
 export function layoutOf(project: LambdaProject, name: string): Layout {
+  demandSmallEnough(project);
   const isSingle = project.functions.length === 1;
   const notices: string[] = [];
   const obstacles: string[] = [];
@@ -72,6 +76,17 @@ export function layoutOf(project: LambdaProject, name: string): Layout {
     members,
     notices: [...obstacles.map((one) => `warning: ${one}`), ...notices, ...unappliedLines(project)],
   };
+}
+
+/** A gateway's variables must hold all routes. */
+function demandSmallEnough({ functions }: LambdaProject): void {
+  const hint = 'split the file into several projects';
+  let bytes = 0;
+  for (const [i, { field, routes }] of functions.entries()) {
+    if (i === limits.templateFunctions) throw field.error(`more than ${i} functions`, hint);
+    for (const { path } of routes) bytes += Buffer.byteLength(path) + MAX_ROUTE_BYTES;
+    if (bytes > limits.envBytes) throw field.error('too many routes for one address', hint);
+  }
 }
 
 function memberName(project: string, id: string): string {

@@ -2,21 +2,27 @@
 import { join, resolve } from 'node:path';
 import { NEW_FUNCTION } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
-import { findHandler } from '../formats/lambda-handler.ts';
+import { findHandler, moduleHandler } from '../formats/lambda-handler.ts';
 import { Project } from '../kinds/project.ts';
 import { hasHandler, hasListeningModule, serverModuleOf } from '../kinds/servers.ts';
 import { findingOf } from '../kinds/table.ts';
-import { isCustomRuntime } from './code.ts';
+import { isCustomRuntime, isRunnable } from './code.ts';
 import type { DeclaredFunction } from './declared.ts';
 
 /** Such a start script only emulates AWS. */
 const EMULATOR = /\b(?:serverless|sls|sam)\b/;
 
-/** An example is a Flask application behind `serverless-wsgi`. The directory then keeps deploying that application. */
+/**
+ * An example is a Flask application behind `serverless-wsgi`. The directory then keeps deploying that application.
+ * A Lambda handler counts as one only if baton can run none of the file's functions.
+ * @param declared undefined: the file is malformed
+ */
 export async function hasOwnApplication(
   shown: string,
-  functions: readonly DeclaredFunction[],
+  declared: readonly DeclaredFunction[] | undefined,
 ): Promise<boolean> {
+  const functions = declared ?? [];
+  const mayBeHandler = declared?.some(isRunnable) === false;
   const surroundings = (): Promise<never> => Promise.reject(new Error('only a build has surroundings'));
   const project = new Project(shown, resolve(shown), { command: [], surroundings, defaults: NEW_FUNCTION });
   const found = await findingOf(project).catch((error: unknown) => {
@@ -26,9 +32,9 @@ export async function hasOwnApplication(
   const isHandler = (file: string): boolean =>
     here.some(({ handler }) => findHandler(project.directory, handler)?.file === file);
   const kind = found?.kind;
-  if (kind === undefined || kind === 'lambda') return false;
+  if (kind === 'lambda') return mayBeHandler;
   // The only executable beside such a file is a bootstrap, or a script of the project's own.
-  if (kind === 'program') return false;
+  if (kind === undefined || kind === 'program') return false;
   if (kind === 'go')
     return functions.length > 0 && !functions.some(({ runtime }) => isCustomRuntime(runtime));
   if (kind === 'python') {
@@ -37,6 +43,8 @@ export async function hasOwnApplication(
   }
   if (kind !== 'module') return !EMULATOR.test(project.script('start') ?? '');
   const file = await serverModuleOf(project);
-  if (file === undefined || isHandler(resolve(file))) return false;
+  if (file === undefined) return false;
+  if (mayBeHandler && (await moduleHandler(file)) !== undefined) return true;
+  if (isHandler(resolve(file))) return false;
   return hasListeningModule(project) || (await hasHandler(project));
 }

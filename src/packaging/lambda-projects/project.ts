@@ -1,13 +1,13 @@
 /** Finds and reads the file of a Lambda project: SAM's template.yaml, or serverless.yml. */
 import { dirname, join } from 'node:path';
 import { limits } from '../../lib/limits.ts';
-import { headTextOf, statOf } from '../files/source.ts';
+import { headTextOf, invalidPath, statOf } from '../files/source.ts';
 import type { DeclaredFunction } from './declared.ts';
-import { Field } from './field.ts';
+import { Field, type Resolve } from './field.ts';
 import { samReferences, serverlessReferences } from './references.ts';
 import { samFunctions } from './sam.ts';
 import { serverlessFunctions } from './serverless.ts';
-import { childOf, readTree } from './tree.ts';
+import { childOf, readTree, type Tree } from './tree.ts';
 
 export interface LambdaProject {
   readonly file: string;
@@ -39,19 +39,29 @@ export function lambdaFileIn(directory: string): string | undefined {
 export function readLambdaProject(file: string): LambdaProject | undefined {
   const tree = readTree(file);
   if (childOf(tree, 'provider') === undefined) {
-    const root = new Field(tree, samReferences(tree));
+    const root = rootOf(tree, samReferences(tree));
     return root.at('Resources').exists
       ? { file, root, functions: samFunctions(root, dirname(file)) }
       : undefined;
   }
-  const root = new Field(tree, serverlessReferences(tree, file));
+  const root = rootOf(tree, serverlessReferences(tree, file));
   if (root.at('provider', 'name').text !== 'aws') return undefined;
   return { file, root, functions: serverlessFunctions(root, dirname(file)) };
 }
 
+/** SAM accepts a repeated key, so it is an error only where baton reads it. */
+function rootOf(tree: Tree, resolve: Resolve): Field {
+  return new Field(tree, (one) => {
+    if (one.repeatedKey === undefined) return resolve(one);
+    throw invalidPath(`${one.place}: ${one.repeatedKey} is defined twice`, 'remove one of them');
+  });
+}
+
 /** Names each key that was not applied. Call it after the functions' code was chosen, which applies further keys. */
 export function unappliedLines({ root }: LambdaProject): readonly string[] {
-  const fields = root.unapplied();
+  const fields = root
+    .unapplied()
+    .flatMap((one) => (/^events$/i.test(one.key) && one.children.length > 0 ? one.children : one));
   const isDescriptive = ({ key, path }: Field): boolean =>
     DESCRIPTIVE.has(key) && path.at(-2) !== 'Resources';
   const ignored = fields.filter((field) => !isDescriptive(field)).map(nameOf);

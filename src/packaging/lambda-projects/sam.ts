@@ -41,7 +41,7 @@ function functionOf(resource: Field, template: Field, base: string, hasFirewall:
   resource.at('Type').apply();
   return {
     field: resource,
-    directory: join(base, code.take() ?? '.'),
+    directory: join(base, code.take() ?? resource.at('Metadata', 'DockerContext').text ?? '.'),
     handler: property('Handler').take() ?? '',
     runtime: property('Runtime').take() ?? '',
     obstacle: obstacles.find(([applies]) => applies)?.[1] ?? obstacle,
@@ -91,7 +91,7 @@ function routeOf(event: Field, template: Field, hasFirewall: boolean): DeclaredR
     ...methodAndPath(event, method.take() ?? 'ANY', path.take() ?? '$default'),
     event: type === 'Api' || on.at('PayloadFormatVersion').take()?.startsWith('1') === true ? '1.0' : '2.0',
     isProtected: protections.includes(true),
-    cors: type === 'Api' ? restCors(setting('Cors')) : httpCors(setting('CorsConfiguration')),
+    cors: corsOf(setting(type === 'Api' ? 'Cors' : 'CorsConfiguration')),
   };
 }
 
@@ -100,29 +100,7 @@ function urlOf(url: Field): DeclaredRoute | undefined {
   url.at('InvokeMode').take();
   const isProtected = url.at('AuthType').text !== 'NONE';
   if (!isProtected) url.at('AuthType').apply();
-  return { method: 'ANY', path: '$default', event: '2.0', isProtected, cors: httpCors(url.at('Cors')) };
-}
-
-function restCors(cors: Field): object | undefined {
-  return corsOf({
-    origins: cors.text === undefined ? cors.at('AllowOrigin') : cors,
-    methods: cors.at('AllowMethods'),
-    headers: cors.at('AllowHeaders'),
-    credentials: cors.at('AllowCredentials'),
-    maxAgeSeconds: cors.at('MaxAge'),
-  });
-}
-
-function httpCors(cors: Field): object | undefined {
-  if (cors.text !== undefined) return cors.apply().isOn ? { origins: '*' } : undefined;
-  return corsOf({
-    origins: cors.at('AllowOrigins'),
-    methods: cors.at('AllowMethods'),
-    headers: cors.at('AllowHeaders'),
-    exposeHeaders: cors.at('ExposeHeaders'),
-    credentials: cors.at('AllowCredentials'),
-    maxAgeSeconds: cors.at('MaxAge'),
-  });
+  return { method: 'ANY', path: '$default', event: '2.0', isProtected, cors: corsOf(url.at('Cors')) };
 }
 
 function schedulesOf(event: Field): readonly object[] {

@@ -84,7 +84,7 @@ function routeOf(event: Field, provider: Field, isGuarded: boolean): DeclaredRou
     ...methodAndPath(on, method, path),
     event: isRest || api.at('payload').take()?.startsWith('1') === true ? '1.0' : '2.0',
     isProtected: isGuarded || isPrivate || protections.some((one) => one.isOn),
-    cors: isRest ? restCors(on.at('cors')) : httpCors(api.at('cors')),
+    cors: corsOf((isRest ? on : api).at('cors'), '*'),
   };
 }
 
@@ -92,31 +92,7 @@ function urlOf(url: Field, isGuarded: boolean): DeclaredRoute | undefined {
   if (url.take() === 'false' || !url.exists) return undefined;
   url.at('invokeMode').take();
   const isProtected = isGuarded || url.at('authorizer').isOn;
-  return { method: 'ANY', path: '$default', event: '2.0', isProtected, cors: httpCors(url.at('cors')) };
-}
-
-function restCors(cors: Field): object | undefined {
-  if (cors.take() === 'false' || !cors.exists) return undefined;
-  const fields = {
-    origins: cors.at('origins').or(cors.at('origin')),
-    headers: cors.at('headers'),
-    credentials: cors.at('allowCredentials'),
-    maxAgeSeconds: cors.at('maxAge'),
-  };
-  return corsOf(fields, '*');
-}
-
-function httpCors(cors: Field): object | undefined {
-  if (cors.take() === 'false' || !cors.exists) return undefined;
-  const fields = {
-    origins: cors.at('allowedOrigins'),
-    methods: cors.at('allowedMethods'),
-    headers: cors.at('allowedHeaders'),
-    exposeHeaders: cors.at('exposedResponseHeaders'),
-    credentials: cors.at('allowCredentials'),
-    maxAgeSeconds: cors.at('maxAge'),
-  };
-  return corsOf(fields, '*');
+  return { method: 'ANY', path: '$default', event: '2.0', isProtected, cors: corsOf(url.at('cors'), '*') };
 }
 
 function schedulesOf(on: Field): readonly object[] {

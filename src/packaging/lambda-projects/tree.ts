@@ -12,6 +12,8 @@ export interface Tree {
   readonly place: string;
   /** A scalar keeps its text, so `1.10` is not 1.1. The keys of a list are its indexes. */
   readonly value: string | ReadonlyMap<string, Tree> | typeof UNKNOWN | undefined;
+  /** Its key, if its map has had that key before. */
+  readonly repeatedKey?: string;
 }
 
 const MAX_DEPTH = 100;
@@ -89,9 +91,8 @@ class Converter {
     for (const { key, value } of node.items) {
       const name = isScalar(key) ? key.source : '';
       const tree = this.treeOf(value, depth + 1);
-      if (own.has(name))
-        throw invalidPath(`${this.#placeAt(key.range[0])}: ${name} is defined twice`, 'remove one of them');
-      if (name !== '<<') own.set(name, tree);
+      if (own.has(name)) own.set(name, { ...tree, place: this.#placeAt(key.range[0]), repeatedKey: name });
+      else if (name !== '<<') own.set(name, tree);
       else merged.push(...(isSeq(value) ? entriesOf(tree).map(([, one]) => one) : [tree]).map(entriesOf));
     }
     return new Map([...merged.toReversed().flat(), ...own]);

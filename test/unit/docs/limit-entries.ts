@@ -66,6 +66,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'The caller gets 413, or 500 for a result.',
   ],
   templateBytes: [FUNCTIONS, 'SAM template or serverless.yml', 'The deployment is refused.'],
+  templateFunctions: [FUNCTIONS, 'Functions in such a file', 'The deployment is refused.'],
   unnamedBytes: [
     FUNCTIONS,
     'A file or directory that is packaged because the code might read it',

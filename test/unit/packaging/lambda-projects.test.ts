@@ -1,4 +1,5 @@
 /** A SAM template or a serverless.yml becomes ordinary functions, which are closed unless the file opens them. */
+import { execSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Existing } from '../../../src/cli/lambda-project/existing.ts';
@@ -136,6 +137,17 @@ describe('access', () => {
     expect(reasonToClose(path, 'app.b')).toBeUndefined();
     expect(reasonToClose(join(path, 'app.mjs'), 'app.c')).toContain('no HTTP route');
   });
+
+  it('follows the file for a server that one of its functions wraps', () => {
+    const files = sam(fn('A', `CodeUri: src, ${api('Auth: { Authorizer: Staff }')}`));
+    expect(reasonToClose(project(files), undefined)).toContain('protects GET /a');
+  });
+
+  it('follows the file for the sources of an image', () => {
+    const files = sam(fn('A', `PackageType: Image, Handler: '', ${api('Auth: { Authorizer: Staff }')}`));
+    const path = project({ ...files, 'code/main.py': '' });
+    expect(reasonToClose(join(path, 'code'), 'main.handler')).toContain('protects GET /a');
+  });
 });
 
 describe('settings', () => {
@@ -195,10 +207,35 @@ describe('settings', () => {
     expect(accessOf(result)).toEqual({ 'project-a': 'internal', 'project-b': 'internal', project: 'key' });
   });
 
+  it.each<[Files, object | undefined]>([
+    [
+      sam(fn('A', api()), `  Api: { Cors: { AllowOrigin: "'https://a.example'", AllowCredentials: true } }`),
+      { origins: 'https://a.example', credentials: true },
+    ],
+    [sam(fn('A', api()), `  Api: { Cors: "'*'" }`), { origins: '*' }],
+    [sam(fn('A', api()), '  Api: { Cors: { AllowOrigin: !Ref Site } }'), undefined],
+    [
+      service('a: { handler: app.a, url: { cors: { allowedMethods: [GET, PUT], allowCredentials: true } } }'),
+      { origins: '*', methods: 'GET,PUT' },
+    ],
+    [service('a: { handler: app.a, url: { cors: false } }'), undefined],
+  ])('include CORS, unless it is off or unknown: %#', async (files, cors) => {
+    expect((await imported(files))?.functions[0]?.document['cors']).toEqual(cors);
+  });
+
+  it('include a Makefile’s rule, which may copy its files to ARTIFACTS_DIR', async () => {
+    const resource =
+      "  A: { Type: 'AWS::Serverless::Function', Metadata: { BuildMethod: makefile }, Properties: { Runtime: provided } }";
+    const Makefile = 'build-A:\n\tcp bootstrap $(ARTIFACTS_DIR)\n\techo made > $(ARTIFACTS_DIR)/data\n';
+    const described = (await imported({ ...sam(resource), Makefile, bootstrap: '' }))?.functions[0];
+    const line = `${String(described?.buildKeys?.build)} && cat data`;
+    expect(execSync(line, { cwd: described?.path, encoding: 'utf8' })).toMatch(/^made$/m);
+  });
+
   it('that are not applied are all named', async () => {
     const events = `Events: { Q: { Type: SQS }, Off: { Type: Schedule, Properties: { Schedule: rate(1 hour), Enabled: false } },
       With: { Type: Schedule, Properties: { Schedule: rate(1 hour), Input: '{}' } } }`;
-    const others = `${fn('J', 'Runtime: java21')}  Orders: { Type: 'AWS::DynamoDB::Table' }`;
+    const others = `${fn('J', 'Runtime: java21')}  Orders: { Type: 'AWS::DynamoDB::Table', Properties: { A: 1, A: 2 } }`;
     const result = await imported(sam(fn('A', `Layers: [x], Novel: 1, Description: d, ${events}`) + others));
     expect(firstOf(result)).not.toHaveProperty('triggers');
     for (const text of [
@@ -229,6 +266,13 @@ describe('a directory stays one function', () => {
   });
 
   it.each<Files>([
+    { 'index.js': 'exports.handler = () => 1;' },
+    { 'lambda_function.py': 'def lambda_handler(event, context): pass' },
+  ])('if it has a handler, and baton can run no function of the file: %j', async (own) => {
+    expect(await imported({ ...sam(fn('A', 'CodeUri: dist/a.zip')), ...own })).toBeUndefined();
+  });
+
+  it.each<Files>([
     { 'index.js': 'export default () => 1;' },
     { 'app.py': 'from flask import Flask\napp = Flask(__name__)' },
     { 'index.js': 'export default () => 1;', 'serverless.yml': 'provider: [' },
@@ -246,6 +290,16 @@ it.each<[string, string, RegExp]>([
     'a bad schedule',
     'functions:\n  a: { handler: app.a, events: [{ schedule: rate(often) }] }',
     /line 3: triggers/,
+  ],
+  [
+    'too many functions',
+    `functions:\n${Array.from({ length: 501 }, (_, i) => `  f${i}: {}\n`).join('')}`,
+    /line 503: functions\.f500: more than 500 functions/,
+  ],
+  [
+    'too many routes',
+    `functions:\n  a:\n    events:\n${'      - http: GET a\n'.repeat(500)}`,
+    /line 4: functions\.a: too many routes/,
   ],
   ['a cycle', "a: '${self:a}'\nfunctions: '${self:a}'", /line 2: too deeply nested/],
   ['a size beyond the limit', `# ${'x'.repeat(1_021)}\n`.repeat(2_000), /line 1025: the file exceeds/],
