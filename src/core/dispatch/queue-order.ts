@@ -3,13 +3,15 @@
  * reaches a slot just before its caller leaves, and none is served.
  *
  *   QO1  the newest request goes first once callers have kept leaving the head of a moving queue for as long as each of
- *        them waited. A closed page cancels its requests at once, and a queue behind one long request does not move;
+ *        them waited, or at many separate times. A closed page cancels its requests at once, and a queue behind one long request does not move;
  *   QO2  a request that has waited longer than those callers has a patient one, and goes before all newer requests;
  *   QO3  the order of arrival returns when the queue is empty, or no request has left it unserved for as long as those callers waited.
  */
 
 /** QO1: a caller left from the head if its wait and the head's differ by less than this factor. It may have just got a slot. */
 const NEAR_HEAD = 2;
+/** QO1: departures are separate if the queue has moved between them, and they are too far apart for one closed page. */
+const SEPARATE = { count: 6, apartMs: 50 } as const;
 /** QO2: callers with one timeout do not leave at exactly the same age. */
 const PATIENCE_MARGIN = 1.2;
 
@@ -17,8 +19,10 @@ export class QueueOrder {
   /** The longest wait of the callers who have left. 0: the order of arrival applies. */
   #patienceMs = 0;
   #leftMs = Number.NEGATIVE_INFINITY;
-  /** QO1: when callers began to leave, and whether a request has got a slot since. */
+  /** QO1: when callers began to leave, and their separate departures since. */
   #leavingSinceMs = 0;
+  #separate = 0;
+  #separateMs = 0;
   #hasMoved = false;
 
   /** A caller has left before its response. */
@@ -29,10 +33,17 @@ export class QueueOrder {
     if (!this.#isReversed(nowMs)) this.#patienceMs = 0;
     // A single caller may send its retry a moment before its first request is seen to end.
     if (this.#patienceMs === 0 && nowMs - this.#leftMs >= waitedMs / PATIENCE_MARGIN) {
-      this.#leavingSinceMs = nowMs;
+      this.#leavingSinceMs = this.#separateMs = nowMs;
+      this.#separate = 0;
       this.#hasMoved = false;
     }
-    if (this.#hasMoved && nowMs - this.#leavingSinceMs >= waitedMs)
+    if (this.#hasMoved && nowMs - this.#separateMs >= SEPARATE.apartMs) {
+      this.#separate++;
+      this.#separateMs = nowMs;
+      this.#hasMoved = false;
+    }
+    const hasLasted = this.#separate > 0 && nowMs - this.#leavingSinceMs >= waitedMs;
+    if (hasLasted || this.#separate >= SEPARATE.count)
       this.#patienceMs = Math.max(this.#patienceMs, waitedMs);
     this.#leftMs = nowMs;
   }
