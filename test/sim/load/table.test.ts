@@ -10,7 +10,8 @@ it.each(wins)('callers are worse off without the controller "%s", in %s', async 
 
 it.each([
   ['held starts', 'pages beside uploads'],
-  ['held starts', 'a batch of 72 × 0.5 s'],
+  ['held starts', 'pages beside 12 reports'],
+  ['held starts', 'a batch beside impatient visitors'],
   ['held starts', 'a batch with a short queue timeout'],
   ['newest first', 'a closed page'],
   ['newest first', 'reloads during an export'],

@@ -23,6 +23,15 @@ const batchOf = (count: number, cpuMs: number): Workload => ({
   play: async (shop) => ({ requests: await shop.together(count, { work: { cpuMs } }) }),
 });
 
+/** The visitors give up after two seconds. Without any controller, some of them fail too. */
+const besideVisitors = ({ keys, play }: Workload): Workload => ({
+  keys,
+  play(shop) {
+    void shop.offer(0.5, 40, { patienceMs: 2_000, ...PAGE });
+    return play(shop);
+  },
+});
+
 /** Long computations begin together, and pages follow. */
 function reports(count: number, cpuMs: number): Workload {
   return {
@@ -92,6 +101,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     },
   },
   'pages beside 4 reports': reports(4, 15_000),
+  'pages beside 12 reports': reports(12, 6_000),
   'a closed page': reloads(1, 2_500),
   'reloads during an export': reloads(4, 2_000),
   'a slow backend and a closed page': slowBackend(1),
@@ -106,6 +116,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'a batch of 72 × 0.5 s': batchOf(72, 500),
   'a batch of 130 × 0.25 s': batchOf(130, 250),
   'a batch of 25 × 1.5 s': batchOf(25, 1_500),
+  'a batch beside impatient visitors': besideVisitors(batchOf(72, 500)),
+  'reports beside impatient visitors': besideVisitors(batchOf(12, 6_000)),
   'a batch with a short queue timeout': {
     ...batchOf(16, 4_000),
     keys: { timeoutMs: 180_000, queueTimeoutMs: 4_000, ...loadsFor(20) },
@@ -139,7 +151,6 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       return { visitor: await shop.together(1, PAGE), jobs: await Promise.all(jobs) };
     },
   },
-  'pages beside 12 reports': { isOverload: true, ...reports(12, 6_000) },
   'a burst of patient callers': {
     isOverload: true,
     keys: {},
@@ -153,6 +164,13 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     isOverload: true,
     keys: {},
     play: async (shop) => ({ callers: await steady(shop, 1, 60, { work: { cpuMs: 2_000 }, ...IMPATIENT }) }),
+  },
+  'twice the capacity, of patient callers': {
+    isOverload: true,
+    keys: QUICK_START,
+    play: async (shop) => ({
+      callers: await steady(shop, 1, 90, { work: { cpuMs: 2_000 }, patienceMs: 20_000 }),
+    }),
   },
   'twice the capacity': {
     isOverload: true,

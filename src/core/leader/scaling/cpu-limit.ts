@@ -22,7 +22,7 @@ import {
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy } from './avoidance.ts';
-import { workersWithFreeCore } from './cpu-use.ts';
+import { isComputing, workersWithFreeCore } from './cpu-use.ts';
 import { edit } from './edit.ts';
 import { LongRequests } from './long-requests.ts';
 import { forgetQueue, isQueueGone } from './queue-end.ts';
@@ -73,14 +73,16 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
   const held = [...node.placed].filter(isHeld);
   const { ready, starting } = scaleOf(s, node);
   const running = ready + starting - held.length;
-  limit.longRequests.review(node, ready, coresOf(limit), s.nowMs);
+  limit.longRequests.review(node, coresOf(limit), s.nowMs);
+  // Long requests keep the limit without a queue, because it has the floor for the next cheap one.
+  const isLong = limit.longRequests.isStalled && isComputing(node);
   const isCapped = limit.longRequests.isCapped(s.nowMs);
   // A held start must not stand in for a replacement, or for a required one.
   const isInterrupted = isMoving || running < Math.min(node.desired, requiredScale(s, node));
   for (const [worker, saturation] of limit.workers) {
     const start = held.find((one) => one.worker === worker) ?? saturation.start;
     const isOpen = node.placed.has(start) && isStarting(start);
-    if (isOpen || isInterrupted || isCapped)
+    if (isOpen || isInterrupted || isLong || isCapped)
       edit(limit).workers.set(worker, { ...saturation, start, seenMs: s.nowMs });
     else if (s.nowMs - saturation.seenMs > SATURATED_MS) edit(limit).workers.delete(worker);
   }
@@ -90,7 +92,7 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
     !isOver && !isInterrupted && !freeWorkers(s, node, limit).some((one) => fits(one, request));
   for (const placed of held)
     if (!keepsOne || placed !== limit.workers.get(placed.worker)?.start) cancel(s, placed);
-  if (!isOver) return;
+  if (!isOver || isLong) return;
   edit(s.scaling).cpuLimits.delete(node.id);
   forgetQueue(s, node, ready);
 }

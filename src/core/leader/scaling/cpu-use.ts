@@ -26,6 +26,9 @@ function coresOf({ id, placed }: RevisionNode): number[] {
   return Array.from(workers, ({ view }) => view.usedCores.get(id) ?? 0);
 }
 
+export const isComputing = (node: RevisionNode): boolean =>
+  coresOf(node).some((cores) => cores >= COMPUTING_CORES);
+
 /** A target of 100 counts as not set, because a stored function does not show who chose it. */
 const scalesByCpu = ({ routing, scaling, sandbox }: FunctionSpec): boolean =>
   routing.concurrency === 0 &&
@@ -77,7 +80,7 @@ export function computingRevisions(s: LeaderState): RevisionId[] {
   for (const node of s.scaling.abandoned) {
     if (node.placed.size === 0 || node.history?.recent(s.nowMs).abandoned === 0)
       edit(s.scaling).abandoned.delete(node);
-    else if (coresOf(node).some((cores) => cores >= COMPUTING_CORES)) computing.push(node.id);
+    else if (isComputing(node)) computing.push(node.id);
   }
   return computing.slice(0, MAX_COMPUTING);
 }

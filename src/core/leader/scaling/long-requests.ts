@@ -7,8 +7,8 @@ import type { RevisionNode } from '../nodes.ts';
 
 /** It covers several reports of the data planes. */
 const REVIEW_MS = 3_000;
-/** A queue with a shorter timeout is reviewed sooner, and leaves no time to raise the scale in steps. */
-const SHORT_QUEUE = { timeoutMs: 10_000, reviewMs: 1_000 } as const;
+/** A queue is reviewed at least this often within its timeout. Callers give up if they would leave it within as many reviews. */
+const REVIEWS = 5;
 /** Callers must keep leaving for this long, without any response. */
 const FUTILE_MS = 9_000;
 
@@ -28,6 +28,8 @@ function progressOf({ history, load }: RevisionNode, atMs: number): Progress {
 export class LongRequests {
   /** The scale that they need. */
   floor = 0;
+  /** The last review found open requests, and hardly any response. */
+  isStalled = false;
   #reviewed: Progress;
   #futileMs = 0;
   #cappedUntilMs = Number.NEGATIVE_INFINITY;
@@ -42,25 +44,24 @@ export class LongRequests {
   }
 
   /** @param cores of the workers that the revision saturates */
-  review(node: RevisionNode, ready: number, cores: number, nowMs: number): void {
+  review(node: RevisionNode, cores: number, nowMs: number): void {
     const before = this.#reviewed;
     const passedMs = nowMs - before.atMs;
-    const isShort = node.spec.routing.queueTimeoutMs < SHORT_QUEUE.timeoutMs;
-    if (passedMs < (isShort ? SHORT_QUEUE.reviewMs : REVIEW_MS)) return;
+    if (passedMs < Math.min(REVIEW_MS, node.spec.routing.queueTimeoutMs / REVIEWS)) return;
     const now = progressOf(node, nowMs);
     this.#reviewed = now;
-    const haveLeft = now.abandoned > before.abandoned;
-    this.#futileMs = haveLeft && now.responses === before.responses ? this.#futileMs + passedMs : 0;
+    const left = now.abandoned - before.abandoned;
+    this.#futileMs = left > 0 && now.responses === before.responses ? this.#futileMs + passedMs : 0;
     // Without a limit, the data planes' throttle lowers the number of requests that share a core.
     if (this.#futileMs >= FUTILE_MS && node.isLimited) {
       this.#cappedUntilMs = nowMs + node.spec.scaling.stableWindowMs;
       this.floor = 0;
     }
-    if (haveLeft || this.isCapped(nowMs)) return;
-    const isStalled = now.responses - before.responses < cores;
-    if (!isStalled && !this.isLateBatch(node, before, now)) return;
-    // If there is time, they only double, because requests that share a core all finish later.
-    this.floor = isShort ? node.load : Math.min(node.load, 2 * Math.max(ready, this.floor));
+    this.isStalled = now.load > 0 && now.responses - before.responses < cores;
+    // A few impatient visitors must not stop the scale that a batch beside them needs.
+    if (REVIEWS * left >= now.load || this.isCapped(nowMs)) return;
+    // The autoscaler asks for no more than the load. The rest is for cheap requests that arrive before the next review.
+    if (this.isStalled || this.isLateBatch(node, before, now)) this.floor = 2 * now.load;
   }
 
   /** Few requests arrive, and those that wait would miss the queue's timeout, but not the function's. */
@@ -68,6 +69,7 @@ export class LongRequests {
     const responses = now.responses - before.responses;
     const leftMs = (now.load * (now.atMs - before.atMs)) / responses;
     const isLate = now.atMs + leftMs - requestsSinceMs > spec.routing.queueTimeoutMs;
-    return before.load - now.load >= responses / 2 && isLate && leftMs < spec.routing.timeoutMs;
+    const workedOff = before.load - now.load - (now.abandoned - before.abandoned);
+    return workedOff >= responses / 2 && isLate && leftMs < spec.routing.timeoutMs;
   }
 }
