@@ -11,7 +11,8 @@ export type CpuSplit = Readonly<Record<string, number>>;
 
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-function machineMs(): number {
+/** The CPU time that the machine has used since its boot. */
+export function machineMs(): number {
   const [user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0] = textOf('/proc/stat')
     .split(/\s+/, 8)
     .slice(1)

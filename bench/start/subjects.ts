@@ -115,10 +115,10 @@ func main() {
 }
 `;
 
-export async function goImageIn(parent: string): Promise<Packaged> {
+export async function goImageIn(parent: string, source: string = GO_SERVER): Promise<Packaged> {
   const directory = join(parent, 'go');
   mkdirSync(directory);
-  writeFileSync(join(directory, 'main.go'), GO_SERVER);
+  writeFileSync(join(directory, 'main.go'), source);
   const env = { ...process.env, CGO_ENABLED: '0' };
   execFileSync('go', ['build', '-o', 'root/server', 'main.go'], { cwd: directory, env });
   return packageImage(layoutOf(directory), ['/server'], platformOf(undefined));

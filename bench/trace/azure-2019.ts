@@ -2,7 +2,8 @@
  * The format of the Azure Functions trace of 2019: a file is a day, a row a function, with its invocations in each minute. Other files have
  * percentiles of its execution time, and of the memory of its application or of itself.
  *
- * The trace does not say when in a minute an invocation began, and how long each one took: both are drawn, with the given seed.
+ * The trace does not say when in a minute an invocation began, and how long each one took: both are drawn, with the given seed. Only the
+ * invocations of a timer are evenly spaced, from the beginning of the minute.
  */
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
@@ -35,6 +36,7 @@ const DURATIONS = [0, 1, 25, 50, 75, 99, 100].map((percent) => ({
 /** What the files say of a function. */
 interface Counted {
   readonly percentiles: readonly number[];
+  readonly isTimer: boolean;
   readonly minutes: { readonly beganMs: number; readonly count: number }[];
 }
 
@@ -56,11 +58,11 @@ export async function readDays(
 }
 
 function invocationsOf(fn: TracedFunction, counted: Counted | undefined, random: Prng): Invocation[] {
-  const { percentiles = [], minutes = [] } = counted ?? {};
+  const { percentiles = [], minutes = [], isTimer = false } = counted ?? {};
   return minutes.flatMap(({ beganMs, count }) =>
-    Array.from({ length: count }, () => ({
+    Array.from({ length: count }, (_, i) => ({
       function: fn,
-      startMs: beganMs + random.float() * MINUTE_MS,
+      startMs: beganMs + (isTimer ? i / count : random.float()) * MINUTE_MS,
       busyMs: durationAt(percentiles, random.float()),
     })),
   );
@@ -100,7 +102,8 @@ async function readCounts(
       }
       const fn = functions.get(name) ?? { name, memoryMiB: memory.get(name) ?? memory.get(nameOf(row, APP)) };
       functions.set(name, fn);
-      counted.set(fn, { percentiles, minutes: [...(counted.get(fn)?.minutes ?? []), ...called] });
+      const isTimer = file.columns.includes('trigger') && row.text('Trigger') === 'timer';
+      counted.set(fn, { percentiles, isTimer, minutes: [...(counted.get(fn)?.minutes ?? []), ...called] });
     }
   }
   if (unknown.size > 0) say(`functions skipped because no file has their execution time: ${unknown.size}`);

@@ -12,15 +12,26 @@
  * `--real [--boot-ms 1000 --memory-mib 2048]` replays it with real sandboxes in jails, on two clusters at once: one stops idle sandboxes, and
  * one pauses them. The defaults are then 100 functions, 20 invocations a second, and no concurrency limit.
  *
- * Exit code 1: an invocation failed. With `--real` also: the paused sandboxes exceeded their memory.
+ * `--paper DIR` is the experiment of Dirigent's paper, in real jails (paper/experiment.ts):
+ *
+ *   --minutes 30 --warm-up 10   the warm-up is discarded; by default it is a third
+ *   --handlers                  JavaScript handlers instead of an image
+ *   --kills 3                   of the leader, after the warm-up
+ *   --sandboxes 160             the room of all workers together
+ *   --grace-ms 30000            the functions' `scaleToZeroGraceMs`
+ *   --before DIR                then repeats it with the build in that checkout
+ *
+ * Exit code 1: an invocation failed, with `--paper` after the warm-up. With `--real` also: the paused sandboxes exceeded their memory.
  *
  * Not measured: functions that use CPU, other hosts.
  */
 import { writeFileSync } from 'node:fs';
+import { BatonError } from '../../src/lib/errors.ts';
 import { prng } from '../../src/lib/prng.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
 import { MEMORY_MIB, openTraceCluster, SLACK_MS } from './cluster.ts';
+import { replayPaper } from './paper/experiment.ts';
 import { comparePausing } from './pausing.ts';
 import { replay } from './replay.ts';
 import { traceSvg, traceTable } from './report.ts';
@@ -34,9 +45,28 @@ const WARM_UP = { functions: 500, perSecond: 200, lastsMs: 10_000 };
 /** Executions that would go on for longer after the last minute are cut. */
 const OVERTIME_MS = 60_000;
 const REAL_OVERTIME_MS = 5_000;
+const OF_PAPER = ['handlers', 'warm-up', 'kills', 'sandboxes', 'grace-ms', 'before'] as const;
+const NOT_OF_PAPER = [
+  'synthetic',
+  'trace',
+  'invocations',
+  'durations',
+  'memory',
+  'functions',
+  'rate',
+  'concurrency',
+  'real',
+] as const;
 
 await runBench('bench:trace', async (bench) => {
-  const flags = flagsOf({
+  const given = flagsOf({
+    paper: { type: 'string' },
+    handlers: { type: 'boolean', default: false },
+    'warm-up': { type: 'string' },
+    kills: { type: 'string' },
+    sandboxes: { type: 'string' },
+    'grace-ms': { type: 'string' },
+    before: { type: 'string' },
     synthetic: { type: 'string' },
     trace: { type: 'string', multiple: true },
     invocations: { type: 'string', multiple: true },
@@ -50,11 +80,20 @@ await runBench('bench:trace', async (bench) => {
     'boot-ms': { type: 'string', default: '1000' },
     'memory-mib': { type: 'string', default: '2048' },
     from: { type: 'string', default: '0' },
-    minutes: { type: 'string', default: '5' },
+    minutes: { type: 'string' },
     seed: { type: 'string', default: '1' },
     json: { type: 'string' },
     svg: { type: 'string' },
   });
+  const misplaced = (given.paper === undefined ? OF_PAPER : NOT_OF_PAPER).find(
+    (name) => (given[name] ?? false) !== false,
+  );
+  if (misplaced !== undefined) {
+    const rule = given.paper === undefined ? 'needs --paper' : 'cannot be combined with --paper';
+    throw new BatonError('invalid-argument', `--${misplaced}: ${rule}`, { hint: 'remove it' });
+  }
+  if (given.paper !== undefined) return replayPaper(bench, given.paper, given);
+  const flags = { minutes: '5', ...given };
   const { json, svg } = resultFiles(flags);
   const concurrency = whole('concurrency', flags.concurrency ?? (flags.real ? '0' : '1'));
   const lastsMs = Number(flags.minutes) * 60_000;

@@ -137,6 +137,11 @@ describe('the format of 2019', () => {
     expect(trace).toEqual(trace.toSorted((a, b) => a.startMs - b.startMs));
   });
 
+  it('spaces the invocations of a timer evenly, from the beginning of the minute', async () => {
+    const timer = of(await read(files()), 'o/a/g');
+    expect(timer.slice(0, 3).map(({ startMs }) => startMs)).toEqual([60_000, 60_120, 60_240]);
+  });
+
   it('has execution times that are distributed as its percentiles say', async () => {
     const busy = of(await read(files()), 'o/a/g').map(({ busyMs }) => busyMs);
     const share = (ms: number): number => busy.filter((taken) => taken <= ms).length / busy.length;

@@ -1,0 +1,131 @@
+/** The experiment of Dirigent's paper: its sample of the Azure Functions trace, replayed in real jails with functions that sleep. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { BatonError } from '../../../src/lib/errors.ts';
+import { prng } from '../../../src/lib/prng.ts';
+import { examineHost, notIsolated } from '../../../src/sandbox/jail/host.ts';
+import { cdfSvg, type CdfPanel } from '../../lib/cdf.ts';
+import { describeMachine, loadAverage } from '../../lib/machine.ts';
+import { count, positive, resultFiles, whole, writeJson, type Bench } from '../../lib/program.ts';
+import { comparedWith } from '../../lib/releases.ts';
+import { table } from '../../lib/table.ts';
+import { readDays } from '../azure-2019.ts';
+import { functionsOf, type Trace } from '../trace.ts';
+import { paperRow, paperSamples, type PaperRow, type PaperSamples } from './result.ts';
+import { runPaper, type PaperPlan, type PaperRun } from './run.ts';
+import { sleepingHandlerIn, sleepingImageIn } from './sleeper.ts';
+
+const MINUTE_MS = 60_000;
+const MINUTES = '30';
+const WARM_UP_SHARE = 1 / 3;
+/** Within the default timeout of a function. */
+const BUSY_MS = { least: 1, most: 55_000 } as const;
+const COLOURS = { now: '#4477aa', before: '#cc3311' } as const;
+
+type Text = 'minutes' | 'warm-up' | 'kills' | 'sandboxes' | 'grace-ms' | 'before' | 'json' | 'svg';
+export type PaperFlags = Partial<Readonly<Record<Text, string>>> &
+  Readonly<Record<'from' | 'seed', string> & Record<'handlers' | 'tls', boolean>>;
+
+function planOf(flags: PaperFlags): PaperPlan {
+  const lastsMs = positive('minutes', flags.minutes ?? MINUTES) * MINUTE_MS;
+  const { 'warm-up': warmUp, 'grace-ms': graceMs, sandboxes } = flags;
+  const warmUpMs = warmUp === undefined ? lastsMs * WARM_UP_SHARE : whole('warm-up', warmUp) * MINUTE_MS;
+  if (warmUpMs >= lastsMs)
+    throw new BatonError('invalid-argument', '--warm-up: no minute is left to measure', {
+      hint: 'lower it, or raise --minutes',
+    });
+  return {
+    lastsMs,
+    warmUpMs,
+    kills: whole('kills', flags.kills ?? '0'),
+    sandboxes: sandboxes === undefined ? undefined : count('sandboxes', sandboxes),
+    scaleToZeroGraceMs: graceMs === undefined ? undefined : whole('grace-ms', graceMs),
+    tls: flags.tls,
+  };
+}
+
+async function traceIn(bench: Bench, directory: string, flags: PaperFlags, lastsMs: number): Promise<Trace> {
+  const files = {
+    invocations: [join(directory, 'invocations.csv')],
+    durations: [join(directory, 'durations.csv')],
+    memory: [],
+  };
+  const window = { fromMs: whole('from', flags.from) * MINUTE_MS, lastsMs };
+  const trace = await readDays(files, window, prng(flags.seed), (all) => new Set(all.keys()), bench.say);
+  if (trace.length === 0)
+    throw new BatonError('invalid-argument', '--from: the trace has no invocations in this period', {
+      hint: 'lower it',
+    });
+  const bounded = (busyMs: number): number =>
+    Math.min(BUSY_MS.most, Math.max(BUSY_MS.least, Math.round(busyMs)));
+  return trace.map((invocation) => ({ ...invocation, busyMs: bounded(invocation.busyMs) }));
+}
+
+/** @param directory has the trace's `invocations.csv` and `durations.csv` @returns false: an invocation failed after the warm-up */
+export async function replayPaper(bench: Bench, directory: string, flags: PaperFlags): Promise<boolean> {
+  const { json, svg } = resultFiles(flags);
+  const plan = planOf(flags);
+  const releases = comparedWith(flags.before);
+  const trace = await traceIn(bench, directory, flags, plan.lastsMs);
+  const host = await examineHost({ runtime: 'crun' });
+  if (!host.canIsolate) throw notIsolated(host);
+  const [minutes, warmUpMinutes] = [plan.lastsMs / MINUTE_MS, Number((plan.warmUpMs / MINUTE_MS).toFixed(2))];
+  const functions = functionsOf(trace).length;
+  const title = `${trace.length.toLocaleString('en')} invocations of ${functions} functions in ${minutes} minutes; the first ${warmUpMinutes} are discarded`;
+  bench.say(title);
+  const image = flags.handlers ? undefined : await sleepingImageIn(bench.directory);
+  const runs: PaperRun[] = [];
+  for (const release of releases) {
+    const packaged = image ?? (await sleepingHandlerIn(bench.directory, release));
+    runs.push(await runPaper(bench, release, packaged, trace, plan));
+  }
+  const machine = describeMachine(bench.directory);
+  const rows = runs.map((run) => paperRow(run, plan.warmUpMs, machine.cores));
+  const footnote = `${flags.handlers ? 'JavaScript handlers' : 'images'} that sleep, in jails; ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}`;
+  process.stdout.write(`${title}\n${paperTable(rows)}\n  ${footnote}\n`);
+  const ok = rows[0]?.failed === 0;
+  const { handlers, seed, tls } = flags;
+  const setup = { minutes, warmUpMinutes, functions, handlers, seed, tls, kills: plan.kills };
+  writeJson(json, { ok, ...setup, loadAverage: loadAverage(), machine, rows });
+  if (svg !== undefined) writeFileSync(svg, cdfSvg(title, panelsOf(runs, plan.warmUpMs), footnote));
+  return ok;
+}
+
+function paperTable(rows: readonly PaperRow[]): string {
+  const line = (label: string, of: (row: PaperRow) => number): string[] => [
+    label,
+    ...rows.map((row) => of(row).toLocaleString('en')),
+  ];
+  return table([
+    ['', ...rows.map(({ release }) => release)],
+    line('invocations', ({ invocations }) => invocations),
+    line('  failed', ({ failed }) => failed),
+    line('  failed in the warm-up', ({ failedInWarmUp }) => failedInWarmUp),
+    line('scheduling latency of invocations, p50, ms', ({ schedulingMs }) => schedulingMs.p50),
+    line('  p99, ms', ({ schedulingMs }) => schedulingMs.p99),
+    line('each function’s mean, p50, ms', ({ perFunctionSchedulingMs }) => perFunctionSchedulingMs.p50),
+    line('  p99, ms', ({ perFunctionSchedulingMs }) => perFunctionSchedulingMs.p99),
+    line('starts', ({ starts }) => starts),
+    line('sandboxes, p50', ({ sandboxes }) => sandboxes.p50),
+    line('CPU of the machine, %', ({ cpuPercent }) => cpuPercent),
+    line('memory, p50, MiB', ({ memoryMiB }) => memoryMiB.p50),
+    line('the busiest function’s most sandboxes', ({ busiest }) => busiest.sandboxes),
+    line('  the end of its first queue, ms', ({ busiest }) => busiest.queueEndMs),
+  ]);
+}
+
+function panelsOf(runs: readonly PaperRun[], warmUpMs: number): CdfPanel[] {
+  const panel = (title: string, key: keyof PaperSamples): CdfPanel => ({
+    title,
+    unit: ' ms',
+    lines: runs.map((run) => ({
+      label: run.release,
+      values: paperSamples(run, warmUpMs)[key],
+      colour: COLOURS[run.release],
+    })),
+  });
+  return [
+    panel('Scheduling latency of invocations', 'schedulingMs'),
+    panel('Mean scheduling latency of each function', 'perFunctionSchedulingMs'),
+  ];
+}

@@ -1,0 +1,48 @@
+/** Samples the cluster and its machine during a replay. */
+import { readFileSync } from 'node:fs';
+import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { sleep } from '../../../src/lib/waiting.ts';
+import { machineMs } from '../../burst/cpu-split.ts';
+import type { BenchCluster } from '../../lib/cluster.ts';
+
+/** A long list takes CPU from the starts. */
+const EVERY_MS = 5_000;
+
+export interface Observation {
+  /** Since the beginning of the replay. */
+  readonly atMs: number;
+  /** The workers' count so far. */
+  readonly starts: number;
+  /** The sandboxes that start or run, by function. */
+  readonly sandboxes: ReadonlyMap<string, number>;
+  /** Of the whole machine, with the load generator. */
+  readonly cpuMs: number;
+  readonly memoryMiB: number;
+}
+
+/** Without cached files. */
+export function machineMemoryMiB(): number {
+  const meminfo = readFileSync('/proc/meminfo', 'utf8');
+  const kiBOf = (name: string): number => Number(new RegExp(`^${name}: +(\\d+)`, 'm').exec(meminfo)?.[1]);
+  return (kiBOf('MemTotal') - kiBOf('MemAvailable')) / 1_024;
+}
+
+/** Resolves after the signal. */
+export async function observe(cluster: BenchCluster, over: AbortSignal): Promise<Observation[]> {
+  const beganMs = systemClock.now();
+  const observations: Observation[] = [];
+  while (!over.aborted) {
+    const sandboxes = new Map<string, number>();
+    for (const row of (await cluster.api.call('listSandboxes', {})).rows)
+      sandboxes.set(row.function, (sandboxes.get(row.function) ?? 0) + 1);
+    observations.push({
+      atMs: systemClock.now() - beganMs,
+      starts: await cluster.sum('worker', 'baton_worker_starts_total{result="started"}'),
+      sandboxes,
+      cpuMs: machineMs(),
+      memoryMiB: machineMemoryMiB(),
+    });
+    await sleep(systemClock, EVERY_MS);
+  }
+  return observations;
+}

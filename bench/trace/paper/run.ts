@@ -1,0 +1,128 @@
+/** One replay of the paper's trace on one build, in real jails. */
+import { failureOf } from '../../../cluster/testbed/caller.ts';
+import { runOpenLoop } from '../../../cluster/testbed/load.ts';
+import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { BatonError } from '../../../src/lib/errors.ts';
+import { sleep } from '../../../src/lib/waiting.ts';
+import type { Packaged } from '../../../src/packaging/packaged.ts';
+import { BenchCluster, JAILS } from '../../lib/cluster.ts';
+import type { Bench } from '../../lib/program.ts';
+import type { Release } from '../../lib/releases.ts';
+import { SLACK_MS } from '../cluster.ts';
+import { namesOf } from '../replay.ts';
+import type { Invocation, Trace } from '../trace.ts';
+import { machineMemoryMiB, observe, type Observation } from './observer.ts';
+
+/** With the default `cpu`, each has room for 80 sandboxes a core. */
+const WORKERS = 4;
+const TELL_EVERY_MS = 30_000;
+
+export interface PaperPlan {
+  readonly lastsMs: number;
+  readonly warmUpMs: number;
+  /** Of the leader, at even intervals after the warm-up. */
+  readonly kills: number;
+  /** The room of all workers together. Undefined: their default. */
+  readonly sandboxes: number | undefined;
+  /** Undefined: the default. */
+  readonly scaleToZeroGraceMs: number | undefined;
+  readonly tls: boolean;
+}
+
+export interface PaperCall {
+  readonly name: string;
+  /** When it was due, since the beginning of the replay. */
+  readonly startMs: number;
+  /** Empty: it was served. */
+  readonly failure: string;
+  /** From the due time to the response, less the time that the function reports. */
+  readonly schedulingMs: number;
+}
+
+export interface PaperRun {
+  readonly release: Release['name'];
+  readonly calls: readonly PaperCall[];
+  readonly observations: readonly Observation[];
+  /** Of the machine, before the cluster started. */
+  readonly idleMemoryMiB: number;
+}
+
+export async function runPaper(
+  bench: Bench,
+  release: Release,
+  packaged: Packaged,
+  trace: Trace,
+  plan: PaperPlan,
+): Promise<PaperRun> {
+  const { sandboxes, scaleToZeroGraceMs, tls } = plan;
+  const idleMemoryMiB = machineMemoryMiB();
+  const capacity = sandboxes === undefined ? undefined : { sandboxes: Math.ceil(sandboxes / WORKERS) };
+  const cluster = await BenchCluster.open(bench, `paper-${release.name}`, {
+    ...JAILS,
+    workers: WORKERS,
+    tls,
+    program: release.program,
+    requestTimeoutMs: 2 * SLACK_MS,
+    ...(capacity && { keys: { worker: { capacity } } }),
+  });
+  await cluster.upload(packaged);
+  const names = namesOf(trace, 'traced');
+  // Every function begins at zero, as in the paper.
+  const keys = { concurrency: 1, initial: 0, defaults: 'latest', scaleToZeroGraceMs, ...packaged.keys };
+  await cluster.register(Array.from(names.values(), (name) => ({ name, ...keys })));
+  await cluster.untilAtZero();
+  await cluster.caller.connect();
+  const over = new AbortController();
+  const [calls, observations] = await Promise.all([
+    send(bench, cluster, trace, ({ function: fn }) => names.get(fn) ?? '').finally(() => over.abort()),
+    observe(cluster, over.signal),
+    killLeaders(bench, cluster, plan),
+  ]);
+  if (bench.isEnding()) throw new BatonError('canceled', 'interrupted');
+  await cluster.close();
+  return { release: release.name, calls, observations, idleMemoryMiB };
+}
+
+async function send(
+  bench: Bench,
+  cluster: BenchCluster,
+  trace: Trace,
+  nameOf: (invocation: Invocation) => string,
+): Promise<PaperCall[]> {
+  const calls: PaperCall[] = [];
+  const tell = (): void => {
+    const failed = calls.filter(({ failure }) => failure !== '').length;
+    bench.say(`${calls.length} of ${trace.length} invocations have ended, ${failed} failed`);
+  };
+  const teller = setInterval(tell, TELL_EVERY_MS);
+  await runOpenLoop(
+    trace.map(({ startMs }) => startMs),
+    (n, onEnd, dueMs) => {
+      const invocation = trace[n] as Invocation;
+      const name = nameOf(invocation);
+      cluster.caller.get(n, `/function/${name}/?busyMs=${invocation.busyMs}`, (answer) => {
+        const failure = failureOf(answer);
+        const schedulingMs = systemClock.now() - dueMs - (failure === '' ? Number(answer.body) : 0);
+        calls.push({ name, startMs: invocation.startMs, failure, schedulingMs });
+        onEnd(failure);
+      });
+    },
+  ).finally(() => clearInterval(teller));
+  return calls;
+}
+
+async function killLeaders(bench: Bench, cluster: BenchCluster, plan: PaperPlan): Promise<void> {
+  const { lastsMs, warmUpMs, kills } = plan;
+  const beganMs = systemClock.now();
+  for (let kill = 1; kill <= kills; kill++) {
+    await sleep(
+      systemClock,
+      beganMs + warmUpMs + (kill * (lastsMs - warmUpMs)) / (kills + 1) - systemClock.now(),
+    );
+    const { id } = await cluster.untilLeader();
+    bench.say(`killing the leader ${id}`);
+    await cluster.kill(id);
+    await cluster.untilLeader();
+    await cluster.start(id);
+  }
+}
