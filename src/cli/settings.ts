@@ -2,12 +2,14 @@
 import { existsSync, statSync } from 'node:fs';
 import {
   canonicalDocument,
+  documentFromWire,
   isSettingName,
   SETTINGS,
   SHORT_KEYS,
+  type FunctionMessage,
   type SettingName,
 } from '../api/client/client.ts';
-import { defaultTarget, functionDocumentSchema } from '../api/resources/spec.ts';
+import { defaultGraceMs, defaultTarget, functionDocumentSchema } from '../api/resources/spec.ts';
 import { readTextFile } from '../config/text.ts';
 import { isProcessName } from '../lib/ids.ts';
 import { isMap } from '../lib/objects.ts';
@@ -185,6 +187,13 @@ function pairOf(flag: string, text: string): readonly [key: string, value: strin
     `${JSON.stringify(text)} is neither KEY=VALUE nor KEY-`,
     'write KEY=VALUE to set it, KEY- to unset it',
   );
+}
+
+/** The keys that a deployment inherits. A grace period that is the default changes with the keys that it depends on. */
+export function inheritedKeys(spec: NonNullable<FunctionMessage['spec']>): Record<string, unknown> {
+  const document = documentFromWire(spec);
+  if (document['scaleToZeroGraceMs'] === defaultGraceMs(document)) delete document['scaleToZeroGraceMs'];
+  return document;
 }
 
 /**

@@ -110,6 +110,10 @@ export const DEFAULTS = {
     release: '0.9',
     text: 'without a target or concurrency, sandboxes that each fill a core get a further one',
   },
+  longGrace: {
+    release: '0.9',
+    text: 'the default of scaleToZeroGrace is 15 minutes instead of 30 seconds',
+  },
   watchdogUpstream: {
     release: '0.9',
     text: 'an OpenFaaS image gets requests only when the port of its upstream_url is open',

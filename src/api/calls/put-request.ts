@@ -43,6 +43,7 @@ export function putRequestOf(request: api.PutFunctionRequest, context: CallConte
     ...(canary && { canary }),
     tag,
     trial: request.trial,
+    ...(request.function.scaleToZeroGraceMs === undefined && { hasDefaultGrace: true }),
     ...(request.function.settings && { settings }),
   };
 }

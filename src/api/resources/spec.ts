@@ -13,6 +13,7 @@ import {
   type EnvVar,
   type FunctionSpec,
 } from '../../core/model/function.ts';
+import { DEFAULT_STABLE_WINDOW_MS, defaultGraceMs } from '../../core/model/grace.ts';
 import { DEFAULT_CPU_MILLIS, DEFAULT_MEMORY_MIB } from '../../core/model/resources.ts';
 import { asDeployed, type FunctionSettings } from '../../core/model/settings.ts';
 import { secretKeyProblem } from '../../core/model/secret.ts';
@@ -138,13 +139,14 @@ const scaling = {
   max: whole(0, 10_000).default(0),
   initial: whole(0, 10_000).default(0),
   activation: whole(1, 10_000).default(1),
-  stableWindowMs: whole(1_000, 3_600_000).default(60_000),
+  stableWindowMs: whole(1_000, 3_600_000).default(DEFAULT_STABLE_WINDOW_MS),
   panicWindowPct: z.number().min(1).max(100).default(10),
   panicThresholdPct: z.number().min(110).max(1_000).default(200),
   maxScaleUpRate: z.number().min(1.1).max(10_000).default(1_000),
   maxScaleDownRate: z.number().min(1.1).max(10_000).default(2),
   scaleDownDelayMs: whole(0, 3_600_000).default(0),
-  scaleToZeroGraceMs: whole(0, 3_600_000).default(30_000),
+  /** Default: see {@link defaultGraceMs}. */
+  scaleToZeroGraceMs: whole(0, 3_600_000).optional(),
   burstCapacity: whole(-1, 1_000_000).default(200),
   placement: z.enum(['default', ...PLACEMENT_STRATEGIES]).default('default'),
   selector: map(
@@ -258,7 +260,11 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       artifact: parsed.artifact as Digest,
       parts: parsed.parts?.toSorted() as Digest[] | undefined,
     },
-    scaling: { ...part(parsed, scaling), target: parsed.target ?? defaultTarget(parsed.concurrency) },
+    scaling: {
+      ...part(parsed, scaling),
+      target: parsed.target ?? defaultTarget(parsed.concurrency),
+      scaleToZeroGraceMs: parsed.scaleToZeroGraceMs ?? defaultGraceMs(parsed),
+    },
   };
   return { name, spec, settings: settingsIn(parsed, where), traffic, tag };
 }
@@ -296,6 +302,8 @@ function part<Shape extends object>(parsed: Parsed, shape: Shape): Pick<Parsed, 
   for (const key of Object.keys(shape)) picked[key] = parsed[key as keyof Parsed];
   return picked as never;
 }
+
+export { defaultGraceMs };
 
 /** The concurrency limit is the default target. Without a limit the default is Knative's. */
 export function defaultTarget(concurrency: number): number {

@@ -67,6 +67,8 @@ export interface ReplicasBackend {
 
 export type PutRequest = Omit<PutFunction, 'kind' | 'deployment' | 'prefix'> & {
   readonly trial: boolean;
+  /** The document has no `scaleToZeroGraceMs`. Its default depends on the release, which the leader may choose. */
+  readonly hasDefaultGrace?: true;
   readonly author?: Author;
   /** Identifies the run of its release command. Undefined: its request id does. */
   readonly releaseId?: RequestId;

@@ -27,7 +27,7 @@ import { hasWsgiDefault, wsgiDefaults } from '../../packaging/python/wsgi.ts';
 import { defaultsKey, type ChosenDefaults } from '../function-defaults.ts';
 import { withTasks } from '../process-keys.ts';
 import { deploying } from '../progress.ts';
-import { changedSettings, type Change } from '../settings.ts';
+import { changedSettings, inheritedKeys, type Change } from '../settings.ts';
 import { confirmStagedSecrets } from '../staged-secrets.ts';
 import { printable } from '../terminal.ts';
 import { tellNotices } from './answers.ts';
@@ -148,7 +148,7 @@ function documentOf(
   { name, changes, packaged, packaging, defaults, command }: Wanted,
   current: FunctionMessage | undefined,
 ): Record<string, unknown> {
-  const inForce = current?.spec && documentFromWire(current.spec);
+  const inForce = current?.spec && inheritedKeys(current.spec);
   // Earlier arguments belong to an image's earlier command.
   if (command.length > 0 || packaged.keys.runtime !== 'image') delete inForce?.['args'];
   if (packaged.keys.runtime !== 'image') delete inForce?.['user'];

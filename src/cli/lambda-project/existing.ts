@@ -1,10 +1,11 @@
 /** Reads the functions that earlier deployments of a Lambda project have left in the cluster. */
-import { documentFromWire, type ApiClient } from '../../api/client/client.ts';
+import type { ApiClient } from '../../api/client/client.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { PROJECT_VARIABLE, type ProjectFacts } from '../../lib/formats.ts';
 import { currentFunction } from '../commands/current.ts';
 import type { Context } from '../context.ts';
 import { keysAtDeployment } from '../required-secrets.ts';
+import { inheritedKeys } from '../settings.ts';
 
 export interface Existing {
   /** Its keys, without those of its code. */
@@ -30,7 +31,7 @@ export function lookUpIn(
   const lookUp = async (client: ApiClient, name: string): Promise<Existing | undefined> => {
     const spec = (await currentFunction(client, name))?.spec;
     if (spec === undefined) return undefined;
-    const settings = Object.entries(documentFromWire(spec)).filter(([key]) => !CODE_KEYS.has(key));
+    const settings = Object.entries(inheritedKeys(spec)).filter(([key]) => !CODE_KEYS.has(key));
     const secrets = (await keysAtDeployment(client, name)) ?? [];
     return { settings: Object.fromEntries(settings), facts: factsOf(spec.env), secrets };
   };

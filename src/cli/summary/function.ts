@@ -10,7 +10,12 @@ import {
   type Sandbox,
   type ScaleReport,
 } from '../../api/client/client.ts';
-import { defaultTarget, parseFunctionDocument, toFunctionDocument } from '../../api/resources/spec.ts';
+import {
+  defaultGraceMs,
+  defaultTarget,
+  parseFunctionDocument,
+  toFunctionDocument,
+} from '../../api/resources/spec.ts';
 import { keysText } from '../commands/answers.ts';
 import { triggerLines } from '../commands/trigger.ts';
 import { hostUrl, inPrintedOrder } from '../host-url.ts';
@@ -193,7 +198,8 @@ function discardedLines({ discardedFiles }: FunctionMessage): readonly string[] 
 function nonDefaultSettings(document: Readonly<Record<string, unknown>>): readonly string[] {
   const minimal = parseFunctionDocument({ name: 'a', artifact: '0'.repeat(64), entry: 'index.mjs' });
   const target = defaultTarget(Number(document['concurrency'] ?? 0));
-  const defaults = new Set(settingsOf({ ...toFunctionDocument(minimal), target }));
+  const scaleToZeroGraceMs = defaultGraceMs(document);
+  const defaults = new Set(settingsOf({ ...toFunctionDocument(minimal), target, scaleToZeroGraceMs }));
   return settingsOf(document).filter((setting) => !defaults.has(setting));
 }
 

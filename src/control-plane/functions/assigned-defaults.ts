@@ -5,9 +5,10 @@
 import type { PutRequest } from '../../api/server/backend.ts';
 import { CAPABILITIES, releaseOfVersion } from '../../core/model/capabilities.ts';
 import { mainRevision, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
+import { defaultGraceMs } from '../../core/model/grace.ts';
 import { releaseNamed } from '../../lib/defaults.ts';
 
-type Deployment = Pick<PutRequest, 'spec' | 'origin'>;
+type Deployment = Pick<PutRequest, 'spec' | 'origin' | 'settings' | 'hasDefaultGrace'>;
 
 /** The origin that every command line sends with code: `HOST:/PATH`. A URL has a second slash. */
 const HOST_AND_PATH = /^[^\s:]+:\/(?!\/)/;
@@ -22,9 +23,12 @@ export function withDefaults(
   current: FunctionRecord | undefined,
   sharedVersion: number,
 ): FunctionSpec {
-  const { spec } = deployment;
+  const { spec, settings = current?.settings } = deployment;
   const defaults = releaseFor(deployment, current, sharedVersion);
-  return defaults === spec.sandbox.defaults ? spec : { ...spec, sandbox: { ...spec.sandbox, defaults } };
+  const sandbox = defaults === spec.sandbox.defaults ? spec.sandbox : { ...spec.sandbox, defaults };
+  if (deployment.hasDefaultGrace !== true) return { ...spec, sandbox };
+  const scaleToZeroGraceMs = defaultGraceMs({ ...sandbox, ...spec.scaling, ...settings });
+  return { ...spec, sandbox, scaling: { ...spec.scaling, scaleToZeroGraceMs } };
 }
 
 function releaseFor(

@@ -12,7 +12,8 @@
  *   ID6  the first sandbox of a rollout gets room from other functions without a request, because its requests go to the previous revision.
  *        So do the sandboxes of a minimum;
  *   ID7  idle sandboxes also stop when their host is in its reserve of memory (MM4). The last one of a revision in use stays: its next
- *        request would start it again.
+ *        request would start it again;
+ *   ID8  any other start takes only sandboxes that are kept by the default grace period (kept.ts).
  */
 import type { FunctionUid, SandboxId } from '../../../lib/ids.ts';
 import { capacityOf } from '../../autoscaler/kpa.ts';
@@ -35,6 +36,7 @@ import { scaleOf } from '../scaling/scale.ts';
 import { holdsSpread } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
+import { isKept } from './kept.ts';
 import { holdersOf, takesOver } from './quotas.ts';
 
 /** The list of idle sandboxes is reused for this long: thousands of revisions may wait at once. */
@@ -59,6 +61,8 @@ interface Taker {
   readonly idle: ReadonlyMap<Pool, readonly Placed[]>;
   /** RO3 decides about the sandboxes of its own function during a rollout. */
   readonly rollout?: FunctionUid | undefined;
+  /** ID8. */
+  readonly takesOnlyKept?: true;
 }
 
 /** Makes room for `missing` sandboxes of a revision, including the room that is being made already. @param quota undefined: on a worker */
@@ -72,10 +76,6 @@ export function evictIdle(
   const isEssential = node.placed.size < node.min || (node.placed.size === 0 && takesOver(s, node));
   const isOwed = quota === undefined && isEssential && !isRoomToCome(s, node);
   if (!s.closed || (node.queuedSinceMs === undefined && !isOwed)) return;
-  edit(node).evictions = node.evictions.filter(
-    ({ atMs, sandboxes }) =>
-      s.nowMs - atMs < EXIT_MS && sandboxes.some(({ id }) => s.sandboxes.placed.has(id)),
-  );
   const { ready, starting } = scaleOf(s, node);
   const has = ready + starting;
   const sinceMs = (has === 0 ? node.queuedSinceMs : node.requestsSinceMs) ?? s.nowMs;
@@ -87,7 +87,32 @@ export function evictIdle(
     idle: idleSandboxes(s, quota),
     rollout,
   };
-  const wanted = node.queuedSinceMs === undefined ? 1 : Math.min(missing, MAX_STARTS);
+  evictFor(s, node, taker, node.queuedSinceMs === undefined ? 1 : Math.min(missing, MAX_STARTS), quota);
+}
+
+/** ID8: makes room for one start of a revision. @param quota undefined: on a worker */
+export function evictKept(
+  s: LeaderState,
+  node: RevisionNode,
+  quota: QuotaNode | undefined,
+  request: FitRequest = roomRequestOf(s, node),
+): void {
+  const idle = idleSandboxes(s, quota);
+  evictFor(s, node, { request, has: 0, usedBeforeMs: s.nowMs, idle, takesOnlyKept: true }, 1, quota);
+}
+
+/** @param wanted the number of starts, including those whose room is being made already */
+function evictFor(
+  s: LeaderState,
+  node: RevisionNode,
+  taker: Taker,
+  wanted: number,
+  quota: QuotaNode | undefined,
+): void {
+  edit(node).evictions = node.evictions.filter(
+    ({ atMs, sandboxes }) =>
+      s.nowMs - atMs < EXIT_MS && sandboxes.some(({ id }) => s.sandboxes.placed.has(id)),
+  );
   const paused = new Set(Array.from(s.sandboxes.paused.of(node.id).values(), ({ worker }) => worker));
   while (node.evictions.length < wanted) {
     const sandboxes = choose(s, taker, paused);
@@ -150,9 +175,10 @@ const waitsFor = (taker: string, quota: QuotaNode | undefined): string =>
   `${taker} waits for ${quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`}`;
 
 /** The event must not name the other function: a token's prefix may hide it. */
-function takerText({ queuedSinceMs, rolloutFloor }: RevisionNode): string {
+function takerText({ queuedSinceMs, rolloutFloor, placed, min }: RevisionNode): string {
   if (queuedSinceMs !== undefined) return 'a request to another function';
-  return rolloutFloor > 0 ? 'a deployment of another function' : 'the min of another function';
+  if (rolloutFloor > 0) return 'a deployment of another function';
+  return placed.size < min ? 'the min of another function' : 'a start of another function';
 }
 
 /** FD2 gives way only if nothing else makes room. @param paused workers that need not boot a sandbox for the taker */
@@ -190,7 +216,7 @@ function longestIdle(
 function enoughOf(
   s: LeaderState,
   pool: Pool,
-  { request, has, idle, rollout }: Taker,
+  { request, has, idle, rollout, takesOnlyKept }: Taker,
   keepsSpread: boolean,
 ): Placed[] {
   const rest = { ...pool.used };
@@ -198,6 +224,7 @@ function enoughOf(
   for (const placed of idle.get(pool) ?? []) {
     if (pool.wouldFit(request, rest)) break;
     if (placed.state !== 'ready' || !s.sandboxes.placed.has(placed.id)) continue;
+    if (takesOnlyKept === true && !isKept(s, placed)) continue;
     const taken = chosen.filter(({ revision }) => revision === placed.revision).length;
     const giver = s.revisions.get(placed.revision);
     if (giver?.record.uid === rollout || taken >= spareOf(s, giver, has)) continue;

@@ -6,6 +6,7 @@ import { capacityOf, type CurrentScale } from '../../autoscaler/kpa.ts';
 import { DEFAULT_TARGET, type FunctionSpec } from '../../model/function.ts';
 import { fits } from '../../placement/filter.ts';
 import { SMALL_SCALE } from '../../worker/revision-cpu.ts';
+import { hasKept } from '../capacity/kept.ts';
 import { fitRequestOf, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy } from './avoidance.ts';
@@ -42,18 +43,22 @@ export function cpuScaleOf(s: LeaderState, node: RevisionNode, scale: CurrentSca
   if (node.cpuScale === undefined && (load <= 1 || !scalesByCpu(spec))) return 0;
   const cpuScale = (edit(node).cpuScale ??= new CpuScale());
   const use = { cores: sum(coresOf(node)), load, ended: history?.requests ?? 0, ...scale };
-  const hasFreeCore = (): boolean => workersWithFreeCore(s, node).length > 0;
+  const hasFreeCore = (): boolean =>
+    workersWithFreeCore(s, node).length > 0 ||
+    s.cluster.roster.some((worker) => isFree(worker) && hasKept(s, worker));
   const wanted = cpuScale.decide(s.nowMs, use, spec.scaling.stableWindowMs, hasFreeCore);
   // Another rule keeps the last sandbox. An idle revision has no state here, so that it can sleep (IR1).
   if (wanted <= 1 && load <= 1) edit(node).cpuScale = undefined;
   return wanted <= 1 || node.percent === 0 ? 0 : Math.min(wanted, spec.scaling.max || Infinity);
 }
 
-/** Those that have room for the revision. A worker without sandboxes reports no use. */
+/** A worker without sandboxes reports no use. */
+const isFree = ({ placed, view: { cores = Infinity, usedCores } }: WorkerNode): boolean =>
+  placed.size === 0 || cores - sum(usedCores.values()) >= FREE_CORES;
+
+/** Those that have room for the revision. */
 export function workersWithFreeCore(s: LeaderState, node: RevisionNode): WorkerNode[] {
   const request = { avoided: avoidedBy(s, node), ...fitRequestOf(node) };
-  const isFree = ({ placed, view: { cores = Infinity, usedCores } }: WorkerNode): boolean =>
-    placed.size === 0 || cores - sum(usedCores.values()) >= FREE_CORES;
   return s.cluster.roster.filter((worker) => isFree(worker) && fits(worker, request));
 }
 

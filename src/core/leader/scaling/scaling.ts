@@ -13,7 +13,7 @@ import { assert } from '../../../lib/assert.ts';
 import type { FunctionName, RevisionId } from '../../../lib/ids.ts';
 import type { SandboxOwner } from '../../model/sandbox.ts';
 import { blockedBy, mayExceed, workerToExceed } from '../capacity/chains.ts';
-import { evictIdle } from '../capacity/idle.ts';
+import { evictIdle, evictKept } from '../capacity/idle.ts';
 import { noteChained } from '../capacity/marks.ts';
 import { preempt, takePromisedQuota, takePromisedRoom } from '../capacity/preemption.ts';
 import { awaitsCount, endWaits, quotaLack, takesOver } from '../capacity/quotas.ts';
@@ -51,6 +51,7 @@ import {
   leavingOf,
   movesLeft,
   release,
+  stopKept,
   withdrawUseless,
   withoutMoves,
 } from './draining.ts';
@@ -66,6 +67,7 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
   wakeRollout(s, node);
   if (isOrphaned(s, node)) ensureOwner(s, node);
   cancelFailedMoves(s, node);
+  stopKept(s, node);
   reviewCpuLimit(s, node, leavingOf(s, node).length > 0);
   dropUnneededStarts(s, node, requiredScale(s, node));
   const all = scaleOf(s, node);
@@ -264,6 +266,7 @@ export function start(
   // First, so that a prefix at its quota uses up none of the starts of a tick.
   const lack = quotaLack(s, quotas, node.spec.sandbox.resources, need === 'replacement', node);
   if (lack !== undefined) {
+    evictKept(s, node, lack.quota);
     edit(s.scaling).unschedulable.add(node.id);
     return lack;
   }
@@ -284,6 +287,7 @@ export function start(
     ? 'its capacity is needed for the revision that replaces it'
     : commandStart(s, node, blocked, { chosen, owner, isOptional: need === 'optional' });
   if (typeof placed !== 'string') return placed;
+  if (!isGivingRoom(s, node)) evictKept(s, node, undefined);
   edit(s.scaling).unschedulable.add(node.id);
   return { why: placed };
 }

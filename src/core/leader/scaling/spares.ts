@@ -2,8 +2,8 @@
  * Spare sandboxes, for a data plane that suspects a revision's owner, or the workers of all its sandboxes (cluster/suspicions.ts).
  *
  *   XS1  a spare starts only for a queued request, and on a worker that its data plane does not suspect;
- *   XS2  it stays within `max` and the quotas, and evicts nothing. If that leaves no room, an unreachable sandbox is moved
- *        (sandboxes/refusals.ts);
+ *   XS2  it stays within `max` and the quotas, and evicts only kept sandboxes (capacity/kept.ts). If that leaves no room, an
+ *        unreachable sandbox is moved (sandboxes/refusals.ts);
  *   XS3  while workers are in doubt, a scale-down keeps one sandbox more than they have. Afterwards the spare goes first;
  *   XS4  a spare that bypasses an owner belongs to its data plane (OW4), and stays while the owner is in doubt. A revision with sessions
  *        gets none, because only the owner knows where they are.
@@ -12,11 +12,12 @@ import type { DataPlaneId } from '../../../lib/ids.ts';
 import { isSlowToFetch, keepsCallers } from '../../model/function.ts';
 import type { SandboxOwner } from '../../model/sandbox.ts';
 import type { Candidate } from '../../placement/filter.ts';
+import { evictKept } from '../capacity/idle.ts';
 import { awaitsCount, quotaLack } from '../capacity/quotas.ts';
 import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import { canServe } from '../cluster/outdated-data-planes.ts';
 import { isDoubted, suspectsOwner, suspectsWorker } from '../cluster/suspicions.ts';
-import { isEnding, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import { fitRequestOf, isEnding, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import { isGivingRoom } from '../rollouts/handover.ts';
 import { asOwner, foreign, isOwnedBy } from '../sandboxes/ownership.ts';
 import { isToMove } from '../sandboxes/withdrawal.ts';
@@ -52,6 +53,7 @@ export function nextSpare(s: LeaderState, node: RevisionNode): Spare | undefined
     const worker = place(s, node, node.turn, { avoided, troubles, first });
     if (typeof worker !== 'string' && !suspectsWorker(dataPlane, worker))
       return { worker, owner: node.isLimited ? asOwner(dataPlane) : undefined };
+    evictKept(s, node, undefined, { avoided, ...fitRequestOf(node) });
   }
   return undefined;
 }

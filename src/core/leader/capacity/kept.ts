@@ -1,0 +1,29 @@
+/**
+ * A kept sandbox runs only because of the long default grace period (core/model/grace.ts). It is a cache, so nothing waits for it.
+ *
+ *   KP1  it gives way to any start that lacks room, even if no request waits for that start (idle.ts);
+ *   KP2  if it has to move, as in a drain, it stops without a replacement.
+ */
+import { hasDefault } from '../../../lib/defaults.ts';
+import { DEFAULT_STABLE_WINDOW_MS, LONG_GRACE_MS, SHORT_GRACE_MS } from '../../model/grace.ts';
+import type { Placed, WorkerNode } from '../nodes.ts';
+import type { LeaderState } from '../state.ts';
+
+/** With the short grace period, the sandbox would have stopped after this time. */
+const KEPT_AFTER_MS = DEFAULT_STABLE_WINDOW_MS + SHORT_GRACE_MS;
+
+/** A sandbox of an earlier term counts as kept until its first request, so that the elections of an upgrade do not renew it. */
+export function isKept(s: LeaderState, { revision, state, readySinceMs = s.nowMs }: Placed): boolean {
+  const node = s.revisions.get(revision);
+  if (node === undefined) return false;
+  const { scaling, sandbox } = node.spec;
+  const hasLongGrace =
+    scaling.scaleToZeroGraceMs === LONG_GRACE_MS && hasDefault(sandbox.defaults, 'longGrace');
+  const isWanted = node.min > 0 || node.load > 0 || node.rolloutFloor > 0;
+  const idleMs = s.nowMs - Math.max(readySinceMs, node.busyMs);
+  return hasLongGrace && s.closed && state === 'ready' && !isWanted && idleMs >= KEPT_AFTER_MS;
+}
+
+export function hasKept(s: LeaderState, { placed }: WorkerNode): boolean {
+  return [...placed.values()].some((one) => one.kind === 'server' && isKept(s, one));
+}
