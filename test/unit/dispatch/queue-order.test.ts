@@ -5,17 +5,18 @@ import { QueueOrder } from '../../../src/core/dispatch/queue-order.ts';
 const PATIENCE_MS = 5_000;
 
 /** Each caller leaves from the head, and the next request gets its slot. */
-function isReversedAfter(departuresMs) {
+function isReversedAfter(departuresMs: number[]) {
   const order = new QueueOrder();
   for (const nowMs of departuresMs) {
     order.onAbandoned(nowMs - PATIENCE_MS, nowMs - PATIENCE_MS, nowMs);
     order.onDispatched();
   }
-  const nowMs = departuresMs.at(-1);
+  const nowMs = departuresMs.at(-1) ?? 0;
   return order.isNewestFirst({ arrivedMs: nowMs - 4_000, deadlineMs: nowMs + 26_000 }, nowMs);
 }
 
-const every = (ms, count, fromMs = 0) => Array.from({ length: count }, (_, n) => fromMs + n * ms);
+const every = (ms: number, count: number, fromMs = 0) =>
+  Array.from({ length: count }, (_, n) => fromMs + n * ms);
 
 it.each([
   ['a closed page with 30 requests', every(1, 30), false],
