@@ -11,9 +11,9 @@ const EVERY_MS = 5_000;
 export interface Observation {
   /** Since the beginning of the replay. */
   readonly atMs: number;
-  /** The workers' count so far. */
+  /** The sandboxes that have been seen ready so far. */
   readonly starts: number;
-  /** The sandboxes that start or run, by function. */
+  /** The sandboxes that are ready, by function. */
   readonly sandboxes: ReadonlyMap<string, number>;
   /** Of the whole machine, with the load generator. */
   readonly cpuMs: number;
@@ -31,13 +31,17 @@ export function machineMemoryMiB(): number {
 export async function observe(cluster: BenchCluster, over: AbortSignal): Promise<Observation[]> {
   const beganMs = systemClock.now();
   const observations: Observation[] = [];
+  const seen = new Set<string>();
   while (!over.aborted) {
     const sandboxes = new Map<string, number>();
-    for (const row of (await cluster.api.call('listSandboxes', {})).rows)
+    const { rows } = await cluster.api.call('listSandboxes', {});
+    for (const row of rows.filter(({ state }) => state === 'ready')) {
+      seen.add(row.id);
       sandboxes.set(row.function, (sandboxes.get(row.function) ?? 0) + 1);
+    }
     observations.push({
       atMs: systemClock.now() - beganMs,
-      starts: await cluster.sum('worker', 'baton_worker_starts_total{result="started"}'),
+      starts: seen.size,
       sandboxes,
       cpuMs: machineMs(),
       memoryMiB: machineMemoryMiB(),

@@ -21,7 +21,7 @@ export interface PaperRow {
   readonly schedulingMs: Distribution;
   readonly perFunctionSchedulingMs: Distribution;
   readonly starts: number;
-  /** Those that start or run. */
+  /** Those that are ready. */
   readonly sandboxes: Distribution;
   /** Of all cores of the machine, with the load generator. */
   readonly cpuPercent: number;

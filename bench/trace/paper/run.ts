@@ -1,6 +1,6 @@
 /** One replay of the paper's trace on one build, in real jails. */
 import { failureOf } from '../../../cluster/testbed/caller.ts';
-import { runOpenLoop } from '../../../cluster/testbed/load.ts';
+import { Load, type Send } from '../../../cluster/testbed/load.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { sleep } from '../../../src/lib/waiting.ts';
@@ -91,23 +91,24 @@ async function send(
 ): Promise<PaperCall[]> {
   const calls: PaperCall[] = [];
   const tell = (): void => {
-    const failed = calls.filter(({ failure }) => failure !== '').length;
-    bench.say(`${calls.length} of ${trace.length} invocations have ended, ${failed} failed`);
+    const failures = calls.filter(({ failure }) => failure !== '').map(({ failure }) => failure);
+    const kinds = failures.length === 0 ? '' : ` (${[...new Set(failures)].join(', ')})`;
+    bench.say(`${calls.length} of ${trace.length} invocations have ended, ${failures.length} failed${kinds}`);
   };
-  const teller = setInterval(tell, TELL_EVERY_MS);
-  await runOpenLoop(
-    trace.map(({ startMs }) => startMs),
-    (n, onEnd, dueMs) => {
-      const invocation = trace[n] as Invocation;
-      const name = nameOf(invocation);
-      cluster.caller.get(n, `/function/${name}/?busyMs=${invocation.busyMs}`, (answer) => {
-        const failure = failureOf(answer);
-        const schedulingMs = systemClock.now() - dueMs - (failure === '' ? Number(answer.body) : 0);
-        calls.push({ name, startMs: invocation.startMs, failure, schedulingMs });
-        onEnd(failure);
-      });
-    },
-  ).finally(() => clearInterval(teller));
+  const teller = setInterval(tell, TELL_EVERY_MS).unref();
+  const call: Send = (n, onEnd, dueMs) => {
+    const invocation = trace[n] as Invocation;
+    const name = nameOf(invocation);
+    cluster.caller.get(n, `/function/${name}/?busyMs=${invocation.busyMs}`, (answer) => {
+      const failure = failureOf(answer);
+      const schedulingMs = systemClock.now() - dueMs - (failure === '' ? Number(answer.body) : 0);
+      calls.push({ name, startMs: invocation.startMs, failure, schedulingMs });
+      onEnd(failure);
+    });
+  };
+  const load = new Load(call, () => undefined).openLoop((n) => trace[n]?.startMs);
+  bench.atEnd(async () => load.halt());
+  await load.ended().finally(() => clearInterval(teller));
   return calls;
 }
 
