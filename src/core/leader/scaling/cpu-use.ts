@@ -67,6 +67,8 @@ export function workersWithFreeCore(s: LeaderState, node: RevisionNode): WorkerN
  * would then queue at that scale too, so its starts are not worth their CPU (SQ6 of core/worker/start-queue.ts).
  */
 export function isOverloaded(s: LeaderState, { placed, history, load, spec }: RevisionNode): boolean {
+  // Each sandbox has that many requests already. A further one would only collect more, before any throttle.
+  if (spec.routing.concurrency === 0 && capacityOf(spec).target > SMALL_SCALE) return true;
   const abandoned = history?.recent(s.nowMs).abandoned ?? 0;
   if (abandoned < SMALL_SCALE) return false;
   const workers = new Set(Array.from(placed, ({ worker }) => worker));

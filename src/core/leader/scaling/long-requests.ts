@@ -3,6 +3,7 @@
  * If their callers wait, they need further sandboxes, or they would time out there. If their callers give up, they need
  * fewer: requests that share a core all finish too late.
  */
+import { SMALL_SCALE } from '../../worker/revision-cpu.ts';
 import type { RevisionNode } from '../nodes.ts';
 
 /** It covers several reports of the data planes. */
@@ -59,7 +60,7 @@ export class LongRequests {
     }
     this.isStalled = now.load > 0 && now.responses - before.responses < cores;
     // A few impatient visitors must not stop the scale that a batch beside them needs.
-    if (REVIEWS * left >= now.load || this.isCapped(nowMs)) return;
+    if (left >= Math.min(SMALL_SCALE, now.load / REVIEWS) || this.isCapped(nowMs)) return;
     // The autoscaler asks for no more than the load. The rest is for cheap requests that arrive before the next review.
     if (this.isStalled || this.isLateBatch(node, before, now)) this.floor = 2 * now.load;
   }
