@@ -237,6 +237,7 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
     ...(message.sealingKey === undefined ? {} : { sealingKey: message.sealingKey }),
     ...(message.room && { room: roomFrom(message.room) }),
+    ...(message.begunStarts === undefined ? {} : { begunStarts: message.begunStarts }),
     ...(message.info && { info: infoFrom(message.info) }),
     ...(message.cpu && {
       cpu: { ...message.cpu, revisions: message.cpu.revisions.map((id) => revisionId(id)) },

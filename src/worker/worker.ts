@@ -133,6 +133,7 @@ export class Worker {
         isolates: driver.isolates,
         hostPorts: driver.hostPorts,
         cores: driver.cores,
+        begunStarts: driver.begunStarts?.bind(driver),
         sealingKey: this.#ports.opener?.sealingKey,
         hostId: this.#config.hostId,
         labels: this.#config.labels,

@@ -118,6 +118,10 @@ export class SharedCpuDriver extends SimulatedDriver {
     this.#look();
   }
 
+  begunStarts(): number {
+    return this.#gate.begun;
+  }
+
   override onMemory(handler?: Measure): void {
     this.#onMemory = handler ?? this.#onMemory;
   }

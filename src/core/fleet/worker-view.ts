@@ -75,6 +75,8 @@ export class WorkerView {
   /** The same for one sandbox. Empty: the worker is older than release 0.9. */
   sandboxMiB: ReadonlyMap<RevisionId, number> = NO_MEMORY;
   room: MemoryRoom | undefined;
+  /** Undefined: it does not report them. */
+  begunStarts: number | undefined;
   /** Its cores, and those that each revision uses. Undefined: it has reported none. */
   cores: number | undefined;
   usedCores: ReadonlyMap<RevisionId, number> = new Map();
@@ -167,6 +169,7 @@ export class WorkerView {
       this.labels = heartbeat.labels;
       this.natsServer = heartbeat.natsServer;
       this.room = heartbeat.room;
+      this.begunStarts = heartbeat.begunStarts;
       const { memory, cpu } = heartbeat;
       if (memory !== undefined && memory.sandboxes.length > 0) this.sandboxMiB = meansOf(memory);
       if (cpu !== undefined) {

@@ -69,6 +69,8 @@ export interface WorkerHeartbeat {
   readonly cpu?: CpuUsage | undefined;
   /** Undefined: the worker cannot measure its host, or is older than release 0.9. */
   readonly room?: MemoryRoom | undefined;
+  /** The starts that have left its queue. Undefined: its driver has no queue, or it is older than release 0.9. */
+  readonly begunStarts?: number | undefined;
   /** Sent in a hello, and every few seconds. Earlier releases do not send it. */
   readonly info?: ProcessInfo | undefined;
   /** Functions select workers by these. Sorted by name. */

@@ -194,6 +194,7 @@ export class Reporter {
       this.#options;
     const { room } = this.#worker;
     this.#sentFreeMiB = room?.freeMiB ?? 0;
+    const begunStarts = this.#options.begunStarts?.();
     return {
       kind: 'heartbeat',
       incarnation,
@@ -216,6 +217,7 @@ export class Reporter {
       artifactsRemoved,
       // Last, because keys after a spread are added one by one.
       ...(room && { room }),
+      ...(begunStarts === undefined ? {} : { begunStarts }),
       ...(hostPorts === undefined ? {} : { hostPorts }),
       ...(hostId === undefined ? {} : { hostId }),
       ...(sealingKey === undefined ? {} : { sealingKey }),

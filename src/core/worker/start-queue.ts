@@ -76,6 +76,10 @@ export class StartQueue {
     return this.#queued.size === 0;
   }
 
+  get begun(): number {
+    return this.#running.size + this.#waiting.size;
+  }
+
   /** The starts that hold a slot, and the waiting ones that were sampled longest ago. */
   get toSample(): readonly SandboxId[] {
     return [...this.#running.keys(), ...[...this.#waiting.keys()].slice(0, WAITING_SAMPLED)];

@@ -14,6 +14,8 @@ export interface WorkerCoreOptions {
   readonly isolates: boolean;
   readonly hostPorts?: string | undefined;
   readonly cores?: number | undefined;
+  /** Counts the starts that have left the driver's queue. Undefined: it has none. */
+  readonly begunStarts?: (() => number) | undefined;
   readonly sealingKey?: string | undefined;
   readonly hostId?: string | undefined;
   readonly labels: readonly Label[];

@@ -129,6 +129,10 @@ export class ProcessDriver implements SandboxDriver {
     return this.#places.hostPorts;
   }
 
+  begunStarts(): number {
+    return this.#gate.begun;
+  }
+
   async prepare(): Promise<void> {
     await this.#places.prepare();
     this.#compiling ??= this.#compileShim().catch(() => undefined);

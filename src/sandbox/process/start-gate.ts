@@ -38,6 +38,10 @@ export class StartGate {
     this.#queue = new StartQueue(cores, (sandbox) => this.#threadCounts.get(sandbox)?.(cores) ?? 0, memory);
   }
 
+  get begun(): number {
+    return this.#queue.begun;
+  }
+
   hasSpareCore(): boolean {
     return this.#queue.hasSpareCore();
   }

@@ -35,3 +35,18 @@ describe('when a queue is gone', () => {
     });
   });
 });
+
+describe('a queue that grows faster than a worker can start sandboxes', () => {
+  it('orders only a short backlog of starts, and so evicts no idle neighbour', async () => {
+    const shop = new Shop({ cores: 2 });
+    await shop.play(KEYS, async () => {
+      await shop.deploy('side', { initial: 1 });
+      const calls = shop.together(300, { work: { takesMs: 1_000 } });
+      await shop.sleep(7_000);
+      const placed = await shop.placed();
+      expect(placed.filter((one) => one === 'shop starting').length).toBeLessThan(40);
+      expect(placed).toContain('side ready');
+      expect((await calls).every(Number.isFinite)).toBe(true);
+    });
+  });
+});

@@ -60,6 +60,7 @@ import { awaitsHolder, overtakenStart, placeInReserve, placeNext, placeOptional 
 import { dropUnneededStarts } from './queue-end.ts';
 import { scaleOf } from './scale.ts';
 import { scheduleNext } from './sleep.ts';
+import { startsToOrder } from './start-backlog.ts';
 import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } from './spares.ts';
 import { inOrderOfKeeping } from './spreading.ts';
 
@@ -171,6 +172,7 @@ function grow(s: LeaderState, node: RevisionNode, wanted: number): void {
   }
   count = Math.min(count, roomBesideSpares(s, node));
   const required = requiredScale(s, node) - (node.desired - wanted);
+  if (count > required) count = Math.max(required, startsToOrder(s, node, count));
   for (let n = 0; n < count; n++) {
     const isFirstOfRollout = node.placed.size === 0 && takesOver(s, node);
     const started = start(s, node, isFirstOfRollout ? 'replacement' : n < required ? 'required' : 'optional');

@@ -299,6 +299,7 @@ const heartbeat: Arbitrary<WorkerHeartbeat> = fc.record({
   hostPorts: fc.string(),
   hostId: fc.string(),
   room: fc.record({ totalMiB: uint32, usedMiB: uint32, freeMiB: fc.integer(), lastMiB: fc.integer() }),
+  begunStarts: uint32,
   labels,
   fence,
   lastCommand: uint64,

@@ -320,7 +320,11 @@ export interface WorkerHeartbeat {
     | string
     | undefined;
   /** Absent if the worker cannot measure the memory of its host. */
-  readonly room?: MemoryRoom | undefined;
+  readonly room?:
+    | MemoryRoom
+    | undefined;
+  /** The starts that have left its queue, and are not ready yet. Absent: its driver has no queue. */
+  readonly begunStarts?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3256,6 +3260,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     stopping: undefined,
     hostId: undefined,
     room: undefined,
+    begunStarts: undefined,
     _unknownFields: {},
   };
 }
@@ -3339,6 +3344,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.room !== undefined) {
       MemoryRoom.encode(message.room, writer.uint32(9682).fork()).join();
+    }
+    if (message.begunStarts !== undefined) {
+      writer.uint32(9840).uint32(message.begunStarts);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3570,6 +3578,14 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
             }
 
             message.room = MemoryRoom.decode(reader, reader.uint32());
+            continue;
+          }
+          case 1230: {
+            if (tag !== 9840) {
+              break;
+            }
+
+            message.begunStarts = reader.uint32();
             continue;
           }
         }

@@ -1,0 +1,33 @@
+/**
+ * A start takes its room as soon as it is ordered, even if it waits in its worker's queue for many seconds. A long
+ * backlog of starts would fill the cluster, and evict idle sandboxes for nothing. So the starts for a load are ordered
+ * only as fast as the workers begin them.
+ */
+import { fitRequestOf, isStarting, type RevisionNode, type WorkerNode } from '../nodes.ts';
+import type { LeaderState } from '../state.ts';
+
+/** For each start that a worker can run at a time. This backlog lasts until the next decision, even if starts are quick. */
+const BACKLOG = 16;
+/** On each worker, whatever its backlog. Revisions take turns there, and one without a queued start would miss its turn. */
+const OWN_STARTS = 2;
+
+/** How many of the wanted starts are worth ordering now. */
+export function startsToOrder(s: LeaderState, node: RevisionNode, wanted: number): number {
+  const request = fitRequestOf(node);
+  let count = 0;
+  for (const worker of s.cluster.roster) {
+    if (!worker.couldTake(request)) continue;
+    count += roomInQueue(node, worker);
+    if (count >= wanted) return wanted;
+  }
+  // Without any suitable worker, the attempt to place a start gives the reason.
+  return count > 0 || [...node.placed].some(isStarting) ? count : wanted;
+}
+
+function roomInQueue({ id }: RevisionNode, { view, starting }: WorkerNode): number {
+  const { begunStarts, cores = 1 } = view;
+  if (begunStarts === undefined) return Infinity;
+  const own = [...starting].filter((one) => one.kind === 'server' && one.revision === id).length;
+  const backlog = starting.size - begunStarts;
+  return Math.max(0, OWN_STARTS - own, BACKLOG * Math.max(cores, begunStarts - 1) - backlog);
+}
