@@ -8,7 +8,10 @@ import type { RevisionNode } from '../nodes.ts';
 
 /** It covers several reports of the data planes. */
 const REVIEW_MS = 3_000;
-/** A queue is reviewed at least this often within its timeout. Callers give up if they would leave it within as many reviews. */
+/**
+ * A queue is reviewed at least this often within its timeout. Its callers count as impatient if, at their present
+ * rate, all of them would leave within as many reviews.
+ */
 const REVIEWS = 5;
 /** Callers must keep leaving for this long, without any response. */
 const FUTILE_MS = 9_000;
