@@ -53,7 +53,20 @@ describe('a kept sandbox', () => {
       await cluster.callOnce('busy', { target: 2, max: 2, ...HALF });
       await cluster.sleep(KEPT_MS);
       for (let n = 0; n < 8; n++) void cluster.send('/function/busy', { plan: [{ takesMs: 9_000 }] });
-      await cluster.untilRunning(['busy', 'busy']);
+      await cluster.sleep(3_000);
+      expect(await cluster.running()).toEqual(['busy', 'busy']);
+    });
+  });
+
+  it('gives way to a request within seconds, even if it ignores SIGTERM', async () => {
+    const cluster = new Idle();
+    cluster.world.sandboxes.drainMs = 60_000;
+    await cluster.run(async () => {
+      for (const name of ['a', 'b']) await cluster.callOnce(name, HALF);
+      await cluster.sleep(KEPT_MS);
+      await cluster.deploy('c', { initial: 0, ...HALF });
+      expect((await cluster.send('/function/c', { patienceMs: 2_500 })).status).toBe(200);
+      expect(await cluster.running()).toEqual(['b', 'c']);
     });
   });
 
@@ -92,7 +105,8 @@ describe('a kept sandbox', () => {
       await cluster.callOnce('idle');
       await cluster.sleep(KEPT_MS);
       await cluster.callOnce('idle', { env: { EDITION: '2' } });
-      await cluster.untilRunning(['idle'], 10_000);
+      await cluster.sleep(10_000);
+      expect(await cluster.running()).toEqual(['idle']);
     });
   });
 });

@@ -23,7 +23,7 @@ it('counts each request once, ranks failing functions first, and forgets idle on
   await cluster.run(async () => {
     for (const name of ['asleep', 'busy', 'dormant']) await cluster.deploy(name, { initial: 0 });
     // One data plane forwards its requests to the other.
-    await cluster.deploy('shaky', { initial: 0, concurrency: 1 });
+    await cluster.deploy('shaky', { initial: 0, concurrency: 1, scaleToZeroGraceMs: 30_000 });
     for (let i = 0; i < 20; i++) await cluster.send('/function/busy');
     for (const status of [200, 200, 200, 200, 200, 404, 500, 503])
       await cluster.send('/function/shaky', { plan: [{ status }] });

@@ -30,13 +30,13 @@ import {
   type WorkerNode,
 } from '../nodes.ts';
 import { isRoomToCome, isStuckBehind } from '../rollouts/handover.ts';
-import { withdraw } from '../sandboxes/withdrawal.ts';
-import { roomRequestOf } from '../scaling/cpu-limit.ts';
+import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
+import { claimableOf, roomRequestOf } from '../scaling/cpu-limit.ts';
 import { scaleOf } from '../scaling/scale.ts';
 import { holdsSpread } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
-import { isKept } from './kept.ts';
+import { isKept, KEPT_EXIT_MS } from './kept.ts';
 import { holdersOf, takesOver } from './quotas.ts';
 
 /** The list of idle sandboxes is reused for this long: thousands of revisions may wait at once. */
@@ -90,7 +90,7 @@ export function evictIdle(
   evictFor(s, node, taker, node.queuedSinceMs === undefined ? 1 : Math.min(missing, MAX_STARTS), quota);
 }
 
-/** ID8: makes room for one start of a revision. @param quota undefined: on a worker */
+/** ID8: makes room for the missing sandboxes of a revision, and at least for one. @param quota undefined: on a worker */
 export function evictKept(
   s: LeaderState,
   node: RevisionNode,
@@ -98,7 +98,9 @@ export function evictKept(
   request: FitRequest = roomRequestOf(s, node),
 ): void {
   const idle = idleSandboxes(s, quota);
-  evictFor(s, node, { request, has: 0, usedBeforeMs: s.nowMs, idle, takesOnlyKept: true }, 1, quota);
+  const staying = [...node.placed].filter((placed) => !isEnding(placed) && !isToMove(s, placed)).length;
+  const wanted = Math.max(1, Math.min(MAX_STARTS, claimableOf(s, node, node.desired - staying)));
+  evictFor(s, node, { request, has: 0, usedBeforeMs: s.nowMs, idle, takesOnlyKept: true }, wanted, quota);
 }
 
 /** @param wanted the number of starts, including those whose room is being made already */
@@ -164,11 +166,12 @@ function evict(
 ): void {
   const node = s.revisions.get(placed.revision);
   if (node === undefined) return;
+  const graceMs = isKept(s, placed) ? KEPT_EXIT_MS : node.spec.routing.timeoutMs;
   const { load } = node;
   node.forgetLoad(s.nowMs);
   node.scaler.observe(s.nowMs, load);
   edit(placed).roomFor = waiting?.id;
-  withdraw(s, placed, node.spec.routing.timeoutMs, `it is idle, and ${why}`, end);
+  withdraw(s, placed, graceMs, `it is idle, and ${why}`, end);
 }
 
 const waitsFor = (taker: string, quota: QuotaNode | undefined): string =>

@@ -1,14 +1,21 @@
 /**
  * A kept sandbox runs only because of the long default grace period (core/model/grace.ts). It is a cache, so nothing waits for it.
  *
- *   KP1  it gives way to any start that lacks room, even if no request waits for that start (idle.ts);
- *   KP2  if it has to move, as in a drain, it stops without a replacement.
+ *   KW1  it gives way to any start that lacks room, even if no request waits for that start (idle.ts);
+ *   KW2  if it has to move, as in a drain, it stops without a replacement;
+ *   KW3  in both cases it gets only a short time to exit, because many programs ignore SIGTERM.
  */
-import { hasDefault } from '../../../lib/defaults.ts';
-import { DEFAULT_STABLE_WINDOW_MS, LONG_GRACE_MS, SHORT_GRACE_MS } from '../../model/grace.ts';
+import {
+  DEFAULT_STABLE_WINDOW_MS,
+  defaultGraceMs,
+  LONG_GRACE_MS,
+  SHORT_GRACE_MS,
+} from '../../model/grace.ts';
 import type { Placed, WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 
+/** KW3: from SIGTERM to the kill. After two seconds, the waiting start would evict a further sandbox. */
+export const KEPT_EXIT_MS = 1_500;
 /** With the short grace period, the sandbox would have stopped after this time. */
 const KEPT_AFTER_MS = DEFAULT_STABLE_WINDOW_MS + SHORT_GRACE_MS;
 
@@ -17,11 +24,13 @@ export function isKept(s: LeaderState, { revision, state, readySinceMs = s.nowMs
   const node = s.revisions.get(revision);
   if (node === undefined) return false;
   const { scaling, sandbox } = node.spec;
-  const hasLongGrace =
-    scaling.scaleToZeroGraceMs === LONG_GRACE_MS && hasDefault(sandbox.defaults, 'longGrace');
   const isWanted = node.min > 0 || node.load > 0 || node.rolloutFloor > 0;
   const idleMs = s.nowMs - Math.max(readySinceMs, node.busyMs);
-  return hasLongGrace && s.closed && state === 'ready' && !isWanted && idleMs >= KEPT_AFTER_MS;
+  if (!s.closed || state !== 'ready' || isWanted || idleMs < KEPT_AFTER_MS) return false;
+  return (
+    scaling.scaleToZeroGraceMs === LONG_GRACE_MS &&
+    defaultGraceMs({ ...sandbox, ...scaling }) === LONG_GRACE_MS
+  );
 }
 
 export function hasKept(s: LeaderState, { placed }: WorkerNode): boolean {

@@ -45,7 +45,9 @@ export function cpuScaleOf(s: LeaderState, node: RevisionNode, scale: CurrentSca
   const use = { cores: sum(coresOf(node)), load, ended: history?.requests ?? 0, ...scale };
   const hasFreeCore = (): boolean =>
     workersWithFreeCore(s, node).length > 0 ||
-    s.cluster.roster.some((worker) => isFree(worker) && hasKept(s, worker));
+    s.cluster.roster.some(
+      (worker) => isFree(worker) && worker.couldTake(fitRequestOf(node)) && hasKept(s, worker),
+    );
   const wanted = cpuScale.decide(s.nowMs, use, spec.scaling.stableWindowMs, hasFreeCore);
   // Another rule keeps the last sandbox. An idle revision has no state here, so that it can sleep (IR1).
   if (wanted <= 1 && load <= 1) edit(node).cpuScale = undefined;

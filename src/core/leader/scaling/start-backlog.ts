@@ -29,5 +29,7 @@ function roomInQueue({ id }: RevisionNode, { view, starting }: WorkerNode): numb
   if (begunStarts === undefined) return Infinity;
   const own = [...starting].filter((one) => one.kind === 'server' && one.revision === id).length;
   const backlog = starting.size - begunStarts;
-  return Math.max(0, OWN_STARTS - own, BACKLOG * Math.max(cores, begunStarts - 1) - backlog);
+  // Starts beyond the worker's slots only wait, as for a database. They may be this revision's, and do not count.
+  const waiting = Math.max(0, begunStarts - cores - 1);
+  return Math.max(0, OWN_STARTS + waiting - own, BACKLOG * Math.max(cores, begunStarts - 1) - backlog);
 }
