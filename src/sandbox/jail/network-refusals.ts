@@ -8,8 +8,9 @@ import type { Hints } from '../process/place.ts';
 import { textOf } from '../../os/kernel-files.ts';
 
 const TICK_MS = 200;
-/** Sandboxes whose counters are read in one tick. */
-const PER_TICK = 16;
+/** A counter is dear to read. Each sandbox has its turn once in this many ticks, or less often if there are many. */
+const TICKS_PER_ROUND = 10;
+const MOST_PER_TICK = 16;
 /** Connections also fail for other reasons. Each listing without news doubles the pause up to this; the firewall keeps a refusal longer. */
 const MAX_PAUSE_MS = 30_000;
 /** `Tcp: RtoAlgorithm RtoMin RtoMax MaxConn ActiveOpens PassiveOpens AttemptFails …` (RFC 4022). */
@@ -65,7 +66,8 @@ export class Refusals {
   }
 
   async #tick(): Promise<void> {
-    const due = [...this.#watched].slice(0, PER_TICK).filter((watched) => this.#hasNewFailures(watched));
+    const count = Math.min(MOST_PER_TICK, Math.ceil(this.#watched.size / TICKS_PER_ROUND));
+    const due = [...this.#watched].slice(0, count).filter((watched) => this.#hasNewFailures(watched));
     const refusals = due.length === 0 ? [] : await this.#list();
     for (const watched of due) if (this.#watched.has(watched)) this.#report(watched, refusals);
     this.#isScheduled = false;
