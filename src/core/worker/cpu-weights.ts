@@ -9,6 +9,8 @@ import { DEFAULT_CPU_MILLIS } from '../model/resources.ts';
 
 /** CPU time per unit of weight between two reviews. The timers of idle servers use far less. */
 const LEAST_BUSY_MS = 0.5;
+/** Among this many busy jails, a start would take too long. So the newest has this weight for its first second of CPU. */
+const BOOT = { busy: 5, usedMs: 1_000, weight: Math.round(DEFAULT_CPU_MILLIS / 3) } as const;
 
 export interface Weight {
   readonly jail: string;
@@ -74,7 +76,10 @@ export class CpuWeights {
 function divide(members: ReadonlySet<Member>, mostMs: number): Weight[] {
   const busy = Math.round([...members].reduce((sum, { gotMs }) => sum + gotMs / mostMs, 0));
   const weight = Math.round(DEFAULT_CPU_MILLIS / Math.max(1, busy));
-  const changed = [...members].filter((member) => member.weight !== weight);
-  for (const member of changed) member.weight = weight;
-  return changed.map(({ jail }) => ({ jail, weight }));
+  const newest = [...members].at(-1);
+  const weightOf = (member: Member): number =>
+    member === newest && busy >= BOOT.busy && member.usedMs < BOOT.usedMs ? BOOT.weight : weight;
+  const changed = [...members].filter((member) => member.weight !== weightOf(member));
+  for (const member of changed) member.weight = weightOf(member);
+  return changed.map((member) => ({ jail: member.jail, weight: member.weight }));
 }

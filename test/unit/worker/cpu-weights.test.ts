@@ -19,7 +19,8 @@ function workerWith(count: number, neighbourMillis = 50) {
     const sum = busy.reduce((total, jail) => total + (written.get(jail) ?? 0), 0);
     return review((jail) => (busy.includes(jail) ? (1_000 * (written.get(jail) ?? 0)) / sum : 0.2));
   };
-  review(() => 0);
+  // All have booted.
+  review(() => 1_000);
   return { weights, jails, written, review, compete };
 }
 
@@ -49,6 +50,17 @@ describe('the CPU weights of a function', () => {
     const { weights, jails, compete } = workerWith(10);
     compete(jails);
     expect(weights.add('a10', 'a', 50)).toBe(5);
+  });
+
+  test('give the newest of many jails a third, during its first second of CPU', () => {
+    const { weights, jails, written, compete } = workerWith(5);
+    compete(jails);
+    written.set('a5', weights.add('a5', 'a', 50));
+    const history = Array.from({ length: 6 }, () => [compete([...jails, 'a5']), written.get('a5')]);
+    expect([history[1], history[5]]).toEqual([
+      [8, 17],
+      [8, 8],
+    ]);
   });
 
   test('return to the last jail, which needs no further review', () => {
