@@ -65,9 +65,9 @@ export interface SandboxExit {
   readonly log: string;
   /** As a shell reports it. Undefined: no process has ended. */
   readonly exitStatus?: number | undefined;
-  /** Its data files outside volumes, which are gone now. Undefined: they are not known. */
-  readonly written?: readonly WrittenFile[] | undefined;
 }
+
+export type WrittenHandler = (sandbox: SandboxId, files: readonly WrittenFile[]) => void;
 
 export interface LogLine {
   readonly sandbox: SandboxId;
@@ -127,13 +127,13 @@ export interface SandboxDriver {
    */
   resume(paused: SandboxId, request: ResumeRequest): Promise<StartedSandbox>;
   kill(sandbox: SandboxId): void;
-  /** The data files that a running sandbox has written outside its volumes. Undefined: unchanged since the last call, or not known. */
-  writtenBy?(sandbox: SandboxId): readonly WrittenFile[] | undefined;
   /** No data plane holds the address that this sandbox has or had, so its port need not rest. */
   freeAddress?(sandbox: SandboxId): void;
   /** Every sandbox that was started, or was starting, ends in exactly one exit. */
   onExit(handler: (exit: SandboxExit) => void): void;
   onLog(handler: (line: LogLine) => void): void;
+  /** Reports changes of a sandbox's data files outside its volumes: once a second, before a trial is ready, and before an exit. */
+  onWritten?(handler: WrittenHandler): void;
   /** Called about once a second for each sandbox, if the driver measures memory. */
   onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void;
   /** The same for the CPU time that each sandbox has used so far. */

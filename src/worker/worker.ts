@@ -160,14 +160,14 @@ export class Worker {
         this.#core?.onArtifactRemoved(digest);
         this.#flushSoon();
       });
-    driver.onExit(({ sandbox, reason, log, exitStatus, written }) => {
-      if (written !== undefined) this.#core?.onWritten(sandbox, written);
-      this.#runner?.gone(sandbox, reason, log, exitStatus);
+    driver.onExit(({ sandbox, reason, log, exitStatus }) =>
+      this.#runner?.gone(sandbox, reason, log, exitStatus),
+    );
+    driver.onWritten?.((sandbox, files) => {
+      this.#core?.onWritten(sandbox, files);
+      this.#flushSoon();
     });
-    driver.onMemory((sandbox, usedMiB) => {
-      this.#core?.onMemory(sandbox, usedMiB);
-      this.#runner?.noteWritten(sandbox);
-    });
+    driver.onMemory((sandbox, usedMiB) => this.#core?.onMemory(sandbox, usedMiB));
     driver.onCpu?.((sandbox, usedMs) => this.#core?.onCpu(sandbox, usedMs, clock.now()));
     driver.onHostMemory?.((memory) => {
       this.#core?.onHostMemory(memory, clock.now());

@@ -6,6 +6,7 @@ import { constants as system } from 'node:os';
 import { FULL_HOST } from '../../core/model/memory.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Reopened } from '../../runtime/protocol-clones.ts';
+import type { WrittenFiles } from '../process/written-files.ts';
 import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
 import type { OomKiller } from '../process/oom-killer.ts';
 import type { Enclosure, SandboxProcess } from '../process/place.ts';
@@ -27,8 +28,9 @@ export interface CloneParts {
   readonly root: string;
   readonly reopened: readonly Reopened[];
   readonly memoryLimitMiB: number;
-  /** Called once, when its cgroup is removed. @returns a few of the files that it wrote */
-  readonly onClosed: () => Promise<readonly string[]>;
+  readonly written: WrittenFiles;
+  /** Called once, when its cgroup is removed. */
+  readonly onClosed: () => Promise<void>;
 }
 
 export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
@@ -42,7 +44,7 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
   readonly commands: Socket;
   /** Only the clone's first process holds the other end, so this closes when that exits. */
   readonly replies: Socket;
-  discarded: readonly string[] = [];
+  readonly written: WrittenFiles;
   exitCode: number | null = null;
   signalCode: NodeJS.Signals | null = null;
   readonly #parts: CloneParts;
@@ -58,6 +60,7 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     this.address = parts.address;
     this.root = parts.root;
     this.reopened = parts.reopened;
+    this.written = parts.written;
     [this.stdout, this.stderr, this.commands, this.replies] = openPipes(parts);
     this.stdio = [this.commands, this.stdout, this.stderr, this.replies];
     this.replies.once('close', () => this.#onExit());
@@ -139,7 +142,8 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     for (const output of [this.stdout, this.stderr]) if (output.listenerCount('data') === 0) output.destroy();
     await group.remove();
     address.release();
-    this.discarded = await onClosed();
+    this.written.end();
+    await onClosed();
   }
 }
 

@@ -1,4 +1,5 @@
 /** The jail of a template, as its clones use it (../jail/clone-site.ts). They share its namespaces. */
+import type { WrittenFiles } from '../process/written-files.ts';
 import type { OomKiller } from '../process/oom-killer.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { BeginClone } from '../../runtime/protocol-clones.ts';
@@ -20,8 +21,8 @@ export interface CloneSite {
 export interface CloneRoots {
   /** @returns its path in the jail */
   make(number: number): Promise<string>;
-  /** A few of the files that it wrote. Its processes have ended. */
-  written(number: number): readonly string[];
+  /** Without the files that only its template has written. */
+  written(number: number): WrittenFiles;
   /** Frees its files. It never rejects. */
   remove(number: number): Promise<void>;
   /** After the last call of the others has finished. */

@@ -250,16 +250,15 @@ export class Template {
       );
       if (found === undefined) throw new BatonError('io', 'the clone has exited');
       await group.add(found.pid);
-      const onClosed = async (): Promise<readonly string[]> => {
+      const onClosed = async (): Promise<void> => {
         this.#send({ kind: 'reap', pid: forked.pid });
-        const written = roots.written(number);
         await roots.remove(number);
         this.#release();
-        return written;
       };
       const { memoryLimitMiB = MEMORY_LIMIT_MIB } = this.#request.spec;
-      const [pipes, reopened] = [forked.pipes, this.#reopened];
-      return new Clone({ pid: found.pid, pipes, group, address, root, reopened, memoryLimitMiB, onClosed });
+      const files = { root, reopened: this.#reopened, written: roots.written(number) };
+      const { pipes } = forked;
+      return new Clone({ pid: found.pid, pipes, group, address, memoryLimitMiB, onClosed, ...files });
     } catch (error) {
       await Promise.all([group.remove(), roots.remove(number)]);
       throw error;

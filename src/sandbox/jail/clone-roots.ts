@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { CloneRoots } from '../clones/site.ts';
 import { pathOfDescriptor, type Keeper } from './keeper.ts';
-import { writtenFiles } from './written-files.ts';
+import { WrittenFiles } from '../process/written-files.ts';
 
 /** @param namespace a descriptor of the jail's mount namespace; this closes it @param sizeMiB of all that one clone writes */
 export async function openCloneRoots(
@@ -19,7 +19,7 @@ export async function openCloneRoots(
   });
   return {
     make: (number) => keeper.call('mountCloneRoot', namespace, String(number), sizeMiB),
-    written: (number) => writtenFiles(join(pathOfDescriptor(folder), String(number), 'layers/app')),
+    written: (number) => new WrittenFiles(join(pathOfDescriptor(folder), String(number), 'layers/app')),
     // Unmounting waits for the kernel, so the keeper's thread does not do it. A root that stays goes with the jail.
     remove: (number) => rmdir(join(pathOfDescriptor(folder), String(number))).catch(() => undefined),
     async close() {

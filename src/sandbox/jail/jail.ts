@@ -9,7 +9,6 @@ import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import { FULL_HOST } from '../../core/model/memory.ts';
 import { KILLED_FIRST } from '../../core/worker/kill-score.ts';
 import type { TerminalSize } from '../../core/model/task.ts';
-import type { WrittenFile } from '../../core/model/volume.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { CloneSite } from '../clones/site.ts';
 import { ROOTFS } from '../layers.ts';
@@ -38,7 +37,7 @@ import { JAIL_USERS } from './jail-users.ts';
 import { startRuntime } from './runtime-start.ts';
 import { writeJailSecrets } from './secret-files.ts';
 import { stopBelowInit, stopImage, stopInGvisor, type JailStop } from './stop-jail.ts';
-import { dataFiles, writtenFiles } from './written-files.ts';
+import { WrittenFiles } from '../process/written-files.ts';
 import type { ChildSignals } from '../process/child-signals.ts';
 import { bringVolumes, type JailVolumes } from './jail-volumes.ts';
 
@@ -70,7 +69,7 @@ export interface JailSite {
 }
 
 export class Jail implements Place {
-  discarded: readonly string[] = [];
+  written: WrittenFiles | undefined;
   readonly oomKiller: CgroupOomKiller;
   readonly #id: string;
   readonly #site: JailSite;
@@ -86,9 +85,6 @@ export class Jail implements Place {
   #cpu: CpuShare | undefined;
   #hasSecretFiles = false;
   #volumes: JailVolumes | undefined;
-  /** The paths of an image's files are absolute. */
-  #pathPrefix = '';
-  #lastDataFiles: readonly WrittenFile[] | undefined;
   #memoryLimitMiB = MEMORY_LIMIT_MIB;
   #ports: PortChoice | undefined;
   #freezer: Freezer | undefined;
@@ -129,8 +125,8 @@ export class Jail implements Place {
     if (!this.#site.runtime.isGvisor && !hasDefault(spec.defaults, 'sharedSysfs'))
       await this.#bundle.mountOwnInterfaces(this.#network.namespace);
     const files = spec.runtime === 'image' ? join(artifactDir, ROOTFS) : artifactDir;
-    if (spec.runtime === 'image') this.#pathPrefix = '/';
-    else {
+    this.written = new WrittenFiles(this.#own('upper'), spec.runtime === 'image' ? '/' : '');
+    if (spec.runtime !== 'image') {
       this.#site.updateEtc();
       await this.#site.own(files);
     }
@@ -412,13 +408,6 @@ export class Jail implements Place {
     return signal ?? inside ?? `exit ${code ?? '?'}`;
   }
 
-  dataFiles(): readonly WrittenFile[] | undefined {
-    const scan = (): readonly WrittenFile[] | undefined =>
-      this.#bundle.hasOtherFiles() ? dataFiles(this.#own('upper')) : undefined;
-    const files = this.#isOver ? this.#lastDataFiles : scan();
-    return files?.map(({ path, kind }) => ({ path: this.#pathPrefix + path, kind }));
-  }
-
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -431,8 +420,7 @@ export class Jail implements Place {
     // A runtime that ends by itself has removed what it made.
     const wasCutOff = this.#runtime?.exitCode === null;
     if (this.#runtime !== undefined && !wasCutOff) {
-      this.discarded = writtenFiles(this.#own('upper'));
-      this.#lastDataFiles = this.discarded.length === 0 ? undefined : dataFiles(this.#own('upper'));
+      this.written?.end();
       this.#bundle.releaseLocks();
     }
     const removed = this.#remove(wasCutOff);

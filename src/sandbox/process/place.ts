@@ -3,11 +3,11 @@ import type { ChildProcess } from 'node:child_process';
 import type { EventEmitter } from 'node:events';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import type { TerminalSize } from '../../core/model/task.ts';
-import type { WrittenFile } from '../../core/model/volume.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Logger, Random } from '../../ports/system.ts';
 import type { CloneSite } from '../clones/site.ts';
+import type { WrittenFiles } from './written-files.ts';
 import type { ImageProgram } from '../images/image-program.ts';
 import type { CallRelay } from './call-relay.ts';
 import type { PortUse } from './connected-ports.ts';
@@ -168,10 +168,8 @@ export interface Enclosure {
   readonly oomKiller?: OomKiller;
   /** Why the process ended. */
   explain(code: number | null, signal: NodeJS.Signals | null): string;
-  /** After {@link close}: a few of the files that it wrote, and that are gone. */
-  readonly discarded?: readonly string[];
-  /** The data files that it has written outside its volumes; after {@link close}, those at its end. Undefined: unchanged since the last call. */
-  dataFiles?(): readonly WrittenFile[] | undefined;
+  /** The files that it has written outside its volumes. Undefined: they are not known. */
+  readonly written?: WrittenFiles | undefined;
   /** After the process has ended: kills what is left of the sandbox, and frees what it had. */
   close(sandbox: SandboxId | undefined): Promise<void>;
 }

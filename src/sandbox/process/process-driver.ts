@@ -10,7 +10,6 @@ import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
-import type { WrittenFile } from '../../core/model/volume.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { QUEUE_STAGE, type StartStage } from '../../core/model/sandbox.ts';
 import { KILLED_FIRST, killScoreOf } from '../../core/worker/kill-score.ts';
@@ -24,6 +23,7 @@ import type {
   SandboxDriver,
   StartedSandbox,
   StartRequest,
+  WrittenHandler,
 } from '../../ports/sandbox-driver.ts';
 import { Templates } from '../clones/templates.ts';
 import { childRuleOf } from './child-signals.ts';
@@ -87,6 +87,7 @@ export class ProcessDriver implements SandboxDriver {
   #compiling: Promise<void> | undefined;
   #onExit: (exit: SandboxExit) => void = () => undefined;
   #onLog: (line: LogLine) => void = () => undefined;
+  #onWritten: WrittenHandler = () => undefined;
   #onMemory: (sandbox: SandboxId, usedMiB: number) => void = () => undefined;
   #onCpu: (sandbox: SandboxId, usedMs: number) => void = () => undefined;
 
@@ -115,7 +116,11 @@ export class ProcessDriver implements SandboxDriver {
     };
     const onMemory = (template: SandboxId, usedMiB: number): void => this.#onMemory(template, usedMiB);
     const onMeasured = (running: Running, usedMiB: number): void => this.#onMeasured(running, usedMiB);
-    const onCpu = ({ lifecycle }: Running, usedMs: number): void => this.#onCpu(lifecycle.id, usedMs);
+    const onCpu = ({ lifecycle }: Running, usedMs: number): void => {
+      this.#onCpu(lifecycle.id, usedMs);
+      // Unlike memory, CPU time is read only once a second, so no start waits for the list of files.
+      if (!lifecycle.isEnding) lifecycle.reportWritten();
+    };
     this.#templates = new Templates({ places, onExit: (exit) => this.#onExit(exit), onMemory, ...shared });
     this.#launcher = new Launcher(
       { ...options, ...shared, onMeasured, onCpu, compileCaches: this.compileCaches },
@@ -151,6 +156,10 @@ export class ProcessDriver implements SandboxDriver {
 
   onLog(handler: (line: LogLine) => void): void {
     this.#onLog = handler;
+  }
+
+  onWritten(handler: WrittenHandler): void {
+    this.#onWritten = handler;
   }
 
   onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void {
@@ -214,6 +223,7 @@ export class ProcessDriver implements SandboxDriver {
       this.#setServing(running, true);
       this.#announce(running);
       if (request.secrets) running.ownPlace?.eraseVariables?.();
+      if (request.trial === true) lifecycle.reportWritten();
       if (queuedMs === 0) return started;
       const queue: StartStage = { name: QUEUE_STAGE, micros: Math.round(queuedMs * 1_000) };
       return { ...started, stages: [queue, ...started.stages] };
@@ -235,7 +245,8 @@ export class ProcessDriver implements SandboxDriver {
   #begin(id: SandboxId, mask: Mask | undefined): Running {
     assert(!this.#running.has(id), 'a sandbox is started once');
     const { clock } = this.#options;
-    const lifecycle = new SandboxLifecycle(id, { clock, mask, onLog: (line) => this.#onLog(line) });
+    const onLog = (line: LogLine): void => this.#onLog(line);
+    const lifecycle = new SandboxLifecycle(id, { clock, mask, onLog, onWritten: this.#onWritten });
     const ended = lifecycle.over.then(({ reason }): never => {
       const code = lifecycle.wasEnded ? 'canceled' : 'trial-failed';
       throw new BatonError(code, `the function exited during startup: ${reason}`);
@@ -348,11 +359,6 @@ export class ProcessDriver implements SandboxDriver {
     const port = place?.workerPort;
     if (port !== undefined && started?.address.startsWith('tcp:'))
       this.#places.ports.announce(port, lifecycle.id);
-  }
-
-  writtenBy(sandbox: SandboxId): readonly WrittenFile[] | undefined {
-    const lifecycle = this.#running.get(sandbox)?.lifecycle;
-    return lifecycle?.isEnding === false ? lifecycle.dataFiles() : undefined;
   }
 
   freeAddress(sandbox: SandboxId): void {

@@ -5,13 +5,12 @@ import { Readable } from 'node:stream';
 import { systemClock } from '../../adapters/system/clock.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { until, within } from '../../lib/waiting.ts';
-import type { LogLine, SandboxExit } from '../../ports/sandbox-driver.ts';
+import type { LogLine, SandboxExit, WrittenHandler } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
 import type { Mask } from './masking.ts';
 import type { Enclosure, Hints, SandboxProcess } from './place.ts';
 import { DISCARDED } from '../../core/model/task.ts';
-import type { WrittenFile } from '../../core/model/volume.ts';
 import { shortened } from '../../lib/text.ts';
 import type { ChildSignals } from './child-signals.ts';
 
@@ -28,6 +27,7 @@ export interface LifecycleOptions {
   /** Applied to its output, and to the reason of its end, which may quote an error. */
   readonly mask?: Mask | undefined;
   readonly onLog: (line: LogLine) => void;
+  readonly onWritten?: WrittenHandler;
 }
 
 export class SandboxLifecycle {
@@ -181,13 +181,15 @@ export class SandboxLifecycle {
     return Promise.all(outputs.map((output) => once(output, 'close'))).then(() => undefined);
   }
 
-  /** As {@link Enclosure.dataFiles}. A name may contain a secret. */
-  dataFiles(): readonly WrittenFile[] | undefined {
-    return this.#place?.dataFiles?.()?.map(({ path, kind }) => ({ path: this.masked(path), kind }));
+  /** Reports its data files, if they have changed. A name may contain a secret. */
+  reportWritten(): void {
+    const files = this.#place?.written?.changedData();
+    const masked = files?.map(({ path, kind }) => ({ path: this.masked(path), kind }));
+    if (masked !== undefined) this.#options.onWritten?.(this.id, masked);
   }
 
   #logDiscarded(): void {
-    const files = (this.#place?.discarded ?? [])
+    const files = (this.#place?.written?.discarded ?? [])
       .toSorted()
       .map((path) => JSON.stringify(shortened(this.masked(path), MAX_PATH_CHARS)));
     if (files.length === 0) return;
@@ -213,12 +215,12 @@ export class SandboxLifecycle {
     // The end of the output explains a failure, so only an attached run, which has no output here, keeps this line.
     const output = this.#tail.toString();
     if (!this.#hasFailed) this.#logDiscarded();
+    this.reportWritten();
     this.#report({
       sandbox: this.id,
       reason: this.masked(reason),
       log: this.#isAttached ? this.#tail.toString() : output,
       exitStatus: child && exitStatusOf(child),
-      written: this.dataFiles(),
     });
   }
 }

@@ -48,6 +48,7 @@ export function behindEntry(
         handler(exit);
       }),
     onLog: (handler) => driver.onLog(handler),
+    onWritten: (handler) => driver.onWritten?.(handler),
     onMemory: (handler) => driver.onMemory(handler),
     onHostMemory: (handler) => driver.onHostMemory?.(handler),
     async close() {

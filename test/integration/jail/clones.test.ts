@@ -1,7 +1,10 @@
 /** Sandboxes that are forked from a template. `test:frameworks -- --clone` has uvicorn and gunicorn. */
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { WrittenHandler } from '../../../src/ports/sandbox-driver.ts';
 import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { behindEntry } from '../../../src/sandbox/tls-listener/behind-entry.ts';
+import type { Entry } from '../../../src/sandbox/tls-listener/entry.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { GATED_HANDLER } from '../../fixtures/starts-and-stops.ts';
 import {
@@ -67,11 +70,15 @@ describe.runIf(canIsolate)('clones', () => {
     }
   });
 
-  test('log the files that they discard', async () => {
+  test('report the files that they write, also with TLS, and log them when they are discarded', async () => {
+    const onWritten = vi.fn<WrittenHandler>();
+    behindEntry(bench.driver, {} as Entry).onWritten?.(onWritten);
     const code = `import fs from 'node:fs'; export default () => String(fs.writeFileSync('photo', 'x'));`;
     const clone = await bench.start({ 'main.mjs': code }, CLONE);
     expect(clone.notCloned).toBeUndefined();
     await bodyOf(clone);
+    const files = [{ path: 'photo', kind: 'file' }];
+    await vi.waitFor(() => expect(onWritten).toHaveBeenCalledWith(clone.id, files), WAIT);
     bench.driver.kill(clone.id);
     await exitOf(clone.id);
     expect(bench.textOf(clone.id).at(-1)).toContain('are discarded: "photo"; ');

@@ -1,7 +1,7 @@
 /** The data files among those that a jail has written. */
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { dataFiles } from '../../../src/sandbox/jail/written-files.ts';
+import { WrittenFiles } from '../../../src/sandbox/process/written-files.ts';
 import { Folder } from '../cli/folder.ts';
 
 it.runIf(process.platform === 'linux')(
@@ -30,7 +30,7 @@ it.runIf(process.platform === 'linux')(
     });
     mkdirSync(folder.at('upper/instance'));
     symlinkSync(folder.at('outside'), folder.at('upper/link'));
-    expect(dataFiles(folder.at('upper'))).toEqual([
+    expect(new WrittenFiles(folder.at('upper')).changedData()).toEqual([
       { path: 'store/main', kind: 'sqlite' },
       { path: 'nedb.db', kind: 'file' },
       { path: 'instance', kind: 'directory' },

@@ -1,5 +1,5 @@
 /** Lists the files that a sandbox has written, from the upper directory of its overlay. */
-import { closeSync, constants, lstatSync, opendirSync, openSync, readSync, type Stats } from 'node:fs';
+import { closeSync, constants, lstatSync, opendirSync, openSync, readSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { WrittenFile } from '../../core/model/volume.ts';
 import { limits } from '../../lib/limits.ts';
@@ -29,35 +29,66 @@ interface Entry {
   /** Leads to it through the descriptor of its directory. */
   readonly handle: string;
   /** Undefined: it is an empty directory. */
-  readonly stat: Stats | undefined;
+  readonly size: number | undefined;
 }
 
-/** @returns a few paths, without temporary files and caches */
-export function writtenFiles(upper: string): readonly string[] {
-  const files: string[] = [];
-  for (const { path, stat } of entriesBelow(upper))
-    if (stat !== undefined && files.push(path) === MAX_FILES) break;
-  return files;
+/** The files of one jail or clone. */
+export class WrittenFiles {
+  /** After {@link end}: a few paths, without temporary files and caches. */
+  readonly discarded: string[] = [];
+  readonly #upper: string;
+  readonly #prefix: string;
+  #freeSpace = '';
+  #hasEnded = false;
+  #lastData: readonly WrittenFile[] | undefined;
+
+  /** @param prefix of the paths of data files, which are absolute in an image */
+  constructor(upper: string, prefix = '') {
+    this.#upper = upper;
+    this.#prefix = prefix;
+  }
+
+  /** The data files. Undefined: no file was created, removed or resized since the last call, which is much cheaper to find out. */
+  changedData(): readonly WrittenFile[] | undefined {
+    if (this.#hasEnded) return this.#lastData;
+    const before = this.#freeSpace;
+    try {
+      const { ffree, bfree } = statfsSync(this.#upper);
+      this.#freeSpace = `${ffree} inodes, ${bfree} blocks`;
+    } catch {
+      // The files are gone, or the worker is ending.
+    }
+    return this.#freeSpace === before ? undefined : dataFiles(this.#upper, this.#prefix);
+  }
+
+  /** Lists the files for the last time, after the sandbox's processes have ended. */
+  end(): void {
+    for (const { path, size } of entriesBelow(this.#upper))
+      if (size !== undefined && this.discarded.push(path) === MAX_FILES) break;
+    this.#hasEnded = true;
+    if (this.discarded.length > 0) this.#lastData = dataFiles(this.#upper, this.#prefix);
+  }
 }
 
 /** A few of the files that look like data, databases first. */
-export function dataFiles(upper: string): readonly WrittenFile[] {
+function dataFiles(upper: string, prefix: string): readonly WrittenFile[] {
   const databases: WrittenFile[] = [];
   const others: WrittenFile[] = [];
   const directories: WrittenFile[] = [];
-  for (const { path, handle, stat } of entriesBelow(upper)) {
+  for (const { path, handle, size } of entriesBelow(upper)) {
     if (NOT_DATA.some((pattern) => pattern.test(path)) || path.length > MAX_PATH_CHARS) continue;
     const siblings = others.filter((other) => dirname(other.path) === dirname(path)).length;
-    if (stat === undefined) directories.push({ path, kind: 'directory' });
-    else if (isSqlite(handle, stat)) databases.push({ path, kind: 'sqlite' });
-    else if (stat.size > 0 && (siblings < MAX_FILES_OF_DIRECTORY || dirname(path) === '.'))
+    if (size === undefined) directories.push({ path, kind: 'directory' });
+    else if (isSqlite(handle, size)) databases.push({ path, kind: 'sqlite' });
+    else if (size > 0 && (siblings < MAX_FILES_OF_DIRECTORY || dirname(path) === '.'))
       others.push({ path, kind: 'file' });
   }
-  return [...databases, ...others, ...directories].slice(0, limits.writtenFiles);
+  const first = [...databases, ...others, ...directories].slice(0, limits.writtenFiles);
+  return first.map(({ path, kind }) => ({ path: prefix + path, kind }));
 }
 
 /** A database has no header until its first table. */
-function isSqlite(handle: string, { size }: Stats): boolean {
+function isSqlite(handle: string, size: number): boolean {
   if (size === 0) return /\.(?:db|sqlite3?)$/.test(handle);
   const header = Buffer.alloc(SQLITE_HEADER.length);
   let file: number | undefined;
@@ -91,10 +122,10 @@ function* entriesBelow(upper: string): Generator<Entry> {
         if (stat?.isDirectory() === true) enter(path, handle);
         // After chmod or chown, the overlay has a file's size but none of its data.
         const hasData = stat?.isFile() === true && (stat.blocks > 0 || stat.size === 0);
-        if (hasData && !DISPOSABLE_FILE.test(name)) yield { path, handle, stat };
+        if (hasData && !DISPOSABLE_FILE.test(name)) yield { path, handle, size: stat.size };
       }
       if (left === leftBefore && directory.path !== '')
-        yield { path: directory.path, handle: parent, stat: undefined };
+        yield { path: directory.path, handle: parent, size: undefined };
     }
   } catch {
     // A name is too long or not UTF-8, a directory was replaced, or the worker is ending.
