@@ -8,7 +8,6 @@ import type {
   SandboxState,
   SandboxStatus,
 } from '../core/model/sandbox.ts';
-import type { WrittenFile } from '../core/model/volume.ts';
 import { limits } from '../lib/limits.ts';
 import type * as wire from './gen/baton/v1/common.ts';
 import { taskFrom, taskTo } from './task-codec.ts';
@@ -68,12 +67,8 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
     ...(status.isClonable !== undefined && { isClonable: status.isClonable }),
     ...(status.secretsStamp !== undefined && { secretsStamp: status.secretsStamp }),
     ...(status.task !== undefined && { task: taskFrom(status.task) }),
-    ...(status.written !== undefined && { written: { rows: writtenFrom(status.written) } }),
+    ...(status.written && { written: { rows: status.written.rows.slice(0, limits.writtenFiles) } }),
   };
-}
-
-function writtenFrom({ rows }: wire.WrittenFiles): WrittenFile[] {
-  return rows.slice(0, limits.writtenFiles).map(({ path, kind }) => ({ path, kind }));
 }
 
 export function endpointFrom(endpoint: wire.Endpoint): Endpoint {

@@ -13,27 +13,20 @@ import { WireError } from '../../wire/wire-error.ts';
 
 const BEFORE_IDS = ' with the volume ids ';
 
-function withIdsStowed(entry: RestoreRevision): RestoreRevision {
-  const { volumeIds, ...sandbox } = entry.revision.spec.sandbox;
-  if (volumeIds === undefined) return entry;
-  const revision = { ...entry.revision, origin: entry.revision.origin + BEFORE_IDS + volumeIds };
-  return rewritten({ ...entry, revision }, sandbox, entry.requestId.nonce);
-}
-
 function withStowedIdsBack(entry: RestoreRevision): RestoreRevision {
   const { origin, spec } = entry.revision;
   const at = origin.lastIndexOf(BEFORE_IDS);
   if (at === -1 || spec.sandbox.volumes === undefined) return entry;
-  const revision = { ...entry.revision, origin: origin.slice(0, at) };
   const sandbox = { ...spec.sandbox, volumeIds: origin.slice(at + BEFORE_IDS.length) };
-  return rewritten({ ...entry, revision }, sandbox, entry.requestId.nonce);
+  return rewritten(entry, sandbox, entry.requestId.nonce, origin.slice(0, at));
 }
 
-export function withKeysStowed(whole: RestoreRevision): RestoreRevision {
-  const entry = withIdsStowed(whole);
-  const { parts, defaults, ...sandbox } = entry.revision.spec.sandbox;
-  if (parts === undefined && defaults === undefined) return entry;
-  return rewritten(entry, sandbox, JSON.stringify({ parts, defaults }));
+export function withKeysStowed(entry: RestoreRevision): RestoreRevision {
+  const { origin, spec } = entry.revision;
+  const { parts, defaults, volumeIds, ...sandbox } = spec.sandbox;
+  const hasKeys = parts !== undefined || defaults !== undefined;
+  const nonce = hasKeys ? JSON.stringify({ parts, defaults }) : entry.requestId.nonce;
+  return rewritten(entry, sandbox, nonce, volumeIds === undefined ? origin : origin + BEFORE_IDS + volumeIds);
 }
 
 /** @throws WireError, also for a key of a later release */
@@ -46,11 +39,8 @@ export function withStowedKeysBack(stored: RestoreRevision): RestoreRevision {
     defaults: z.string().optional(),
   });
   try {
-    return rewritten(
-      entry,
-      { ...entry.revision.spec.sandbox, ...keys.parse(JSON.parse(nonce)) },
-      NO_REQUEST.nonce,
-    );
+    const sandbox = { ...entry.revision.spec.sandbox, ...keys.parse(JSON.parse(nonce)) };
+    return rewritten(entry, sandbox, NO_REQUEST.nonce, entry.revision.origin);
   } catch (error) {
     throw new WireError('malformed', 'entry', error);
   }
@@ -72,11 +62,16 @@ export function withStowedUpkeepBack(entry: EditHttps): EditHttps | EditUpkeep {
   }
 }
 
-function rewritten(entry: RestoreRevision, sandbox: SandboxSpec, nonce: string): RestoreRevision {
+function rewritten(
+  entry: RestoreRevision,
+  sandbox: SandboxSpec,
+  nonce: string,
+  origin: string,
+): RestoreRevision {
   const { requestId, revision } = entry;
   return {
     ...entry,
     requestId: { ...requestId, nonce },
-    revision: { ...revision, spec: { ...revision.spec, sandbox } },
+    revision: { ...revision, origin, spec: { ...revision.spec, sandbox } },
   };
 }
