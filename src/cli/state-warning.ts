@@ -77,23 +77,21 @@ function commandsFor(
   // A program that rewrites a whole file would overwrite the writes of the sandbox beside it.
   const stopsFirst = document['web'] !== false && places.some(({ isSqlite }) => !isSqlite);
   const excessive = ['min', 'max'].filter((key) => stopsFirst && Number(document[key] ?? 0) > 1);
-  const flags = [
-    ...mounts.map((text) => commandText(['--volume', text])),
-    ...variables.map((pair) => commandText(['--env', pair])),
-    ...(stopsFirst ? ['--stop-first'] : []),
-    ...excessive.map((key) => `--${key} 1`),
-  ];
   // The key replaces the function's volumes, so it repeats them.
   const all = [document['volumes'] ?? [], mounts].flat().map(String);
-  const keys = [
-    `volumes: [${all.map((text) => (/^[\w./:-]+$/.test(text) ? text : JSON.stringify(text))).join(', ')}]`,
-    ...(stopsFirst ? ['stopFirst: true'] : []),
-    ...excessive.map((key) => `${key}: 1`),
-    ...(variables.length === 0 ? [] : [`to env ${variables.join(' ')}`]),
-  ];
+  const list = all.map((text) => (/^[\w./:-]+$/.test(text) ? text : JSON.stringify(text))).join(', ');
+  const changes = [
+    { flags: mounts.flatMap((text) => ['--volume', text]), key: `volumes: [${list}]` },
+    ...variables.map((pair) => ({ flags: ['--env', pair], key: `to env ${pair}` })),
+    stopsFirst && { flags: ['--stop-first'], key: 'stopFirst: true' },
+    ...excessive.map((key) => ({ flags: [`--${key}`, '1'], key: `${key}: 1` })),
+    // Volumes rule out both.
+    String(document['clone']) === 'true' && { flags: ['--set', 'clone-'], key: 'remove clone' },
+    document['keepPausedMs'] !== undefined && { flags: ['--set', 'keepPaused-'], key: 'remove keepPaused' },
+  ].filter((change) => change !== false);
   return [
     ...mounts.map((text) => `baton volume add ${mountOf(text).name} --for ${name}`),
-    again?.(flags.join(' ')) ??
-      `add to the function in its YAML file, and deploy again: ${keys.join(', and ')}`,
+    again?.(commandText(changes.flatMap(({ flags }) => flags))) ??
+      `add to the function in its YAML file, and deploy again: ${changes.map(({ key }) => key).join(', and ')}`,
   ];
 }

@@ -59,7 +59,9 @@ export async function volumeNotices(
       `a preview gets a temporary directory with the deployed files instead of volume ${names.join(', ')}`,
     ];
   const all = await volumesOf(client);
-  const hidden = (spec.sandbox.volumes ?? []).map(mountOf).flatMap((mount) => {
+  const mistakes = (spec.sandbox.volumes ?? []).map(mountOf).flatMap((mount) => {
+    if (!mount.isFile && /\w\.(?:db|sqlite3?|json)$/.test(mount.path))
+      return `volume ${mount.name} makes ${mount.path} a directory; if the program expects a file, append :file`;
     const code = codeBelow(path, mount.path);
     return code.length === 0
       ? []
@@ -73,7 +75,7 @@ export async function volumeNotices(
         : `it now depends on the directory that ${hosts.join(', ')} share as volume ${name}`;
     return hosts.length === 0 ? [] : printable(`${price}; baton does not replicate it or back it up`);
   });
-  return [...dependencies, ...hidden];
+  return [...dependencies, ...mistakes];
 }
 
 /** Names the functions that have their volumes only on these workers. */

@@ -69,6 +69,20 @@ it('a project file keeps the mounts of flags, and a return to a revision without
   for (const name of ['photos', 'texts']) await cluster.json('volume', 'remove', name);
 });
 
+it('a missing database that is mounted without :file gets a hint, which works', async () => {
+  folder.write({
+    'ledger.mjs': `import { writeFileSync } from 'node:fs';
+      writeFileSync('ledger.db', '');
+      export default () => new Response('');`,
+  });
+  const deploy = (mount: string) => cluster.run('deploy', folder.at('ledger.mjs'), '--volume', mount);
+  await cluster.json('volume', 'add', 'ledger', '--for', 'ledger');
+  expect((await deploy('ledger:ledger.db')).stderr).toMatch(/append :file.*EISDIR/s);
+  expect(await deploy('ledger:ledger.db:file')).toMatchObject({ code: 0 });
+  await cluster.json('delete', 'ledger');
+  await cluster.json('volume', 'remove', 'ledger');
+});
+
 it('the manual’s commands back up a database under writes, and restore it beside an old WAL', async () => {
   const run = promisify(execFile);
   const rows = async (file: string, before = ''): Promise<number> =>

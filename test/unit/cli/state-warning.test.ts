@@ -75,6 +75,13 @@ test('the command lowers the limits that --stop-first would refuse', () => {
   );
 });
 
+test('the command removes the keys that a volume would refuse', () => {
+  const facts = { written: writtenAt(['/data/a.db']), document: { clone: true, keepPausedMs: '1h' } };
+  expect(stateWarning({ ...IMAGE, ...facts })).toContain(
+    '  baton deploy --volume a-data:/data --set clone- --set keepPaused-',
+  );
+});
+
 test('a volume at the wrong path does not end the warning, and its name is not used again', async () => {
   const lines = await warningFor({}, { written: ['db/app.db'], volumes: ['a-db:app.db:file'] });
   expect(lines).toContain('baton deploy --volume a-db2:db/app.db:file');
