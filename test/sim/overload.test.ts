@@ -31,6 +31,17 @@ describe('a function that uses all its CPU', () => {
     });
   });
 
+  it('cancels a slow start when its callers begin to give up', async () => {
+    const shop = new Shop();
+    await shop.play({ min: 2, env: { LOAD_MS: '6000' } }, async () => {
+      await shop.sleep(6_000);
+      await shop.offer(20, 12, IMPATIENT);
+      const calls = await shop.offer(20, 10, IMPATIENT);
+      await shop.offer(20, 5, IMPATIENT);
+      expect(await served(calls)).toBeGreaterThan(90);
+    });
+  });
+
   it.each([1, 0])('recovers although callers retry, with a concurrency of %i', async (concurrency) => {
     const shop = new Shop();
     const caller = { tries: 3, ...IMPATIENT };

@@ -6,7 +6,8 @@
  *   CL2  a saturated worker has at most one optional start of the revision, and none while another worker has room for it;
  *   CL3  a held start gives its room to any other revision, and nothing is evicted on a saturated worker;
  *   CL4  long requests get further sandboxes if their callers wait, and one for each core if all give up (long-requests.ts);
- *   CL5  when the limit ends, its held starts and its load go too, as at the end of any queue (queue-end.ts).
+ *   CL5  when the limit ends, its held starts and its load go too, as at the end of any queue (queue-end.ts);
+ *   CL6  when an overload begins, the optional starts on saturated workers are canceled, even those that have begun.
  */
 import { fits, type FitRequest } from '../../placement/filter.ts';
 import { noteRoomFor } from '../capacity/marks.ts';
@@ -22,7 +23,7 @@ import {
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy } from './avoidance.ts';
-import { isComputing, workersWithFreeCore } from './cpu-use.ts';
+import { isComputing, isOverloaded, workersWithFreeCore } from './cpu-use.ts';
 import { edit } from './edit.ts';
 import { LongRequests } from './long-requests.ts';
 import { forgetQueue, isQueueGone } from './queue-end.ts';
@@ -55,6 +56,7 @@ export function noteHeld(s: LeaderState, start: Placed, cores: number): void {
   const limit: CpuLimit = s.scaling.cpuLimits.get(node.id) ?? {
     workers: new Map(),
     longRequests: new LongRequests(node, s.nowMs),
+    wasOverloaded: false,
   };
   edit(limit).workers.set(start.worker, { cores, start, seenMs: s.nowMs });
   edit(s.scaling).cpuLimits.set(node.id, limit);
@@ -92,9 +94,21 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
     !isOver && !isInterrupted && !freeWorkers(s, node, limit).some((one) => fits(one, request));
   for (const placed of held)
     if (!keepsOne || placed !== limit.workers.get(placed.worker)?.start) cancel(s, placed);
+  if (!isMoving) cancelStartsAtOverload(s, node, limit);
   if (!isOver || isLong) return;
   edit(s.scaling).cpuLimits.delete(node.id);
   forgetQueue(s, node, ready);
+}
+
+/** CL6. A start that shares its cores with the requests takes many seconds, and callers fail for the CPU that it uses. */
+function cancelStartsAtOverload(s: LeaderState, node: RevisionNode, limit: CpuLimit): void {
+  const { wasOverloaded } = limit;
+  edit(limit).wasOverloaded = isOverloaded(s, node);
+  if (wasOverloaded || !limit.wasOverloaded) return;
+  // One sandbox more than cores fills the gaps between requests, so a worker would begin that start again.
+  if (scaleOf(s, node).ready < Math.max(requiredScale(s, node), coresOf(limit) + 1)) return;
+  for (const start of [...node.placed].filter(isStarting))
+    if (limit.workers.has(start.worker) && !s.scaling.spares.has(start)) cancel(s, start);
 }
 
 /** The workers that could run the revision, and are not saturated. They may be full. */
@@ -109,7 +123,9 @@ function freeWorkers(s: LeaderState, node: RevisionNode, { workers }: CpuLimit):
 /** CL2: the saturated workers that may get their one start. */
 function openWorkers(s: LeaderState, node: RevisionNode, { workers }: CpuLimit): WorkerNode[] {
   const request = { avoided: avoidedBy(s, node), ...fitRequestOf(node) };
-  const starting = new Set([...node.placed].filter(isStarting).map(({ worker }) => worker));
+  // A canceled start keeps its room until its worker reports its end.
+  const starts = [...node.placed].filter(({ readySinceMs }) => readySinceMs === undefined);
+  const starting = new Set(starts.map(({ worker }) => worker));
   return [...workers.keys()].filter((worker) => !starting.has(worker) && fits(worker, request));
 }
 

@@ -17,6 +17,8 @@ interface Saturation {
 export interface CpuLimit {
   readonly workers: ReadonlyMap<WorkerNode, Saturation>;
   readonly longRequests: LongRequests;
+  /** At the last review. */
+  readonly wasOverloaded: boolean;
 }
 
 export class ScalingTables {
