@@ -99,7 +99,7 @@ export interface SandboxDriver {
   /** The cores that its sandboxes can use. Undefined: they need none. */
   readonly cores?: number | undefined;
   /** Counts the starts that have left its queue, and are not ready yet. Undefined: it has no queue. */
-  begunStarts?(): number;
+  readonly begunStarts?: (() => number) | undefined;
   /** Whether `artifactDir` must be unpacked before a start. */
   readonly needsArtifacts: boolean;
   readonly compileCaches?: CompiledRevisions | undefined;

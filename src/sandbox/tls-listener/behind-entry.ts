@@ -2,10 +2,13 @@
 import type { SandboxDriver } from '../../ports/sandbox-driver.ts';
 import type { Entry } from './entry.ts';
 
+/** The optional members too, so that none can be forgotten here. Data planes never hold the inner addresses. */
+type Forwarded = SandboxDriver & Record<Exclude<keyof SandboxDriver, 'freeAddress'>, unknown>;
+
 export function behindEntry(
   driver: SandboxDriver,
   entry: Pick<Entry, 'add' | 'remove' | 'close'>,
-): SandboxDriver {
+): Forwarded {
   /** An exit may be reported before the start has resolved. */
   const running = new Set<string>();
   return {
@@ -15,6 +18,8 @@ export function behindEntry(
     get hostPorts() {
       return driver.hostPorts;
     },
+    cores: driver.cores,
+    begunStarts: driver.begunStarts?.bind(driver),
     needsArtifacts: driver.needsArtifacts,
     compileCaches: driver.compileCaches,
     prepare: () => driver.prepare(),
@@ -50,6 +55,7 @@ export function behindEntry(
     onLog: (handler) => driver.onLog(handler),
     onWritten: (handler) => driver.onWritten?.(handler),
     onMemory: (handler) => driver.onMemory(handler),
+    onCpu: (handler) => driver.onCpu?.(handler),
     onHostMemory: (handler) => driver.onHostMemory?.(handler),
     async close() {
       await driver.close();
