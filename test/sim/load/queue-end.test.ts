@@ -49,4 +49,17 @@ describe('a queue that grows faster than a worker can start sandboxes', () => {
       expect((await calls).every(Number.isFinite)).toBe(true);
     });
   });
+
+  it('evicts no idle neighbour while that backlog fills the worker', async () => {
+    const shop = new Shop({ cores: 2 });
+    const cpu = '1600m';
+    await shop.play({ cpu, env: { LOAD_MS: '600' } }, async () => {
+      await shop.deploy('side', { initial: 1, cpu });
+      await shop.sleep(7_000);
+      const neighbours = shop.running.filter((address) => address.includes('side'));
+      expect(neighbours).toHaveLength(1);
+      await shop.together(400, { work: { takesMs: 150 } });
+      expect(shop.running).toEqual(expect.arrayContaining(neighbours));
+    });
+  });
 });

@@ -28,6 +28,7 @@ import { edit } from './edit.ts';
 import { LongRequests } from './long-requests.ts';
 import { forgetQueue, isQueueGone } from './queue-end.ts';
 import { scaleOf } from './scale.ts';
+import { hasLongBacklog } from './start-backlog.ts';
 import type { CpuLimit } from './tables.ts';
 
 /** A worker stays saturated for this long after its held start has ended: enough for it to hold the next one. */
@@ -155,9 +156,9 @@ export function workersWithCpu(s: LeaderState, node: RevisionNode): WorkerNode[]
 export function roomRequestOf(s: LeaderState, node: RevisionNode): FitRequest {
   const limit = s.scaling.cpuLimits.get(node.id);
   const request = fitRequestOf(node);
-  return limit === undefined || countOf(s, node) < requiredScale(s, node)
-    ? request
-    : { avoided: limit.workers, ...request };
+  if (countOf(s, node) < requiredScale(s, node)) return request;
+  const has = (worker: WorkerNode): boolean => limit?.workers.has(worker) === true || hasLongBacklog(worker);
+  return { avoided: { has }, ...request };
 }
 
 /** CL3: for how many of its missing sandboxes a revision may make room. While its starts may be held, it only doubles its ready ones. */

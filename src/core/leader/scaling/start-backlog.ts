@@ -1,7 +1,7 @@
 /**
  * A start takes its room as soon as it is ordered, even if it waits in its worker's queue for many seconds. A long
  * backlog of starts would fill the cluster, and evict idle sandboxes for nothing. So the starts for a load are ordered
- * only as fast as the workers begin them.
+ * only as fast as the workers begin them, and nothing is evicted for a start that would only wait in a queue.
  */
 import { fitRequestOf, isStarting, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
@@ -10,6 +10,13 @@ import type { LeaderState } from '../state.ts';
 const BACKLOG = 16;
 /** On each worker, whatever its backlog. Revisions take turns there, and one without a queued start would miss its turn. */
 const OWN_STARTS = 2;
+/** For each core. The worker needs about as long for these starts as an evicted sandbox needs to exit. */
+const SHORT_BACKLOG = 4;
+
+/** Whether a further start would wait there for a slot. Held starts leave the slots free, so they are no such backlog. */
+export function hasLongBacklog({ view: { begunStarts = 0, cores = 1 }, starting }: WorkerNode): boolean {
+  return begunStarts >= cores && starting.size - begunStarts > SHORT_BACKLOG * cores;
+}
 
 /** How many of the wanted starts are worth ordering now. */
 export function startsToOrder(s: LeaderState, node: RevisionNode, wanted: number): number {
