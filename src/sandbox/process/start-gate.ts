@@ -7,6 +7,8 @@ import type { Clock, Timer } from '../../ports/system.ts';
 
 /** Only while starts are queued. Held ones may stay for as long as an overload lasts. */
 const SAMPLE_EVERY_MS = { queued: 50, held: 250 } as const;
+/** The search for starts that lack memory measures a sandbox of each queued revision, which is too dear for every sample. */
+const MEMORY_EVERY_MS = 250;
 /** Well below the 30 s for which a leader waits for a trial's next report. */
 const REPORT_EVERY_MS = 5_000;
 
@@ -29,6 +31,7 @@ export class StartGate {
   #held = new Set<SandboxId>();
   /** Those that were reported as held for memory. */
   readonly #lackingMemory = new Set<SandboxId>();
+  #memoryReportedMs = Number.NEGATIVE_INFINITY;
   #isSamplePlanned = false;
 
   /** @param memory undefined: no start is held for memory */
@@ -120,7 +123,10 @@ export class StartGate {
   }
 
   #reportLackingMemory(): void {
-    for (const sandbox of this.#queue.lackingMemory(this.#clock.now())) {
+    const nowMs = this.#clock.now();
+    if (nowMs - this.#memoryReportedMs < MEMORY_EVERY_MS) return;
+    this.#memoryReportedMs = nowMs;
+    for (const sandbox of this.#queue.lackingMemory(nowMs)) {
       if (!this.#lackingMemory.has(sandbox)) this.#starts.get(sandbox)?.request.onLacksMemory?.(true);
       this.#lackingMemory.add(sandbox);
     }
