@@ -119,7 +119,7 @@ function panelsOf(runs: readonly PaperRun[], warmUpMs: number): CdfPanel[] {
     title,
     unit: ' ms',
     lines: runs.map((run) => ({
-      label: run.release,
+      label: runs.length === 1 ? 'baton' : run.release,
       values: paperSamples(run, warmUpMs)[key],
       colour: COLOURS[run.release],
     })),

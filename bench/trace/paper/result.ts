@@ -57,7 +57,9 @@ export function paperRow(run: PaperRun, warmUpMs: number, cores: number): PaperR
   const samples = paperSamples(run, warmUpMs);
   const failures = calls.filter(({ failure }) => failure !== '');
   const failed = failures.filter(({ startMs }) => startMs >= warmUpMs).length;
-  const observations = run.observations.filter(({ atMs }) => atMs >= warmUpMs);
+  // The cluster is almost idle while the last long invocations end.
+  const lastMs = calls.reduce((latest, { startMs }) => Math.max(latest, startMs), 0);
+  const observations = run.observations.filter(({ atMs }) => atMs >= warmUpMs && atMs <= lastMs);
   const growthOf = (key: 'atMs' | 'starts' | 'cpuMs'): number =>
     (observations.at(-1)?.[key] ?? 0) - (observations[0]?.[key] ?? 0);
   const countOf = ({ sandboxes }: Observation): number => [...sandboxes.values()].reduce((a, b) => a + b, 0);
