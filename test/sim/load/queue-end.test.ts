@@ -17,6 +17,20 @@ describe('when a queue is gone', () => {
     });
   });
 
+  it('all its starts are canceled if they wait behind those of many other functions', async () => {
+    const shop = new Shop({ cores: 2 });
+    await shop.play(KEYS, async () => {
+      const names = Array.from({ length: 20 }, (_, n) => `side${n}`);
+      for (const name of names) await shop.deploy(name, { initial: 0, ...KEYS });
+      const others = Promise.all(names.map((name) => shop.call({ name, ...WAITS })));
+      await shop.sleep(100);
+      await shop.together(4, WAITS);
+      await others;
+      await shop.sleep(3_000);
+      expect(shop.running.filter((address) => address.includes('shop'))).toHaveLength(1);
+    });
+  });
+
   it('the starts for its minimum go on', async () => {
     const shop = new Shop({ cores: 2 });
     await shop.play(KEYS, async () => {

@@ -38,12 +38,23 @@ export function forgetQueue(s: LeaderState, node: RevisionNode, ready: number): 
   node.scaler.delayBelow(s.nowMs, ready);
 }
 
-/** A worker runs a revision's oldest starts, one for each core (SQ2 and SQ4 of core/worker/start-queue.ts). */
 function unbegunStarts({ scaling: { moves, spares } }: LeaderState, node: RevisionNode): Placed[] {
-  const counts = new Map<WorkerNode, number>();
+  const begun = new Map<WorkerNode, number>();
   return [...node.placed].filter(isStarting).filter((placed) => {
-    const ahead = counts.get(placed.worker) ?? 0;
-    counts.set(placed.worker, ahead + 1);
-    return ahead >= (placed.worker.view.cores ?? Infinity) && !moves.has(placed) && !spares.has(placed);
+    const left = begun.get(placed.worker) ?? begunOfOneRevision(placed.worker);
+    begun.set(placed.worker, left - 1);
+    return left <= 0 && !moves.has(placed) && !spares.has(placed);
   });
+}
+
+/**
+ * An estimate, because workers report only the total. A worker runs a revision's oldest starts, one for each core. But if many
+ * revisions take turns there, most have none running (SQ2 and SQ4 of core/worker/start-queue.ts).
+ */
+function begunOfOneRevision({
+  view: { cores = Infinity, begunStarts = Infinity },
+  starting,
+}: WorkerNode): number {
+  const revisions = new Set(Array.from(starting, (one) => (one.kind === 'server' ? one.revision : one.id)));
+  return revisions.size > 2 * Math.max(cores, begunStarts) ? 0 : cores;
 }
