@@ -9,7 +9,7 @@
  *   CL5  when the limit ends, its held starts and its load go too, as at the end of any queue (queue-end.ts);
  *   CL6  when an overload begins, the optional starts on saturated workers are canceled, even those that have begun.
  */
-import { fits, type FitRequest } from '../../placement/filter.ts';
+import { fits, type Candidate, type FitRequest } from '../../placement/filter.ts';
 import { noteRoomFor } from '../capacity/marks.ts';
 import { take } from '../capacity/room.ts';
 import {
@@ -18,7 +18,7 @@ import {
   type Placed,
   type QuotaNode,
   type RevisionNode,
-  type WorkerNode,
+  WorkerNode,
 } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
@@ -157,7 +157,9 @@ export function roomRequestOf(s: LeaderState, node: RevisionNode): FitRequest {
   const limit = s.scaling.cpuLimits.get(node.id);
   const request = fitRequestOf(node);
   if (countOf(s, node) < requiredScale(s, node)) return request;
-  const has = (worker: WorkerNode): boolean => limit?.workers.has(worker) === true || hasLongBacklog(worker);
+  // `wouldFit` passes a copy of the worker's capacity, after `couldTake` has checked the worker itself.
+  const has = (worker: Candidate): boolean =>
+    worker instanceof WorkerNode && (limit?.workers.has(worker) === true || hasLongBacklog(worker));
   return { avoided: { has }, ...request };
 }
 
