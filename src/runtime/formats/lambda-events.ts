@@ -29,16 +29,23 @@ const TEXT = /^text\/|[/+](?:json|xml|javascript|yaml)\b/i;
 const FORM = /^(?:application\/x-www-form-urlencoded\b|$)/i;
 /** They describe the connection to the data plane, and not the handler's response. */
 const FRAMING = /^(?:connection|content-length|keep-alive|transfer-encoding)$/i;
+const NOT_ASCII = /[\u0080-\uffff]/;
 const JSON_TYPE: Pairs = [['content-type', 'application/json']];
 const ACCOUNT = '000000000000';
 
 /** @returns undefined if it is too large. The rest is read too: a sender that is still sending would not see the response. */
-export async function bodyOf(incoming: IncomingMessage): Promise<Buffer | undefined> {
-  const pieces: Buffer[] = [];
-  let bytes = 0;
-  for await (const piece of incoming as AsyncIterable<Buffer>)
-    if ((bytes += piece.length) <= limits.lambdaBodyBytes) pieces.push(piece);
-  return bytes > limits.lambdaBodyBytes ? undefined : Buffer.concat(pieces);
+export function bodyOf(incoming: IncomingMessage): Promise<Buffer | undefined> {
+  // Listeners cost far less than an iterator, and a call through the Runtime API reads two bodies.
+  return new Promise((resolve, reject) => {
+    if (incoming.destroyed) return reject(new Error('aborted'));
+    const pieces: Buffer[] = [];
+    let bytes = 0;
+    incoming.on('data', (piece: Buffer) => {
+      if ((bytes += piece.length) <= limits.lambdaBodyBytes) pieces.push(piece);
+    });
+    incoming.on('end', () => resolve(bytes > limits.lambdaBodyBytes ? undefined : Buffer.concat(pieces)));
+    incoming.on('error', reject);
+  });
 }
 
 /** @returns undefined if the event is to be JSON, and the body is not */
@@ -54,9 +61,7 @@ export function eventOf(
   const field = (name: string): string => String(incoming.headers[name] ?? '');
   const [path = '', query = ''] = url.split(/\?(.*)/s);
   const parameters = [...new URLSearchParams(`?${query}`)];
-  const headers = rawHeaders.flatMap((name, at): Pairs =>
-    at % 2 === 0 ? [[name, Buffer.from(rawHeaders[at + 1] ?? '', 'latin1').toString()]] : [],
-  );
+  const headers = headerPairs(rawHeaders);
   const type = field('content-type');
   const isText = (TEXT.test(type) || (format === '1.0' && FORM.test(type))) && isUtf8(body);
   const isBase64Encoded = body.length > 0 && !isText;
@@ -84,17 +89,28 @@ export function eventOf(
     const proxy = path === '/' ? undefined : { proxy: path.slice(1) };
     const last = (values: readonly string[]): unknown => values.at(-1);
     return {
-      ...{ version: '1.0', resource, path, httpMethod: method },
+      version: '1.0',
+      resource,
+      path,
+      httpMethod: method,
       headers: grouped(headers, last),
       multiValueHeaders: grouped(headers, (values) => values),
       queryStringParameters: grouped(parameters, last) ?? null,
       multiValueQueryStringParameters: grouped(parameters, (values) => values) ?? null,
       requestContext: {
-        ...{ ...common, httpMethod: method, identity: caller, path, protocol: 'HTTP/1.1' },
-        ...{ requestTime: time, requestTimeEpoch: now.getTime(), resourcePath: resource },
+        ...common,
+        httpMethod: method,
+        identity: caller,
+        path,
+        protocol: 'HTTP/1.1',
+        requestTime: time,
+        requestTimeEpoch: now.getTime(),
+        resourcePath: resource,
       },
       pathParameters: (route === undefined ? proxy : named) ?? null,
-      ...{ stageVariables: null, body: text ?? null, isBase64Encoded },
+      stageVariables: null,
+      body: text ?? null,
+      isBase64Encoded,
     };
   }
   const lower = headers.map(([name, value]) => [name.toLowerCase(), value] as const);
@@ -104,7 +120,10 @@ export function eventOf(
   const joined = (values: readonly string[]): string => values.join(',');
   const routeKey = route === undefined ? '$default' : `${route.method} ${route.path}`;
   const event = {
-    ...{ version: '2.0', routeKey, rawPath: path, rawQueryString: query },
+    version: '2.0',
+    routeKey,
+    rawPath: path,
+    rawQueryString: query,
     cookies: cookies.length > 0 ? cookies : undefined,
     headers: grouped(
       lower.filter(([name]) => name !== 'cookie'),
@@ -113,12 +132,28 @@ export function eventOf(
     queryStringParameters: grouped(parameters, joined),
     pathParameters: named,
     requestContext: {
-      ...{ ...common, http: { method, path, protocol: 'HTTP/1.1', ...caller } },
-      ...{ routeKey, time, timeEpoch: now.getTime() },
+      ...common,
+      http: { method, path, protocol: 'HTTP/1.1', ...caller },
+      routeKey,
+      time,
+      timeEpoch: now.getTime(),
     },
-    ...{ body: text, isBase64Encoded },
+    body: text,
+    isBase64Encoded,
   };
   return Object.fromEntries(Object.entries(event).filter(([, value]) => value !== undefined));
+}
+
+function headerPairs(rawHeaders: readonly string[]): Pairs {
+  const pairs: Pairs[number][] = [];
+  for (let at = 0; at < rawHeaders.length; at += 2)
+    pairs.push([rawHeaders[at] ?? '', recoded(rawHeaders[at + 1] ?? '', 'latin1', 'utf8')]);
+  return pairs;
+}
+
+/** Node has a header's bytes as Latin-1, and a handler as UTF-8. */
+function recoded(text: string, from: BufferEncoding, to: BufferEncoding): string {
+  return NOT_ASCII.test(text) ? Buffer.from(text, from).toString(to) : text;
 }
 
 /** A tick has the form of EventBridge's: https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-run-lambda-schedule.html */
@@ -146,11 +181,14 @@ function parsed(body: Buffer): unknown {
 
 /** Undefined: there are no pairs. */
 function grouped(pairs: Pairs, combine: (values: readonly string[]) => unknown): object | undefined {
+  if (pairs.length === 0) return undefined;
   const groups = new Map<string, string[]>();
-  for (const [name, value] of pairs) groups.set(name, [...(groups.get(name) ?? []), value]);
-  return pairs.length === 0
-    ? undefined
-    : Object.fromEntries([...groups].map(([name, all]) => [name, combine(all)]));
+  for (const [name, value] of pairs) {
+    const values = groups.get(name);
+    if (values === undefined) groups.set(name, [value]);
+    else values.push(value);
+  }
+  return Object.fromEntries([...groups].map(([name, all]) => [name, combine(all)]));
 }
 
 /** @throws TypeError for a result that API Gateway rejects too */
@@ -159,14 +197,18 @@ export function replyOf(format: LambdaEvent, returned: unknown): Reply {
     throw new TypeError(
       'a Lambda handler returned a Response: to run it as a baton handler, make it the default export',
     );
-  const json = JSON.stringify(returned) ?? 'null';
-  const result: unknown = JSON.parse(json);
-  if (format !== 'json' && isMap(result) && result['statusCode'] !== undefined)
-    return structured(format, result);
+  return replyOfJson(format, Buffer.from(JSON.stringify(returned) ?? 'null'));
+}
+
+/** A plain value keeps its bytes, and so the digits of its numbers. @throws as {@link replyOf}, or SyntaxError */
+export function replyOfJson(format: LambdaEvent, json: Buffer): Reply {
+  if (format === 'json') return { status: 200, headers: JSON_TYPE, body: json };
+  const text = json.toString() || 'null';
+  const result: unknown = JSON.parse(text);
+  if (isMap(result) && result['statusCode'] !== undefined) return structured(format, result);
   if (format === '1.0')
     throw new TypeError('the result has no statusCode, which payload format 1.0 requires');
-  const text = format === '2.0' && typeof result === 'string' ? result : json;
-  return { status: 200, headers: JSON_TYPE, body: Buffer.from(text) };
+  return { status: 200, headers: JSON_TYPE, body: Buffer.from(typeof result === 'string' ? result : text) };
 }
 
 export function refusal(status: number, message: string): Reply {
@@ -181,7 +223,7 @@ export function send(reply: Reply, response: ServerResponse): void {
 export function setHead({ status, headers }: Reply, response: ServerResponse): void {
   response.statusCode = status;
   for (const [name, value] of headers)
-    if (!FRAMING.test(name)) response.appendHeader(name, Buffer.from(value).toString('latin1'));
+    if (!FRAMING.test(name)) response.appendHeader(name, recoded(value, 'utf8', 'latin1'));
 }
 
 function structured(format: LambdaEvent, result: Readonly<Record<string, unknown>>): Reply {

@@ -2,7 +2,7 @@
  * Runs a client of Lambda's Runtime API as a child process, and passes it one event at a time. lambda.ts adds events,
  * timeouts and errors, as for any handler: https://docs.aws.amazon.com/lambda/latest/dg/runtimes-api.html
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncResource } from 'node:async_hooks';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -20,8 +20,8 @@ export interface Invocation {
 }
 
 interface Call extends Invocation {
-  /** Runs code in the context of the request, so that log lines get its call id. */
-  readonly inRequest: (run: () => void) => void;
+  /** The context of the request, in which log lines get its call id. */
+  readonly context: AsyncResource;
   readonly resolve: (result: Buffer) => void;
   readonly reject: (error: Error) => void;
 }
@@ -41,7 +41,7 @@ export class RuntimeApi {
   /** The client's open request for the next event. */
   #next: ServerResponse | undefined;
   #running: Call | undefined;
-  #inLastRequest: Call['inRequest'] = (run) => run();
+  #lastContext = new AsyncResource('LambdaLoad');
   /** Set until the client first asks for an event. */
   #loading: { resolve(): void; reject(error: Error): void } | undefined;
 
@@ -62,7 +62,7 @@ export class RuntimeApi {
   /** After an exit of the client, the next call starts it again, as on AWS. */
   invoke(invocation: Invocation): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ inRequest: AsyncLocalStorage.snapshot(), resolve, reject, ...invocation });
+      this.#waiting.push({ context: new AsyncResource('LambdaCall'), resolve, reject, ...invocation });
       this.#dispatch();
     });
   }
@@ -74,7 +74,9 @@ export class RuntimeApi {
     const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     for (const name of ['stdout', 'stderr'] as const)
-      child[name].on('data', (piece: Buffer) => this.#inLastRequest(() => process[name].write(piece)));
+      child[name].on('data', (piece: Buffer) =>
+        this.#lastContext.runInAsyncScope(() => process[name].write(piece)),
+      );
     const end = (text: string): void => this.#end(child, failure('Runtime.ExitError', `${program} ${text}`));
     child.on('error', ({ message }) => end(`cannot be run: ${message}`));
     // Its last output is read first.
@@ -91,7 +93,7 @@ export class RuntimeApi {
   #dispatch(): void {
     const [call] = this.#waiting;
     if (call === undefined || this.#running !== undefined) return;
-    this.#inLastRequest = call.inRequest;
+    this.#lastContext = call.context;
     if (this.#child === undefined) {
       this.#loading = { resolve: () => undefined, reject: (error) => this.#waiting.shift()?.reject(error) };
       this.#spawn();

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { TIMEOUT_STATUS, type LambdaConfig, type LambdaEvent, type ProjectFacts } from '../../lib/formats.ts';
 import { logError } from '../log-error.ts';
 import { sendFailure } from '../web-handler.ts';
-import { bodyOf, eventOf, refusal, replyOf, send, type Reply } from './lambda-events.ts';
+import { bodyOf, eventOf, refusal, replyOf, replyOfJson, send } from './lambda-events.ts';
 import { resultOf, type LambdaHandler } from './lambda-result.ts';
 import { projectFacts, routeOf } from './lambda-routes.ts';
 import { RuntimeApi } from './lambda-runtime-api.ts';
@@ -57,23 +57,11 @@ export async function clientListener(
 ): Promise<RequestListener> {
   const api = new RuntimeApi(command);
   await api.start();
+  const arn = functionArn();
   return listenerOf(config, async ({ format, event, body, id, deadlineMs }, response) => {
     const bytes = format === 'json' && body.length > 0 ? body : Buffer.from(JSON.stringify(event));
-    send(
-      replyOfClient(format, await api.invoke({ event: bytes, id, arn: functionArn(), deadlineMs })),
-      response,
-    );
+    send(replyOfJson(format, await api.invoke({ event: bytes, id, arn, deadlineMs })), response);
   });
-}
-
-function replyOfClient(format: LambdaEvent, result: Buffer): Reply {
-  if (format === 'json') return { ...replyOf(format, null), body: result };
-  const text = result.toString() || 'null';
-  const value: unknown = JSON.parse(text);
-  const reply = replyOf(format, value);
-  // A plain value keeps its bytes, and so the digits of its numbers.
-  const isPlain = typeof value !== 'string' && !Object.hasOwn(Object(value) as object, 'statusCode');
-  return isPlain ? { ...reply, body: Buffer.from(text) } : reply;
 }
 
 function listenerOf(config: LambdaConfig, run: Run): RequestListener {
