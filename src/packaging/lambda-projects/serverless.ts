@@ -89,7 +89,7 @@ function routeOf(event: Field, provider: Field, isGuarded: boolean): DeclaredRou
 }
 
 function urlOf(url: Field, isGuarded: boolean): DeclaredRoute | undefined {
-  if (url.take() === 'false' || !url.exists) return undefined;
+  if (!url.exists || (url.take() ?? 'true') !== 'true') return undefined;
   url.at('invokeMode').take();
   const isProtected = isGuarded || url.at('authorizer').isOn;
   return { method: 'ANY', path: '$default', event: '2.0', isProtected, cors: corsOf(url.at('cors'), '*') };

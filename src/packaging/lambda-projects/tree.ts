@@ -10,7 +10,7 @@ export const UNKNOWN: unique symbol = Symbol('unknown');
 export interface Tree {
   /** The file and the line, for errors. */
   readonly place: string;
-  /** A scalar keeps its text, so `1.10` is not 1.1. The keys of a list are its indexes. */
+  /** A number keeps its text, so `1.10` is not 1.1, but `True` is `true`. The keys of a list are its indexes. */
   readonly value: string | ReadonlyMap<string, Tree> | typeof UNKNOWN | undefined;
   /** Its key, if its map has had that key before. */
   readonly repeatedKey?: string;
@@ -83,6 +83,7 @@ class Converter {
   }
 
   #valueOf(node: ParsedNode | null, depth: number): Tree['value'] {
+    if (isScalar(node) && typeof node.value === 'boolean') return String(node.value);
     if (isScalar(node)) return node.value === null ? undefined : node.source;
     if (isSeq(node)) return new Map(node.items.map((item, i) => [`${i}`, this.treeOf(item, depth + 1)]));
     if (!isMap(node)) return undefined;

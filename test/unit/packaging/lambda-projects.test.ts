@@ -75,6 +75,8 @@ describe('access', () => {
     ['an API of another stack', sam(fn('A', api('RestApiId: !ImportValue Gate')))],
     ['a URL with IAM', sam(fn('A', 'FunctionUrlConfig: { AuthType: AWS_IAM }'))],
     ['serverless.yml’s authorizer', service(http("authorizer: '${ssm:authorizer}'"))],
+    ['url: False', service('a: { handler: app.a, url: False }')],
+    ['url: no', service('a: { handler: app.a, url: no }')],
     ['a private route', service(http('private: true'))],
     ['a provider’s policy', service(http(''), 'apiGateway: { resourcePolicy: [{ Effect: Deny }] }')],
     ['a plugin for passwords', service(http(''), '', 'plugins: [serverless-basic-authentication]')],
@@ -153,7 +155,7 @@ describe('access', () => {
 describe('settings', () => {
   it('come from a SAM function, its Globals and the defaults of parameters', async () => {
     const properties = `Timeout: 300, MemorySize: 2048, ReservedConcurrentExecutions: 3,
-      Environment: { Variables: { VERSION: 1.10, QUEUE: !Sub '\${Stage}-jobs', TABLE: !Ref Orders, KEY: !Ref Stored } },
+      Environment: { Variables: { VERSION: 1.10, DRY_RUN: True, QUEUE: !Sub '\${Stage}-jobs', TABLE: !Ref Orders, KEY: !Ref Stored } },
       Events: { N: { Type: ScheduleV2, Properties: { ScheduleExpression: 'cron(0 3 * * ? *)', ScheduleExpressionTimezone: Asia/Tokyo } } }`;
     const parameters =
       "Parameters: { Stage: { Default: live }, Stored: { Type: 'AWS::SSM::Parameter::Value<String>', Default: /key } }";
@@ -163,7 +165,7 @@ describe('settings', () => {
       memoryLimitMiB: 2_048,
       max: 3,
       triggers: [{ cron: 'cron(0 3 * * ? *)', timeZone: 'Asia/Tokyo' }],
-      env: { VERSION: '1.10', QUEUE: 'live-jobs' },
+      env: { VERSION: '1.10', DRY_RUN: 'true', QUEUE: 'live-jobs' },
     });
     expect(firstOf(result)).not.toHaveProperty('env.TABLE');
     expect(textOf(result)).toContain('--env TABLE=VALUE --env KEY=VALUE');
