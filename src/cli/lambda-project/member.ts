@@ -89,15 +89,13 @@ function settingsBefore({ handler, reach }: Member, { existing, isLocal }: Deplo
 
 /** By key, such as `max` or `env.TABLE`. */
 function declaredSettings({ handler, cors }: Member): ReadonlyMap<string, unknown> {
-  const { env = [], timeoutSeconds, memoryLimitMiB, max, triggers = [] } = handler?.declared ?? {};
+  const { env = [], limits, triggers = [] } = handler?.declared ?? {};
   const isClient = handler !== undefined && handler.code.handler === undefined;
   const settings = Object.entries({
     ...Object.fromEntries([...env].map(([name, value]) => [`env.${name}`, value])),
     'env._HANDLER': (isClient && handler.declared.handler) || undefined,
-    timeoutMs: timeoutSeconds === undefined ? undefined : timeoutSeconds * 1_000,
+    ...limits,
     triggers: triggers.length === 0 ? undefined : triggers,
-    memoryLimitMiB,
-    max,
     cors,
   });
   return new Map(settings.filter(([, value]) => value !== undefined));

@@ -27,6 +27,8 @@ export function isCustomRuntime(runtime: string): boolean {
 export function codeOf(declared: DeclaredFunction): LambdaCode | string {
   const { obstacle, directory, runtime, handler } = declared;
   if (obstacle !== undefined) return obstacle;
+  // That switches a function off, while baton's `max: 0` means no limit.
+  if (declared.limits.max === 0) return 'its reserved concurrency is 0';
   if (!isCustomRuntime(runtime) && !/^(?:nodejs|python)/.test(runtime))
     return runtime === '' ? 'it has no known runtime' : `baton does not have the runtime ${runtime}`;
   if (statOf(directory)?.isDirectory() !== true) return `its code, ${directory}, is not a directory`;

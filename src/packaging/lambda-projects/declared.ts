@@ -2,7 +2,7 @@
 import type { LambdaRoute } from '../../lib/formats.ts';
 import type { Field } from './field.ts';
 
-export interface DeclaredRoute extends Omit<LambdaRoute, 'target'> {
+export interface DeclaredRoute extends LambdaRoute {
   /** In the form of baton's key `cors`. */
   readonly cors?: object | undefined;
 }
@@ -20,9 +20,8 @@ export interface DeclaredFunction {
   readonly build?: Field;
   /** By name. Undefined: only AWS knows the value. */
   readonly env: ReadonlyMap<string, string | undefined>;
-  readonly timeoutSeconds: number | undefined;
-  readonly memoryLimitMiB: number | undefined;
-  readonly max: number | undefined;
+  /** By baton's keys. */
+  readonly limits: Readonly<Record<'timeoutMs' | 'memoryLimitMiB' | 'max', number | undefined>>;
   readonly routes: readonly DeclaredRoute[];
   /** Its function URL. */
   readonly url: DeclaredRoute | undefined;
@@ -53,26 +52,27 @@ export function variablesOf(...maps: readonly Field[]): DeclaredFunction['env'] 
   return new Map(all.map((one) => [one.key, one.apply().text]));
 }
 
-/** A lower limit than baton's default is not applied, because a sandbox also holds baton's adapter. */
-export function memoryLimitOf(size: Field): number | undefined {
-  return Number(size.text) >= DEFAULT_MEMORY_LIMIT_MIB ? size.takeNumber() : undefined;
+export function limitsOf(timeout: Field, memory: Field, reserved: Field): DeclaredFunction['limits'] {
+  const seconds = timeout.takeNumber();
+  return {
+    timeoutMs: seconds === undefined ? undefined : seconds * 1_000,
+    // A lower limit than baton's default is not applied, because a sandbox also holds baton's adapter.
+    memoryLimitMiB: Number(memory.text) >= DEFAULT_MEMORY_LIMIT_MIB ? memory.takeNumber() : undefined,
+    max: reserved.takeNumber(),
+  };
 }
 
-/** A reserved concurrency of 0 switches a function off, while baton's `max: 0` means no limit. */
-export function limitOf(reserved: Field): Pick<DeclaredFunction, 'max' | 'obstacle'> {
-  const max = reserved.takeNumber();
-  return { max, obstacle: max === 0 ? `${reserved.key} is 0` : undefined };
-}
+/** Without these keys, a schedule would run at the wrong times, or with the wrong event. */
+const UNSUPPORTED_SCHEDULE = /^input|timezone$|^(?:start|end)date$/i;
 
-/** @param others a schedule with any of them would run at the wrong times, or with the wrong event */
-export function triggersOf(expressions: Field, timeZone: Field, others: readonly Field[]): readonly object[] {
+/** @returns none if the schedule is switched off, does not repeat, or has an unsupported key */
+export function triggersOf(schedule: Field, expressions: Field): readonly object[] {
   const all = expressions.children.length > 0 ? expressions.children : [expressions];
   const isRepeated = all.every(({ text = '' }) => /^(?:rate\(.+|cron\(.+ \*)\)$/.test(text));
-  if (!isRepeated || timeZone.isUnknown || others.some((one) => one.exists)) return [];
-  const zone = timeZone.take();
-  return expressions
-    .takeList()
-    .map((cron) => ({ cron, ...(zone !== undefined && cron.startsWith('cron') && { timeZone: zone }) }));
+  if (!isRepeated || schedule.children.some(({ key }) => UNSUPPORTED_SCHEDULE.test(key))) return [];
+  const switches = schedule.children.filter(({ key }) => /^(?:enabled|state)$/i.test(key));
+  const isEnabled = switches.every((one) => /^(?:true|enabled)$/i.test(one.take() ?? ''));
+  return isEnabled ? expressions.takeList().map((cron) => ({ cron })) : [];
 }
 
 /** baton's keys for CORS, and their names in the REST and HTTP APIs of both formats. */
@@ -81,7 +81,6 @@ const CORS_KEYS = {
   methods: ['AllowMethods', 'allowedMethods'],
   headers: ['AllowHeaders', 'headers', 'allowedHeaders'],
   exposeHeaders: ['ExposeHeaders', 'exposedResponseHeaders'],
-  maxAgeSeconds: ['MaxAge', 'maxAge'],
 };
 
 /** @param origins the default. @returns undefined if CORS is off, or its origins are unknown */

@@ -30,8 +30,6 @@ export interface Layout {
   readonly notices: readonly string[];
 }
 
-type TargetRoute = DeclaredRoute & Pick<LambdaRoute, 'target'>;
-
 const MAX_NAME_CHARS = 63;
 /** A route as JSON, without its path. */
 const MAX_ROUTE_BYTES = 80 + MAX_NAME_CHARS;
@@ -43,7 +41,7 @@ export function layoutOf(project: LambdaProject, name: string): Layout {
   const notices: string[] = [];
   const obstacles: string[] = [];
   const members: Member[] = [];
-  const routes: TargetRoute[] = [];
+  const routes: DeclaredRoute[] = [];
   for (const declared of project.functions) {
     const { field, url } = declared;
     const code = codeOf(declared);
@@ -99,7 +97,7 @@ function memberName(project: string, id: string): string {
 
 /** @param notices gets the rules that one address cannot keep apart */
 function addressOf(
-  declared: readonly TargetRoute[],
+  declared: readonly DeclaredRoute[],
   notices: string[],
 ): Pick<Member, 'routes' | 'cors' | 'reach'> {
   const byKey = new Map<string, LambdaRoute>();

@@ -2,8 +2,7 @@
 import { join } from 'node:path';
 import {
   corsOf,
-  limitOf,
-  memoryLimitOf,
+  limitsOf,
   methodAndPath,
   triggersOf,
   variablesOf,
@@ -30,7 +29,6 @@ function functionOf(resource: Field, template: Field, base: string, hasFirewall:
   const property = (key: string): Field => own.at(key).or(globals.at(key));
   const events = own.at('Events').children;
   const code = property('CodeUri');
-  const { max, obstacle } = limitOf(property('ReservedConcurrentExecutions'));
   const obstacles = [
     [resource.at('Condition').exists, 'baton does not evaluate its Condition'],
     [property('PackageType').take() === 'Image', 'it is a Lambda image'],
@@ -44,12 +42,10 @@ function functionOf(resource: Field, template: Field, base: string, hasFirewall:
     directory: join(base, code.take() ?? resource.at('Metadata', 'DockerContext').text ?? '.'),
     handler: property('Handler').take() ?? '',
     runtime: property('Runtime').take() ?? '',
-    obstacle: obstacles.find(([applies]) => applies)?.[1] ?? obstacle,
+    obstacle: obstacles.find(([applies]) => applies)?.[1],
     build: resource.at('Metadata'),
     env: variablesOf(globals.at('Environment', 'Variables'), own.at('Environment', 'Variables')),
-    timeoutSeconds: property('Timeout').takeNumber(),
-    memoryLimitMiB: memoryLimitOf(property('MemorySize')),
-    max,
+    limits: limitsOf(property('Timeout'), property('MemorySize'), property('ReservedConcurrentExecutions')),
     routes: events.flatMap((event) => routeOf(event, template, hasFirewall) ?? []),
     url: urlOf(property('FunctionUrlConfig')),
     triggers: events.flatMap(schedulesOf),
@@ -68,20 +64,17 @@ function routeOf(event: Field, template: Field, hasFirewall: boolean): DeclaredR
   const referred = childOf(id.written, 'Ref')?.value ?? id.text;
   const api = template.at('Resources', typeof referred === 'string' ? referred : '');
   const setting = (key: string): Field => api.at('Properties', key).or(template.at('Globals', type, key));
-  const auth = (key: string): readonly Field[] => [
-    api.at('Properties', 'Auth', key),
-    template.at('Globals', type, 'Auth', key),
-  ];
-  const ofRoute = (key: string, ofApi: string): Field | undefined =>
-    [on.at('Auth', key), ...auth(ofApi)].find((one) => one.exists);
+  const apiRules = [api.at('Properties', 'Auth'), template.at('Globals', type, 'Auth')];
+  const rule = (key: string, ofApi = key): Field | undefined =>
+    [on.at('Auth', key), ...apiRules.map((rules) => rules.at(ofApi))].find((one) => one.exists);
+  const authorizer = rule('Authorizer', 'DefaultAuthorizer');
   const endpoint = setting('EndpointConfiguration');
   const protections = [
     hasFirewall,
     id.exists && api.at('Type').text !== `AWS::Serverless::${type}`,
-    ofRoute('Authorizer', 'DefaultAuthorizer') !== undefined &&
-      ofRoute('Authorizer', 'DefaultAuthorizer')?.text !== 'NONE',
-    ofRoute('ApiKeyRequired', 'ApiKeyRequired')?.isOn,
-    ofRoute('ResourcePolicy', 'ResourcePolicy')?.isOn,
+    authorizer !== undefined && authorizer.text !== 'NONE',
+    rule('ApiKeyRequired')?.isOn,
+    rule('ResourcePolicy')?.isOn,
     endpoint.text === 'PRIVATE' || endpoint.at('Type').text === 'PRIVATE' || endpoint.at('Type').isUnknown,
     setting('Domain').at('MutualTlsAuthentication').isOn,
     ['Policy', 'DefinitionUri', 'DisableExecuteApiEndpoint'].some((key) => setting(key).isOn),
@@ -106,13 +99,7 @@ function urlOf(url: Field): DeclaredRoute | undefined {
 function schedulesOf(event: Field): readonly object[] {
   const on = event.at('Properties');
   if (event.at('Type').text?.startsWith('Schedule') !== true) return [];
-  const isEnabled = (one: Field): boolean => !one.exists || /^(?:true|enabled)$/i.test(one.take() ?? '');
-  if (!isEnabled(on.at('Enabled')) || !isEnabled(on.at('State'))) return [];
-  const triggers = triggersOf(
-    on.at('Schedule').or(on.at('ScheduleExpression')),
-    on.at('ScheduleExpressionTimezone'),
-    ['Input', 'StartDate', 'EndDate'].map((key) => on.at(key)),
-  );
+  const triggers = triggersOf(on, on.at('Schedule').or(on.at('ScheduleExpression')));
   if (triggers.length > 0) event.at('Type').apply();
   return triggers;
 }

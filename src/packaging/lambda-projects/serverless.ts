@@ -1,8 +1,7 @@
 /** Reads the functions of a serverless.yml: https://www.serverless.com/framework/docs/providers/aws/guide/serverless.yml */
 import {
   corsOf,
-  limitOf,
-  memoryLimitOf,
+  limitsOf,
   methodAndPath,
   triggersOf,
   variablesOf,
@@ -35,24 +34,22 @@ export function serverlessFunctions(service: Field, base: string): readonly Decl
 function functionOf(own: Field, provider: Field, base: string, isGuarded: boolean): DeclaredFunction {
   const property = (key: string): Field => own.at(key).or(provider.at(key));
   const events = own.at('events').children;
+  const schedules = events.map((event) => event.at('schedule'));
   const region = provider.at('region').take();
-  const { max, obstacle } = limitOf(own.at('reservedConcurrency'));
   return {
     field: own,
     directory: base,
     handler: own.at('handler').take() ?? '',
     runtime: property('runtime').take() ?? 'nodejs',
-    obstacle: own.at('image').isOn && !own.isUnknown ? 'it is a Lambda image' : obstacle,
+    obstacle: own.at('image').isOn && !own.isUnknown ? 'it is a Lambda image' : undefined,
     env: new Map([
       ...(region === undefined ? [] : [['AWS_REGION', region] as const]),
       ...variablesOf(provider.at('environment'), own.at('environment')),
     ]),
-    timeoutSeconds: property('timeout').takeNumber(),
-    memoryLimitMiB: memoryLimitOf(property('memorySize')),
-    max,
+    limits: limitsOf(property('timeout'), property('memorySize'), own.at('reservedConcurrency')),
     routes: events.flatMap((event) => routeOf(event, provider, isGuarded) ?? []),
     url: urlOf(own.at('url'), isGuarded),
-    triggers: events.flatMap((event) => schedulesOf(event.at('schedule'))),
+    triggers: schedules.flatMap((on) => triggersOf(on, on.text === undefined ? on.at('rate') : on)),
   };
 }
 
@@ -93,10 +90,4 @@ function urlOf(url: Field, isGuarded: boolean): DeclaredRoute | undefined {
   url.at('invokeMode').take();
   const isProtected = isGuarded || url.at('authorizer').isOn;
   return { method: 'ANY', path: '$default', event: '2.0', isProtected, cors: corsOf(url.at('cors'), '*') };
-}
-
-function schedulesOf(on: Field): readonly object[] {
-  if (!on.exists || (on.at('enabled').exists && on.at('enabled').take() !== 'true')) return [];
-  const others = ['input', 'inputPath', 'inputTransformer'].map((key) => on.at(key));
-  return triggersOf(on.text === undefined ? on.at('rate') : on, on.at('timezone'), others);
 }

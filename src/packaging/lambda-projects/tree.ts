@@ -48,56 +48,52 @@ export function readTrees(file: string, text: string): readonly Tree[] {
         `${placeAt(problem.pos[0])}: not valid YAML: ${problem.message}`,
         'correct that line',
       );
-    return new Converter(placeAt).treeOf(contents, 0);
+    return documentTree(contents, placeAt);
   });
 }
 
-class Converter {
-  readonly #placeAt: (offset: number) => string;
+function documentTree(contents: ParsedNode | null, placeAt: (offset: number) => string): Tree {
   /** Each with the number of nodes that an alias of it adds. */
-  readonly #anchors = new Map<string, { readonly tree: Tree; readonly nodes: number }>();
-  #nodes = 0;
+  const anchors = new Map<string, { readonly tree: Tree; readonly nodes: number }>();
+  let nodes = 0;
 
-  constructor(placeAt: (offset: number) => string) {
-    this.#placeAt = placeAt;
-  }
-
-  treeOf(node: ParsedNode | null, depth: number): Tree {
-    const place = this.#placeAt(node?.range[0] ?? 0);
-    const anchored = isAlias(node) ? this.#anchors.get(node.source) : undefined;
-    const nodesBefore = this.#nodes;
-    this.#nodes += anchored?.nodes ?? 1;
-    if (depth > MAX_DEPTH || this.#nodes > limits.templateBytes) throw tooComplex(place);
+  function treeOf(node: ParsedNode | null, depth: number): Tree {
+    const place = placeAt(node?.range[0] ?? 0);
+    const anchored = isAlias(node) ? anchors.get(node.source) : undefined;
+    const nodesBefore = nodes;
+    nodes += anchored?.nodes ?? 1;
+    if (depth > MAX_DEPTH || nodes > limits.templateBytes) throw tooComplex(place);
     if (anchored !== undefined) return anchored.tree;
     if (isAlias(node))
       throw invalidPath(
         `${place}: unresolved alias ${node.source}`,
         'define its anchor first, or add quotes',
       );
-    const plain: Tree = { place, value: this.#valueOf(node, depth) };
+    const plain: Tree = { place, value: valueOf(node, depth) };
     const name = node?.tag?.startsWith('!') === true ? node.tag.slice(1) : undefined;
     const tree = name ? { place, value: new Map([[name === 'Ref' ? name : `Fn::${name}`, plain]]) } : plain;
-    if (node?.anchor !== undefined)
-      this.#anchors.set(node.anchor, { tree, nodes: this.#nodes - nodesBefore });
+    if (node?.anchor !== undefined) anchors.set(node.anchor, { tree, nodes: nodes - nodesBefore });
     return tree;
   }
 
-  #valueOf(node: ParsedNode | null, depth: number): Tree['value'] {
+  function valueOf(node: ParsedNode | null, depth: number): Tree['value'] {
     if (isScalar(node) && typeof node.value === 'boolean') return String(node.value);
     if (isScalar(node)) return node.value === null ? undefined : node.source;
-    if (isSeq(node)) return new Map(node.items.map((item, i) => [`${i}`, this.treeOf(item, depth + 1)]));
+    if (isSeq(node)) return new Map(node.items.map((item, i) => [`${i}`, treeOf(item, depth + 1)]));
     if (!isMap(node)) return undefined;
     const merged: (readonly [string, Tree])[][] = [];
     const own = new Map<string, Tree>();
     for (const { key, value } of node.items) {
       const name = isScalar(key) ? key.source : '';
-      const tree = this.treeOf(value, depth + 1);
-      if (own.has(name)) own.set(name, { ...tree, place: this.#placeAt(key.range[0]), repeatedKey: name });
+      const tree = treeOf(value, depth + 1);
+      if (own.has(name)) own.set(name, { ...tree, place: placeAt(key.range[0]), repeatedKey: name });
       else if (name !== '<<') own.set(name, tree);
       else merged.push(...(isSeq(value) ? entriesOf(tree).map(([, one]) => one) : [tree]).map(entriesOf));
     }
     return new Map([...merged.toReversed().flat(), ...own]);
   }
+
+  return treeOf(contents, 0);
 }
 
 export function entriesOf(tree: Tree | undefined): (readonly [string, Tree])[] {

@@ -156,7 +156,7 @@ describe('settings', () => {
   it('come from a SAM function, its Globals and the defaults of parameters', async () => {
     const properties = `Timeout: 300, MemorySize: 2048, ReservedConcurrentExecutions: 3,
       Environment: { Variables: { VERSION: 1.10, DRY_RUN: True, QUEUE: !Sub '\${Stage}-jobs', TABLE: !Ref Orders, KEY: !Ref Stored } },
-      Events: { N: { Type: ScheduleV2, Properties: { ScheduleExpression: 'cron(0 3 * * ? *)', ScheduleExpressionTimezone: Asia/Tokyo } } }`;
+      Events: { N: { Type: ScheduleV2, Properties: { ScheduleExpression: 'cron(0 3 * * ? *)', State: ENABLED } } }`;
     const parameters =
       "Parameters: { Stage: { Default: live }, Stored: { Type: 'AWS::SSM::Parameter::Value<String>', Default: /key } }";
     const result = await imported(sam(fn('A', properties), parameters));
@@ -164,7 +164,7 @@ describe('settings', () => {
       timeoutMs: 300_000,
       memoryLimitMiB: 2_048,
       max: 3,
-      triggers: [{ cron: 'cron(0 3 * * ? *)', timeZone: 'Asia/Tokyo' }],
+      triggers: [{ cron: 'cron(0 3 * * ? *)' }],
       env: { VERSION: '1.10', DRY_RUN: 'true', QUEUE: 'live-jobs' },
     });
     expect(firstOf(result)).not.toHaveProperty('env.TABLE');
@@ -236,8 +236,9 @@ describe('settings', () => {
 
   it('that are not applied are all named', async () => {
     const events = `Events: { Q: { Type: SQS }, Off: { Type: Schedule, Properties: { Schedule: rate(1 hour), Enabled: false } },
+      Zoned: { Type: ScheduleV2, Properties: { ScheduleExpression: 'cron(0 3 * * ? *)', ScheduleExpressionTimezone: Asia/Tokyo } },
       With: { Type: Schedule, Properties: { Schedule: rate(1 hour), Input: '{}' } } }`;
-    const others = `${fn('J', 'Runtime: java21')}  Orders: { Type: 'AWS::DynamoDB::Table', Properties: { A: 1, A: 2 } }`;
+    const others = `${fn('J', 'Runtime: java21')}${fn('Z', 'ReservedConcurrentExecutions: 0')}  Orders: { Type: 'AWS::DynamoDB::Table', Properties: { A: 1, A: 2 } }`;
     const result = await imported(sam(fn('A', `Layers: [x], Novel: 1, Description: d, ${events}`) + others));
     expect(firstOf(result)).not.toHaveProperty('triggers');
     for (const text of [
@@ -247,8 +248,10 @@ describe('settings', () => {
       'A.Events.Q (SQS)',
       'A.Events.Off',
       'A.Events.With',
+      'A.Events.Zoned',
       'Orders (AWS::DynamoDB::Table)',
       'J is not deployed',
+      'Z is not deployed',
     ])
       expect(textOf(result)).toContain(text);
   });
