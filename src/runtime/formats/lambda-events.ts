@@ -35,6 +35,8 @@ const ACCOUNT = '000000000000';
 
 /** @returns undefined if it is too large. The rest is read too: a sender that is still sending would not see the response. */
 export function bodyOf(incoming: IncomingMessage): Promise<Buffer | undefined> {
+  const { 'content-length': length, 'transfer-encoding': coding } = incoming.headers;
+  if (length === undefined && coding === undefined) return Promise.resolve(Buffer.alloc(0));
   // Listeners cost far less than an iterator, and a call through the Runtime API reads two bodies.
   return new Promise((resolve, reject) => {
     if (incoming.destroyed) return reject(new Error('aborted'));
