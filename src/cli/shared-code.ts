@@ -11,7 +11,7 @@ import { commandsOf } from './process-keys.ts';
 export class SharedCode {
   /** Code that no variable or secret can affect, by its key. */
   readonly #plain = new Map<string, Packaged>();
-  /** Code that is or could be built, by its key and its surroundings. */
+  /** Code that is or could be built, or may keep state, by its key and its surroundings. */
   readonly #built = new Map<string, Packaged>();
 
   async packaged(
@@ -27,7 +27,7 @@ export class SharedCode {
     if (known !== undefined) return handler === undefined ? known : withHandler(known, handler);
     const packaged = await pack();
     if (packaged === undefined) return undefined;
-    if (packaged.isBuilt === true || packaged.isBuildable === true)
+    if (packaged.isBuilt === true || packaged.isBuildable === true || packaged.mayKeepState === true)
       this.#built.set(await exactKey(), packaged);
     else this.#plain.set(key, packaged);
     return packaged;

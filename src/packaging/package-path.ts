@@ -98,13 +98,17 @@ async function packageWithWarnings(request: PathRequest): Promise<Packaged> {
   const code = project?.directory ?? path;
   // An image's own volumes are certain, and a site writes nothing.
   const isKnown = packaged.kind === 'site' || (packaged.state ?? []).length > 0;
+  let mayKeepState = false;
   const state = isKnown
     ? packaged.state
-    : await signsOfState(code, () => project?.portableSurroundings() ?? request.surroundings());
+    : await signsOfState(code, () => {
+        mayKeepState = true;
+        return project?.portableSurroundings() ?? request.surroundings();
+      });
   const affinity = packaged.kind === 'site' ? undefined : affinityHint(code);
   const isDeclared = request.formatKeys?.imported !== undefined || packaged.kind === 'site';
   const closedBecause = isDeclared ? undefined : reasonToClose(path, packaged.implied?.handler);
-  return { ...packaged, notices, state, closedBecause, hints: { ...packaged.hints, affinity } };
+  return { ...packaged, notices, state, mayKeepState, closedBecause, hints: { ...packaged.hints, affinity } };
 }
 
 function secretWarnings({ buildSecrets = [] }: PathRequest, { isBuilt, kind }: Packaged): readonly string[] {

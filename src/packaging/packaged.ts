@@ -31,6 +31,8 @@ export interface Packaged extends Artifact {
   readonly isBuilt?: boolean;
   /** It was taken as it is, and lists packages that `--build` would install. */
   readonly isBuildable?: boolean;
+  /** Its signs of state depend on the function's variables and secrets, which may name a database. */
+  readonly mayKeepState?: boolean;
   /** The artifact has the project's `.env` file. */
   readonly hasDotenv?: boolean;
   /** Keys that follow from its format, unless the user sets them. */

@@ -35,6 +35,17 @@ it('shares code whatever the settings are, unless a variable names a file or may
   ]);
 });
 
+it('finds the SQLite of a function whose neighbour has a database server', async () => {
+  const directory = project({
+    'app/main.js': 'require("node:sqlite");',
+    'baton.yaml': `functions:
+      - { name: a, path: app, command: [node, main.js], env: { DATABASE_URL: "postgres://localhost/a" } }
+      - { name: b, path: app, command: [node, main.js] }`,
+  });
+  const { all } = await prepared(await functionsIn(join(directory, 'baton.yaml')));
+  expect(all.map(({ packaged }) => packaged?.state)).toEqual([[], [{ text: 'node:sqlite' }]]);
+});
+
 it('shares a directory among the Python handlers of a Lambda project, and starts each its own', async () => {
   const directory = project({
     'app.py': 'def a(event, context): pass\ndef b(event, context): pass',
