@@ -41,6 +41,21 @@ describe('when a queue is gone', () => {
     });
   });
 
+  it('the starts for its initial scale go on', async () => {
+    const shop = new Shop({ cores: 2 });
+    await shop.play({ min: 0, initial: 12, ...KEYS }, async () => {
+      expect(await shop.placed()).toHaveLength(12);
+    });
+  });
+
+  it('waves within its scaleDownDelay keep their starts', async () => {
+    const shop = new Shop({ cores: 2 });
+    await shop.play({ stableWindowMs: 6_000, scaleDownDelayMs: 60_000, ...KEYS }, async () => {
+      for (let wave = 0; wave < 2; wave++) await shop.together(40, WAITS).then(() => shop.sleep(10_000));
+      expect(Math.max(...(await shop.together(40, WAITS)))).toBeLessThan(300);
+    });
+  });
+
   it('a load that comes in waves has a sandbox for each request from the third wave on', async () => {
     const shop = new Shop({ cores: 2 });
     await shop.play(KEYS, async () => {

@@ -39,6 +39,7 @@ export function createSandbox(
   const { uid, name, number, generation, spec, isLimited, owner, sizeMiB } = order;
   const node = order.kind === 'revision' ? order.node : undefined;
   const task = order.kind === 'task' ? order.task : undefined;
+  const isOptional = order.kind === 'revision' && order.isOptional;
   const id = nextSandboxId(s, name, task?.name);
   const revision = node?.id ?? NO_REVISION;
   const seq = s.command(worker, {
@@ -55,7 +56,7 @@ export function createSandbox(
     owner,
     artifactSources: s.options.artifactSources,
     ...(order.kind === 'revision' && order.isExtra && { isExtra: true }),
-    ...(order.kind === 'revision' && order.isOptional && { isOptional: true }),
+    ...(isOptional && { isOptional }),
     ...(order.kind === 'revision' && order.isOverloaded && { isOverloaded: true }),
     ...(sizeMiB !== undefined && { sizeMiB }),
     ...(node?.requestsSinceMs !== undefined && { isAwaited: true }),
@@ -67,7 +68,17 @@ export function createSandbox(
   const graceMs = node?.spec.routing.timeoutMs ?? 0;
   const placed =
     task === undefined
-      ? addServer(s, { id, worker, state: 'pending', quotas, revision, resources, owner, graceMs })
+      ? addServer(s, {
+          id,
+          worker,
+          state: 'pending',
+          quotas,
+          revision,
+          resources,
+          owner,
+          graceMs,
+          isOptional,
+        })
       : addTask(s, { id, worker, state: 'pending', quotas }, task);
   edit(worker).starting.add(placed);
   // An unmeasured start counts with its reservation, so that a guess does not hold back many small functions.

@@ -58,7 +58,7 @@ type Origin = Pick<Placed, 'id' | 'worker' | 'quotas'> & {
   readonly state: 'unconfirmed' | 'pending' | 'starting';
 };
 type Known = Pick<Placed, 'revision' | 'resources' | 'owner' | 'graceMs'> &
-  Partial<Pick<Placed, 'address' | 'readySinceMs'>>;
+  Partial<Pick<Placed, 'address' | 'readySinceMs' | 'isOptional'>>;
 
 /** Without a spread, which costs a microsecond a key: a new leader calls this for every sandbox. */
 export function addServer(s: LeaderState, known: Origin & Known): Placed {
@@ -75,6 +75,7 @@ export function addServer(s: LeaderState, known: Origin & Known): Placed {
     graceMs: known.graceMs,
     readySinceMs: known.readySinceMs,
     isOwn: known.state === 'pending',
+    isOptional: known.isOptional ?? false,
     withdrawSeq: 0,
     mayPause: false,
     roomFor: undefined,

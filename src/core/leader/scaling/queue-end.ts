@@ -3,7 +3,7 @@
  * ones start. Its length then showed slow starts or a lack of CPU, and not a lack of sandboxes.
  *
  *   QE1  when a queue is gone, the starts for its load that have not begun are canceled, and the scaler forgets that load;
- *   QE2  a load that returns within a stable window comes in waves, and keeps its starts for the next one.
+ *   QE2  a load that returns within a stable window plus `scaleDownDelayMs` comes in waves, and keeps its starts for the next one.
  */
 import { capacityOf } from '../../autoscaler/kpa.ts';
 import { isStarting, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
@@ -18,12 +18,13 @@ export const isQueueGone = ({ load, spec }: RevisionNode, ready: number): boolea
 
 /** QE1. @param required the scale that it needs regardless of its load */
 export function dropUnneededStarts(s: LeaderState, node: RevisionNode, required: number): void {
-  const comesInWaves = s.nowMs - node.startsDroppedMs < node.spec.scaling.stableWindowMs;
+  const { stableWindowMs, scaleDownDelayMs } = node.spec.scaling;
+  const comesInWaves = s.nowMs - node.startsDroppedMs < stableWindowMs + scaleDownDelayMs;
   if (!s.closed || node.queuedSinceMs !== undefined || comesInWaves) return;
   const { ready, starting } = scaleOf(s, node);
   if (starting <= 1 || !isQueueGone(node, ready)) return;
   const surplus = Math.max(0, ready + starting - required);
-  const unneeded = unbegunStarts(s, node).reverse().slice(0, surplus);
+  const unneeded = unbegunStarts(node).reverse().slice(0, surplus);
   if (unneeded.length === 0) return;
   for (const placed of unneeded) withdraw(s, placed, 0, 'the requests that it was for are gone');
   edit(node).startsDroppedMs = s.nowMs;
@@ -38,12 +39,12 @@ export function forgetQueue(s: LeaderState, node: RevisionNode, ready: number): 
   node.scaler.delayBelow(s.nowMs, ready);
 }
 
-function unbegunStarts({ scaling: { moves, spares } }: LeaderState, node: RevisionNode): Placed[] {
+function unbegunStarts(node: RevisionNode): Placed[] {
   const begun = new Map<WorkerNode, number>();
   return [...node.placed].filter(isStarting).filter((placed) => {
     const left = begun.get(placed.worker) ?? begunOfOneRevision(placed.worker);
     begun.set(placed.worker, left - 1);
-    return left <= 0 && !moves.has(placed) && !spares.has(placed);
+    return left <= 0 && placed.isOptional;
   });
 }
 
