@@ -99,6 +99,25 @@ describe('a kept sandbox', () => {
     });
   });
 
+  it.each([
+    { why: 'an election', idleMs: 3_000, timeoutMs: 60_000 },
+    { why: 'a part of its timeout', idleMs: KEPT_MS, timeoutMs: 600_000 },
+  ])('may finish its background work in a drain after $why', async ({ idleMs, timeoutMs }) => {
+    const cluster = new Idle(2);
+    cluster.world.sandboxes.drainMs = 20_000;
+    await cluster.run(async () => {
+      await cluster.callOnce('idle', { timeoutMs });
+      await cluster.sleep(idleMs);
+      if (idleMs < KEPT_MS) cluster.world.leader()?.process?.kill();
+      cluster.startAll();
+      await cluster.sleep(5_000);
+      await cluster.api('drainWorker', { worker: await cluster.workerOf('idle') });
+      await cluster.sleep(19_000);
+      expect(await cluster.running()).toEqual(['idle']);
+      await cluster.untilRunning([]);
+    });
+  });
+
   it('stops when a deployment replaces its revision', async () => {
     const cluster = new Idle();
     await cluster.run(async () => {

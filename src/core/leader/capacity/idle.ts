@@ -36,7 +36,7 @@ import { scaleOf } from '../scaling/scale.ts';
 import { holdsSpread } from '../scaling/spreading.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
-import { isKept, KEPT_EXIT_MS } from './kept.ts';
+import { isKept, keptExitMs } from './kept.ts';
 import { holdersOf, takesOver } from './quotas.ts';
 
 /** The list of idle sandboxes is reused for this long: thousands of revisions may wait at once. */
@@ -166,7 +166,7 @@ function evict(
 ): void {
   const node = s.revisions.get(placed.revision);
   if (node === undefined) return;
-  const graceMs = isKept(s, placed) ? KEPT_EXIT_MS : node.spec.routing.timeoutMs;
+  const graceMs = isKept(s, placed) ? keptExitMs(s, node) : node.spec.routing.timeoutMs;
   const { load } = node;
   node.forgetLoad(s.nowMs);
   node.scaler.observe(s.nowMs, load);

@@ -9,7 +9,7 @@
 import { assert, unreachable } from '../../../lib/assert.ts';
 import { limits } from '../../../lib/limits.ts';
 import type { CurrentScale } from '../../autoscaler/kpa.ts';
-import { isKept, KEPT_EXIT_MS } from '../capacity/kept.ts';
+import { isKept, keptExitMs } from '../capacity/kept.ts';
 import { isEnding, isStarting, type Placed, type RevisionNode } from '../nodes.ts';
 import { clearMoveReason, movesFor } from '../sandboxes/move-reasons.ts';
 import { whyOutdated } from '../sandboxes/outdated.ts';
@@ -59,7 +59,7 @@ export function leavingOf(s: LeaderState, node: RevisionNode): readonly Placed[]
 /** KW2 of capacity/kept.ts. */
 export function stopKept(s: LeaderState, node: RevisionNode): void {
   for (const placed of leavingOf(s, node).filter((one) => isKept(s, one)))
-    withdraw(s, placed, KEPT_EXIT_MS, `it is idle, and ${whyMoved(s, placed)}`);
+    withdraw(s, placed, keptExitMs(s, node), `it is idle, and ${whyMoved(s, placed)}`);
 }
 
 /**
