@@ -118,6 +118,17 @@ describe('a kept sandbox', () => {
     });
   });
 
+  it('gives way to the next revision of its function, even without a trial', async () => {
+    const cluster = new Idle();
+    const resources = { memoryMiB: 65_536 };
+    await cluster.run(async () => {
+      await cluster.callOnce('idle', { resources });
+      await cluster.sleep(KEPT_MS);
+      await cluster.callOnce('idle', { resources, env: { EDITION: '2' } });
+      expect((await cluster.api('listSandboxes', {})).rows).toMatchObject([{ revision: 2 }]);
+    });
+  });
+
   it('stops when a deployment replaces its revision', async () => {
     const cluster = new Idle();
     await cluster.run(async () => {

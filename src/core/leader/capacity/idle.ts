@@ -13,7 +13,7 @@
  *        So do the sandboxes of a minimum;
  *   ID7  idle sandboxes also stop when their host is in its reserve of memory (MM4). The last one of a revision in use stays: its next
  *        request would start it again;
- *   ID8  any other start takes only sandboxes that are kept by the default grace period (kept.ts).
+ *   ID8  any other start takes only sandboxes that are kept by the default grace period (kept.ts). These go even in a rollout.
  */
 import type { FunctionUid, SandboxId } from '../../../lib/ids.ts';
 import { capacityOf } from '../../autoscaler/kpa.ts';
@@ -255,7 +255,7 @@ function idleSandboxes(s: LeaderState, quota: QuotaNode | undefined): ReadonlyMa
 function spareOf(s: LeaderState, node: RevisionNode | undefined, takerHas: number): number {
   if (node === undefined || node.queuedSinceMs !== undefined) return 0;
   const isRollout = s.rollouts.open.has(node.record.uid);
-  if (isRollout && !isStuckBehind(s, node)) return 0;
+  if (isRollout && !isStuckBehind(s, node) && ![...node.placed].every((one) => isKept(s, one))) return 0;
   const { load, spec, rolloutFloor } = node;
   // A replaced revision still serves, and RO3 may have cleared its floor.
   const min = isRollout ? spec.scaling.min : node.min;
