@@ -81,9 +81,9 @@ describe('a queue that grows faster than a worker can start sandboxes', () => {
 
   it('evicts no idle neighbour while that backlog fills the worker', async () => {
     const shop = new Shop({ cores: 2 });
-    const cpu = '1600m';
-    await shop.play({ cpu, env: { LOAD_MS: '600' } }, async () => {
-      await shop.deploy('side', { initial: 1, cpu });
+    const resources = { cpuMillis: 1_600 };
+    await shop.play({ resources, env: { LOAD_MS: '600' } }, async () => {
+      await shop.deploy('side', { initial: 1, resources });
       await shop.sleep(7_000);
       const neighbours = shop.running.filter((address) => address.includes('side'));
       expect(neighbours).toHaveLength(1);
