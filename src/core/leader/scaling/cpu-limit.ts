@@ -9,7 +9,7 @@
  *   CL5  when the limit ends, its held starts and its load go too, as at the end of any queue (queue-end.ts);
  *   CL6  when an overload begins, the optional starts on saturated workers are canceled, even those that have begun.
  */
-import { fits, type Candidate, type FitRequest } from '../../placement/filter.ts';
+import { fits, type FitRequest } from '../../placement/filter.ts';
 import { noteRoomFor } from '../capacity/marks.ts';
 import { take } from '../capacity/room.ts';
 import {
@@ -18,7 +18,7 @@ import {
   type Placed,
   type QuotaNode,
   type RevisionNode,
-  WorkerNode,
+  type WorkerNode,
 } from '../nodes.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
@@ -109,7 +109,7 @@ function cancelStartsAtOverload(s: LeaderState, node: RevisionNode, limit: CpuLi
   // One sandbox more than cores fills the gaps between requests, so a worker would begin that start again.
   if (scaleOf(s, node).ready < Math.max(requiredScale(s, node), coresOf(limit) + 1)) return;
   for (const start of [...node.placed].filter(isStarting))
-    if (limit.workers.has(start.worker) && !s.scaling.spares.has(start)) cancel(s, start);
+    if (start.isOptional && limit.workers.has(start.worker)) cancel(s, start);
 }
 
 /** The workers that could run the revision, and are not saturated. They may be full. */
@@ -152,15 +152,14 @@ export function workersWithCpu(s: LeaderState, node: RevisionNode): WorkerNode[]
   return free.length > 0 ? free : openWorkers(s, node, limit);
 }
 
-/** CL3: the room that other sandboxes may be withdrawn for. */
+/** CL3: the room that other sandboxes may be withdrawn for. It is on no worker where the revision's starts wait already. */
 export function roomRequestOf(s: LeaderState, node: RevisionNode): FitRequest {
   const limit = s.scaling.cpuLimits.get(node.id);
   const request = fitRequestOf(node);
   if (countOf(s, node) < requiredScale(s, node)) return request;
-  // `wouldFit` passes a copy of the worker's capacity, after `couldTake` has checked the worker itself.
-  const has = (worker: Candidate): boolean =>
-    worker instanceof WorkerNode && (limit?.workers.has(worker) === true || hasLongBacklog(worker));
-  return { avoided: { has }, ...request };
+  const starting = [...node.placed].filter(isStarting).map(({ worker }) => worker);
+  const avoided = new Set([...(limit?.workers.keys() ?? []), ...starting.filter(hasLongBacklog)]);
+  return { avoided, ...request };
 }
 
 /** CL3: for how many of its missing sandboxes a revision may make room. While its starts may be held, it only doubles its ready ones. */
