@@ -17,6 +17,8 @@ const SHORTLY_MS = 5_000;
 const STALE_MS = 1_000;
 /** Fewer starts than this within {@link STALE_MS} are no overload, however late: a slow link or a lost worker delays them. */
 const MIN_STARTS = 10;
+/** With fewer new cold requests in that time, the late starts belong to a burst that is over. Refusals would not shorten it. */
+const MIN_ARRIVALS = 30;
 /** A new leader rebuilds its state and reads the queue, and its first starts may be late for that reason alone. */
 const NEW_LEADER_MS = 5_000;
 
@@ -26,6 +28,8 @@ export class StartDelays {
   #startedMs = Number.NEGATIVE_INFINITY;
   /** Times of the last {@link MIN_STARTS} starts, oldest first. */
   readonly #recentMs: number[] = Array.from({ length: MIN_STARTS }, () => Number.NEGATIVE_INFINITY);
+  /** The same for the arrivals of cold requests. */
+  readonly #arrivalsMs: number[] = Array.from({ length: MIN_ARRIVALS }, () => Number.NEGATIVE_INFINITY);
   #overloadedMs = Number.NEGATIVE_INFINITY;
   #graceUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -41,6 +45,13 @@ export class StartDelays {
     const delayMs = (totalOf(coldStart) - coldStart.start) / 1_000;
     if (delayMs < LATE_MS) this.#lateSinceMs = undefined;
     else this.#lateSinceMs ??= nowMs;
+  }
+
+  /** Call this for each request that would cause a cold start. */
+  admits(nowMs: number): boolean {
+    const earlierMs = this.#arrivalsMs.shift() ?? 0;
+    this.#arrivalsMs.push(nowMs);
+    return nowMs - earlierMs > STALE_MS || !this.isOverloaded(nowMs);
   }
 
   isOverloaded(nowMs: number): boolean {

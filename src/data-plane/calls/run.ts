@@ -209,7 +209,7 @@ export class CallRun {
 
   #invoke(head: CallHead, stored: CallRequest, revision: RoutedRevision): void {
     const { clock, dispatcher, startDelays } = this.#context;
-    if (startDelays.isOverloaded(clock.now()) && dispatcher.isAtZero(revision.id))
+    if (dispatcher.isAtZero(revision.id) && !startDelays.admits(clock.now()))
       return this.#settle(NO_CAPACITY);
     const added = [['x-call-id', head.id] as const, [ATTEMPT_HEADER, `${head.attempts + 1}`] as const];
     const request = new StoredRequest(stored, added, {

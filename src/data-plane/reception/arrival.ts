@@ -40,7 +40,7 @@ export function beginInvocation(
 ): void {
   const { request, callId, revision } = options;
   options.observed.revision = revision;
-  if (context.startDelays.isOverloaded(context.clock.now()) && context.dispatcher.isAtZero(revision.id))
+  if (context.dispatcher.isAtZero(revision.id) && !context.startDelays.admits(context.clock.now()))
     return refuse(context.metrics, request, callId, 'overloaded');
   const invocation = new Invocation(context, options);
   request.onGone((how) => invocation.gone(how));

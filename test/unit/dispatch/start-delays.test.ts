@@ -70,3 +70,10 @@ it('an election during an overload does not end it', () => {
   startsIn(600, 550, 1_000);
   expect(delays.isOverloaded(1_000)).toBe(true);
 });
+
+it('a few cold requests are admitted while a burst is worked off, and a flood of them is not', () => {
+  for (let n = 0; n < 100; n++) delays.admits(0);
+  startsIn(600, 600, 1_500);
+  const flood = Array.from({ length: 100 }, () => delays.admits(1_500));
+  expect([flood.indexOf(false), flood.lastIndexOf(true)]).toEqual([30, 29]);
+});
