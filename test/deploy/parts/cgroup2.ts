@@ -21,6 +21,10 @@ interface Sandbox {
   readonly pid: number;
 }
 
+interface Status {
+  readonly workers: readonly { readonly usedMemoryMib?: number }[];
+}
+
 const server = await step('a Debian server with a kernel and Node 24', async () =>
   extended(await bootable(await newServer()), `apt-get install -y --no-install-recommends ${PACKAGES}`),
 );
@@ -41,6 +45,7 @@ try {
     await deployAndCall(guest.sh, true);
   });
   await step('an image runs', () => deployImage(guest.sh));
+  await step('the measured memory of a sandbox and of the host is the kernel’s', measuredMemory);
   await step('the kernel kills a function at its memory limit', outOfMemory);
   await step('three busy sandboxes of a function get the CPU of one', weights);
   await step('an idle function is frozen, and resumes with its memory', pause);
@@ -84,6 +89,22 @@ async function init(): Promise<void> {
   assert.doesNotMatch(printed, /warning: (?!this host is too slow)/);
   assert.equal(await guest.sh(`cat ${WORKER}/baton-jails-*/cgroup.subtree_control`), 'cpu memory pids');
   assert.match(await guest.sh('nft list tables'), /^table inet baton/m);
+}
+
+async function measuredMemory(): Promise<void> {
+  const [cgroup] = await cgroupsOfNew('measured', 1);
+  const assertNear = async (reportedMiB: number, awkArguments: string): Promise<void> => {
+    const kernelMiB = Number(await guest.sh(`awk ${awkArguments}`));
+    assert.ok(Math.abs(reportedMiB / kernelMiB - 1) < 0.3, `${reportedMiB} MiB, not ${kernelMiB}`);
+  };
+  await patiently(async () => {
+    const [, size] = /sandbox size: +(\d+) MiB/.exec(await guest.sh('baton describe measured')) ?? [];
+    await assertNear(Number(size), `'$1 == "anon" { print $2 / 2^20 }' ${cgroup}/memory.stat`);
+    const { workers } = JSON.parse(await guest.sh('baton status --json')) as Status;
+    const used = `'/^MemTotal/ { total = $2 } /^MemAvailable/ { print (total - $2) / 1024 }' /proc/meminfo`;
+    await assertNear(workers[0]?.usedMemoryMib ?? 0, used);
+  });
+  await guest.sh('baton delete measured');
 }
 
 async function outOfMemory(): Promise<void> {
