@@ -118,6 +118,19 @@ describe('a kept sandbox', () => {
     });
   });
 
+  it('may save its data in a drain, if its function has stopFirst', async () => {
+    const cluster = new Idle(2);
+    cluster.world.sandboxes.drainMs = 6_000;
+    await cluster.run(async () => {
+      await cluster.callOnce('idle', { stopFirst: true });
+      await cluster.sleep(KEPT_MS);
+      await cluster.api('drainWorker', { worker: await cluster.workerOf('idle') });
+      await cluster.sleep(5_000);
+      expect(await cluster.running()).toEqual(['idle']);
+      await cluster.untilRunning([]);
+    });
+  });
+
   it('gives way to the next revision of its function, even without a trial', async () => {
     const cluster = new Idle();
     const resources = { memoryMiB: 65_536 };

@@ -3,7 +3,8 @@
  *
  *   KW1  it gives way to any start that lacks room, even if no request waits for that start (idle.ts);
  *   KW2  if it has to move, as in a drain, it stops without a replacement;
- *   KW3  in both cases it gets only a short time to exit, because many programs ignore SIGTERM.
+ *   KW3  in both cases it gets only a short time to exit, because many programs ignore SIGTERM. With `stopFirst` it keeps its
+ *        usual time (withdrawal.ts), because it may be saving data.
  */
 import {
   DEFAULT_STABLE_WINDOW_MS,
