@@ -83,6 +83,7 @@ function clientOf({ field, directory, handler, runtime, build }: DeclaredFunctio
   }
   if (runtime === 'go1.x' && isFile(handler)) return { command: [`./${normalize(handler)}`] };
   if (isFile('bootstrap')) return { command: BOOTSTRAP };
+  if (runtime === 'go1.x') return `its program ${join(directory, handler)} is missing (build it first)`;
   return `${directory} has no bootstrap, no main package in Go and no Cargo.toml`;
 }
 

@@ -255,6 +255,11 @@ describe('settings', () => {
     ])
       expect(textOf(result)).toContain(text);
   });
+
+  it('names a Go program that is not built, if its sources are not found', async () => {
+    const functions = 'a: { handler: app.a }, b: { handler: app.b }, c: { handler: bin/c, runtime: go1.x }';
+    expect(textOf(await imported(service(functions)))).toMatch(/bin\/c is missing \(build it first\)/);
+  });
 });
 
 describe('a directory stays one function', () => {
