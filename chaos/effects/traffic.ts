@@ -59,7 +59,13 @@ export class KeyTraffic {
     return this.#callers.judge();
   }
 
-  readonly #send: SendKeyRequest = async ({ method, path, body = null }, turn) => {
+  /** Like a balancer, it passes over a data plane that refuses the connection, and so has not received the request. */
+  readonly #send: SendKeyRequest = async (keyRequest, turn) => {
+    const response = await this.#sendOnce(keyRequest, turn);
+    return response.failure.includes('ECONNREFUSED') ? this.#sendOnce(keyRequest, turn + 1) : response;
+  };
+
+  readonly #sendOnce: SendKeyRequest = async ({ method, path, body = null }, turn) => {
     const url = this.#stage.dataPlaneInTurn(turn).url + path;
     try {
       // Connections that stay open would count as a leak of the data plane.
