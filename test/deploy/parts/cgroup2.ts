@@ -140,7 +140,10 @@ async function weights(): Promise<void> {
     sh -c 'while :; do :; done' </dev/null >/dev/null 2>&1 &
     echo $! >$path/cgroup.procs; printf '%s ' $!
   done`);
-  await patiently(async () => assert.equal(await sum(many, 'cpu.weight'), await sum(one, 'cpu.weight')));
+  // Weights are whole numbers, so each third is rounded.
+  await patiently(async () =>
+    assert.equal(await sum(many, 'cpu.weight'), 3 * Math.round((await sum(one, 'cpu.weight')) / 3)),
+  );
   const [manyBefore, oneBefore] = [await sum(many, 'cpu.stat'), await sum(one, 'cpu.stat')];
   await patiently(async () => assert.ok((await sum(one, 'cpu.stat')) - oneBefore > 5_000_000));
   const ratio = ((await sum(many, 'cpu.stat')) - manyBefore) / ((await sum(one, 'cpu.stat')) - oneBefore);
