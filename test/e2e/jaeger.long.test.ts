@@ -37,7 +37,11 @@ it.for(['http/protobuf', 'grpc'])(
     );
     const addresses: Record<string, string> = {};
     for (const name of Object.keys(LISTENERS)) addresses[name] = `${HOST}:${await freePort(HOST)}`;
-    const flags = Object.entries(LISTENERS).map(([name, flag]) => `--${flag}=${addresses[name]}`);
+    // Later versions have no agent, and refuse its flags.
+    const help = spawnSync(JAEGER, ['--help'], { encoding: 'utf8' }).stdout;
+    const flags = Object.entries(LISTENERS)
+      .filter(([, flag]) => help.includes(`--${flag} `))
+      .map(([name, flag]) => `--${flag}=${addresses[name]}`);
     const jaeger = spawn(JAEGER, flags, {
       stdio: 'ignore',
       env: { PATH: process.env['PATH'], JAEGER_DISABLED: 'true', OTEL_TRACES_SAMPLER: 'always_off' },
