@@ -1,6 +1,6 @@
 /** Requests and asynchronous calls over HTTPS, as a load balancer sends them: to addresses in turn, over kept and new connections. None is repeated. */
 import { Agent, request } from 'node:https';
-import type { TLSSocket } from 'node:tls';
+import { createSecureContext, type TLSSocket } from 'node:tls';
 import { PORTS } from '../../cluster/deployment/site.ts';
 import { Load, steadily } from '../../cluster/testbed/load.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
@@ -13,6 +13,11 @@ const KINDS = {
 } as const;
 const SUBMITS_PER_SECOND = 2.5;
 const NEW_CONNECTION_EVERY = 10;
+/**
+ * Kept connections to one address. Without a limit, a generator that is late opens one for each request. The handshakes delay it
+ * further, until the server closes them as timed out.
+ */
+const POOL_SIZE = 32;
 const REFUSALS: ReadonlySet<string | undefined> = new Set(['ECONNREFUSED', 'ECONNRESET']);
 const TIMEOUT_MS = 30_000;
 /** For all results of a report. */
@@ -79,10 +84,10 @@ export class Traffic {
 
   /** @param address `HOST[:PORT]` @param servername in its certificate, if that lacks the address */
   add(address: string, servername?: string): void {
-    const tls = { ca: this.#options.ca, servername };
+    const tls = { secureContext: createSecureContext({ ca: this.#options.ca }), servername };
     this.#targets.set(address, {
       origin: `https://${address.includes(':') ? address : `${address}:${PORTS.caller}`}`,
-      kept: new Agent({ keepAlive: true, scheduling: 'fifo', timeout: 4_000, ...tls }),
+      kept: new Agent({ keepAlive: true, scheduling: 'fifo', timeout: 4_000, maxSockets: POOL_SIZE, ...tls }),
       fresh: new Agent(tls),
     });
   }
