@@ -1,7 +1,7 @@
 /** The call store on a real NATS server. jetstream-store.long.test.ts has three. */
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from 'nats';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { callStoreContract } from '../unit/call-store/contract.ts';
 import { PASSWORD, queueServers, storeOn, type QueueServers } from './queue-servers.ts';
 
@@ -16,6 +16,16 @@ describe('the JetStream call store', () => {
     await store.close();
     await servers.close();
   });
+
+  async function manager() {
+    const connection = await connect({
+      servers: [...servers.urls],
+      user: 'queue-replica-r1',
+      pass: PASSWORD,
+    });
+    onTestFinished(() => connection.close());
+    return jetstreamManager(connection);
+  }
 
   callStoreContract({ store: () => store });
 
@@ -64,14 +74,31 @@ describe('the JetStream call store', () => {
     }
   });
 
+  it('gives up a consumer that sends heartbeats instead of a stored record, and keeps an idle one', async () => {
+    const other = storeOn(servers.urls, { cluster: 'stalled' });
+    onTestFinished(() => other.close());
+    await other.info();
+    const follow = async (filter: string) => {
+      const onError = vi.fn<(error: Error) => void>();
+      await new Promise<void>((onCaughtUp) =>
+        other.follow(filter, 0, { onRecord: () => undefined, onCaughtUp, onError }),
+      );
+      return onError;
+    };
+    const [idle, stalled] = [await follow('idle.>'), await follow('call.>')];
+
+    // A paused consumer behaves like one on a server whose disk hangs.
+    const { consumers } = await manager();
+    for await (const { name } of consumers.list('baton-stalled'))
+      await consumers.pause('baton-stalled', name, new Date(Date.now() + 3_600_000));
+    await other.write({ key: 'call.1.open', meta: '', body: new Uint8Array(0), expectedSeq: 0 });
+
+    await expect.poll(() => stalled.mock.lastCall?.[0].message).toContain('receives no new records');
+    expect(idle).not.toHaveBeenCalled();
+  });
+
   it('completes its stream if nats-server 2.9 created it, and refuses that of another program', async () => {
-    const connection = await connect({
-      servers: [...servers.urls],
-      user: 'queue-replica-r1',
-      pass: PASSWORD,
-    });
-    onTestFinished(() => connection.close());
-    const { streams } = await jetstreamManager(connection);
+    const { streams } = await manager();
     const infoAfter = async (cluster: string, subject: string): Promise<unknown> => {
       await streams.add({ name: `baton-${cluster}`, subjects: [subject], max_msgs_per_subject: 1 });
       const other = storeOn(servers.urls, { cluster, isEnforced: false });

@@ -1,6 +1,6 @@
 /**
- * Follows the headers of a stream through an ephemeral consumer without acknowledgements. Any gap or silence ends it, and its owner starts
- * another: the client's ordered consumer would do that itself, but continues silently in a stream that was replaced.
+ * Follows the headers of a stream through an ephemeral consumer without acknowledgements. A gap, silence or stall ends it, and its owner
+ * starts another: the client's ordered consumer would do that itself, but continues silently in a stream that was replaced.
  */
 import type { Consumer, ConsumerMessages, JsMsg } from '@nats-io/jetstream';
 import { ABSENT_SEQ } from '../../lib/jetstream-health.ts';
@@ -13,6 +13,8 @@ import { REQUEST_TIMEOUT_MS } from './requests.ts';
 /** A new leader reads its whole backlog, and the messages of cold starts wait behind at most one batch. */
 const BATCH = 200;
 const HEARTBEAT_MS = 1_000;
+/** A consumer has stalled after this many heartbeats in a row while the stream's leader has a record for it. */
+const STALLED_HEARTBEATS = 3;
 /** Short, because the new consumer starts the election of JetStream's own leader, which may have the same disk. */
 const TOUCH_MS = 250;
 const INACTIVE_NS = 10_000_000_000;
@@ -35,6 +37,19 @@ async function touchLog({ requests }: Session, stream: string): Promise<void> {
   await within(systemClock, TOUCH_MS, refused);
 }
 
+/**
+ * Asks the stream's leader for the first matching record after `seq`. Asking for the last one would visit every subject of the stream
+ * (`loadLastLocked` in filestore.go).
+ * @returns 0: there is none, or the stream has no leader
+ */
+function nextSeqAfter({ requests }: Session, { stream, subject }: Followed, seq: number): Promise<number> {
+  const query = JSON.stringify({ seq: seq + 1, next_by_subj: subject });
+  return requests
+    .send<{ message: { seq: number } }>(`$JS.API.STREAM.MSG.GET.${stream}`, query)
+    .then(({ message }) => message.seq)
+    .catch(() => 0);
+}
+
 export class Following {
   readonly #followed: Followed;
   readonly #follower: Follower;
@@ -44,6 +59,9 @@ export class Following {
   #delivered = 0;
   /** The last matching record when following began, as the stream's leader had it. The consumer may be on a server that lags. */
   #targetSeq = Number.POSITIVE_INFINITY;
+  /** The record that was due at the last heartbeat; 0: none. */
+  #dueSeq = 0;
+  #heartbeatsBehind = 0;
   #isCaughtUp = false;
   #isStopped = false;
 
@@ -122,8 +140,17 @@ export class Following {
         this.#fail(new Error('its consumer does not respond'));
       else if (status.type !== 'heartbeat') continue;
       else if (status.lastConsumerSequence > this.#delivered) this.#fail(new Error('a message was lost'));
-      else this.#onIdle(session);
+      else this.#onHeartbeat(session);
     }
+  }
+
+  /** The consumer reads one server's copy of the stream. If that server's disk hangs, the copy stops growing, but heartbeats continue. */
+  #onHeartbeat(session: Session): void {
+    this.#heartbeatsBehind = this.#seq < this.#dueSeq ? this.#heartbeatsBehind + 1 : 0;
+    if (this.#heartbeatsBehind >= STALLED_HEARTBEATS)
+      return this.#fail(new Error('its consumer receives no new records'));
+    void nextSeqAfter(session, this.#followed, this.#seq).then((seq) => (this.#dueSeq = seq));
+    this.#onIdle(session);
   }
 
   #receive(session: Session, message: JsMsg): void {
