@@ -7,7 +7,7 @@ import { ABSENT_SEQ } from '../../lib/jetstream-health.ts';
 import { within } from '../../lib/waiting.ts';
 import type { FollowedHead, Follower } from '../../ports/call-store.ts';
 import { systemClock } from '../system/clock.ts';
-import { failure, type QueueConnection, type Session } from './connection.ts';
+import { codeOf, CODES, failure, type QueueConnection, type Session } from './connection.ts';
 import { REQUEST_TIMEOUT_MS } from './requests.ts';
 
 /** A new leader reads its whole backlog, and the messages of cold starts wait behind at most one batch. */
@@ -40,14 +40,17 @@ async function touchLog({ requests }: Session, stream: string): Promise<void> {
 /**
  * Asks the stream's leader for the first matching record after `seq`. Asking for the last one would visit every subject of the stream
  * (`loadLastLocked` in filestore.go).
- * @returns 0: there is none, or the stream has no leader
+ * @returns 0: there is none
  */
 function nextSeqAfter({ requests }: Session, { stream, subject }: Followed, seq: number): Promise<number> {
   const query = JSON.stringify({ seq: seq + 1, next_by_subj: subject });
   return requests
     .send<{ message: { seq: number } }>(`$JS.API.STREAM.MSG.GET.${stream}`, query)
     .then(({ message }) => message.seq)
-    .catch(() => 0);
+    .catch((error: unknown) => {
+      if (codeOf(error) === CODES.messageNotFound) return 0;
+      throw error;
+    });
 }
 
 export class Following {
@@ -149,7 +152,11 @@ export class Following {
     this.#heartbeatsBehind = this.#seq < this.#dueSeq ? this.#heartbeatsBehind + 1 : 0;
     if (this.#heartbeatsBehind >= STALLED_HEARTBEATS)
       return this.#fail(new Error('its consumer receives no new records'));
-    void nextSeqAfter(session, this.#followed, this.#seq).then((seq) => (this.#dueSeq = seq));
+    nextSeqAfter(session, this.#followed, this.#seq).then(
+      (seq) => (this.#dueSeq = seq),
+      // During an election, the last response still counts.
+      () => undefined,
+    );
     this.#onIdle(session);
   }
 
