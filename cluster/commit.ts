@@ -10,8 +10,10 @@ const SOURCES = [
   ...['src', 'cluster', 'chaos', 'test', 'deploy', 'proto', 'examples'],
   ...['package.json', 'package-lock.json', 'tsconfig.json'],
 ];
-/** Files that no resumable run executes. */
-const OTHERS = [':(top,exclude)docs', ':(top,exclude)*.md', ':(top,exclude)bench'];
+/** Files that no resumable run executes. Tests do run benchmarks, and the commands of the guides and the README. */
+const OTHERS = ['docs/internals', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md'].map(
+  (path) => `:(top,exclude)${path}`,
+);
 
 const COMMIT = /^[0-9a-f]{7,64}$/;
 const CONTENT = /-[0-9a-f]{12}$/;
@@ -50,8 +52,8 @@ function filesBelow(path: string): string[] {
 const known = new Map<string, boolean>();
 
 /**
- * True if two results are of the same code: the same content, one commit, or two commits of this checkout that differ in documents and
- * benchmarks only.
+ * True if two results are of the same code: the same content, one commit, or two commits of this checkout that differ only in
+ * files that no run executes.
  */
 export function isSameCode(one: string, other: string, checkout: string = '.'): boolean {
   if (one === other) return COMMIT.test(one) || CONTENT.test(one);

@@ -17,6 +17,7 @@ for (const [tier, all] of Object.entries(TIERS)) {
   const missing = parts.choose({ missing: true, since }, flags);
   const code = since === undefined ? `on ${results.commit()}` : `since ${since}`;
   print(`test:${tier}: ${all.length - missing.length} of ${all.length} parts have passed ${code}\n`);
+  parts.list(all.filter((part) => !missing.includes(part) && (results.read(part)?.skippedTests ?? 0) > 0));
   if (missing.length === 0) continue;
   parts.list(missing);
   print(

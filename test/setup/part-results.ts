@@ -2,7 +2,7 @@
  * The last result of each part of a long test command, with the commit and the Node that it ran on. Each part has a file of its own, so
  * shards can run at the same time, and the folders of several machines can be copied into one.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describeCommit, isBetween, isSameCode } from '../../cluster/commit.ts';
 import { packageRoot } from '../../cluster/package-root.ts';
@@ -43,11 +43,13 @@ export class PartResults {
     const result: Result = { ...outcome, commit, node: process.versions.node };
     const file = this.#fileOf(part);
     mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, `${JSON.stringify(result)}\n`);
+    // A full disk must not leave half a result.
+    writeFileSync(`${file}.new`, `${JSON.stringify(result)}\n`);
+    renameSync(`${file}.new`, file);
   }
 
   /**
-   * The parts that have not passed on the present code. Changes of documents and benchmarks do not count.
+   * The parts that have not passed on the present code.
    * @param since a pass also counts on this commit, and on those between it and HEAD
    */
   missing(parts: readonly string[], since?: string): readonly string[] {

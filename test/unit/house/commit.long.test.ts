@@ -15,17 +15,17 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(checkout, { recursive: true, force: true }));
 
-it('those of the same commit, and of another that has other documents and benchmarks only', () => {
+it('those of the same commit, and of another that differs only in documents that no test executes', () => {
   expect(isSameCode(first, first, checkout)).toBe(true);
-  commit('docs/picture.png', 'p');
-  commit('bench/scale/main.ts', 'b');
-  const later = commit('README.md', 'r');
+  commit('docs/internals/chaos.md', 'c');
+  const later = commit('CHANGELOG.md', 'r');
   expect(isSameCode(first, later, checkout)).toBe(true);
 });
 
 it('none of other code, whatever it is', () => {
   let before = git('rev-parse', '--short', 'HEAD');
-  for (const file of ['src/a.ts', 'chaos/b.ts', 'chaos/docs/c.ts', 'package-lock.json', 'proto/d.proto']) {
+  const code = ['src/a.ts', 'chaos/b.ts', 'chaos/docs/c.ts', 'package-lock.json', 'proto/d.proto'];
+  for (const file of [...code, 'bench/updates/run.ts', 'docs/operate/hosts.md', 'README.md']) {
     const after = commit(file, '2');
     expect([file, isSameCode(before, after, checkout)]).toEqual([file, false]);
     expect(isSameCode(before, after, join(checkout, 'docs'))).toBe(false);

@@ -106,9 +106,9 @@ it('a part that skipped all its tests fails no run, but is missing', async () =>
   expect(chosen({ missing: true })).toEqual(['logic']);
 });
 
-it('a pass outlasts a change of the manual, but no change of the code', async () => {
+it('a pass outlasts a change of the changelog, but no change of the code', async () => {
   await run(ALL);
-  repository.commit('docs/README.md', 'text');
+  repository.commit('CHANGELOG.md', 'text');
   expect(chosen({ missing: true })).toEqual([]);
   writeFileSync(join(checkout, 'src/a.ts'), '2');
   expect(chosen({ missing: true })).toEqual(ALL);
