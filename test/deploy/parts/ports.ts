@@ -12,6 +12,10 @@ const installed = await step('baton', () => withPackage(server, 'npm install --g
 const host = new Host('192.0.2.1', (await rootOn(installed)).path);
 await host.boot();
 
+const AUTHORITY = '/etc/baton/tls/data-plane/ca.crt';
+/** It waits at the kept port. `baton invoke` would first ask the leader, which may list no data plane during a slow restart. */
+const CALL = `curl -fsS --cacert ${AUTHORITY} https://${host.address}:8080/function/hello`;
+
 const run = (commands: string): Promise<string> => step(commands, () => host.sh(`cd\n${commands}`));
 
 try {
@@ -26,13 +30,13 @@ process.exit(0);
 async function scenario(): Promise<void> {
   await run(`baton host init --address ${host.address} --data-planes 2`);
   await run('baton deploy /opt/baton/current/examples/hello.ts --min 1');
-  const load = await RemoteLoad.onHosts('192.0.2.101', await host.sh('cat /etc/baton/tls/data-plane/ca.crt'));
+  const load = await RemoteLoad.onHosts('192.0.2.101', await host.sh(`cat ${AUTHORITY}`));
   await load.add(host.address);
   await run('baton host set-data-planes 1');
-  await run('for i in $(seq 10); do systemctl restart baton-data-plane; baton invoke hello; done');
+  await run(`for i in $(seq 10); do systemctl restart baton-data-plane; ${CALL}; done`);
   await run('baton host upgrade ./baton.tgz');
   await run('baton host set-data-planes 3');
-  await run("systemctl restart 'baton-data-plane*'; baton invoke hello");
+  await run(`systemctl restart 'baton-data-plane*'; ${CALL}`);
   const report = await load.report();
   load.stop();
   assert.deepEqual([report.failures, report.lost], [[], []]);
