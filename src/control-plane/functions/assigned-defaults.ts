@@ -6,7 +6,7 @@ import type { PutRequest } from '../../api/server/backend.ts';
 import { CAPABILITIES, releaseOfVersion } from '../../core/model/capabilities.ts';
 import { mainRevision, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
 import { defaultGraceMs } from '../../core/model/grace.ts';
-import { releaseNamed } from '../../lib/defaults.ts';
+import { orderOf, releaseNamed } from '../../lib/defaults.ts';
 
 type Deployment = Pick<PutRequest, 'spec' | 'origin' | 'settings' | 'hasDefaultGrace'>;
 
@@ -37,10 +37,15 @@ function releaseFor(
   sharedVersion: number,
 ): string | undefined {
   const asked = deployment.spec.sandbox.defaults;
-  if (asked !== undefined) return releaseNamed(asked);
-  if (current !== undefined) return mainRevision(current).spec.sandbox.defaults;
+  const stored = current && mainRevision(current).spec.sandbox.defaults;
   const isStorable = sharedVersion >= CAPABILITIES.defaultsKey.replica;
-  return isStorable && !isFromCommandLine(deployment) ? releaseOfVersion(sharedVersion) : undefined;
+  const latest = isStorable ? releaseOfVersion(sharedVersion) : undefined;
+  // A function may have later defaults than a replica knows, and `latest` does not take them away.
+  if (asked === 'latest' && latest !== undefined)
+    return stored !== undefined && orderOf(stored) > orderOf(latest) ? stored : latest;
+  if (asked !== undefined) return releaseNamed(asked);
+  if (current !== undefined) return stored;
+  return isFromCommandLine(deployment) ? undefined : latest;
 }
 
 /**

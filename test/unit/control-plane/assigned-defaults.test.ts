@@ -34,6 +34,15 @@ it('gives a new function the latest defaults that all replicas know', () => {
   expect(assigned({ version: CAPABILITIES.defaults08.replica })).toBe('0.8');
 });
 
+it.each([
+  ['0.7', '0.8'],
+  ['0.9', '0.9'],
+])('beside a replica of 0.8, latest takes a function from %s to %s', (defaults, expected) => {
+  const current = functionRecord(1, { sandbox: { defaults } });
+  const version = CAPABILITIES.defaults08.replica;
+  expect(assigned({ sandbox: { defaults: 'latest' }, current, version })).toBe(expected);
+});
+
 it('stores none while a replica cannot store the key', () => {
   expect(assigned({ version: CAPABILITIES.defaultsKey.replica - 1 })).toBeUndefined();
 });
