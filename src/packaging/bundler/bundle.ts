@@ -132,12 +132,24 @@ function missingIn(errors: readonly Message[], root: string): ReadonlySet<string
   return new Set(found);
 }
 
-function refusal(shown: string, entry: string, { errors = [] }: Partial<BuildFailure>): BatonError {
+/** A failure that names no place in the code, such as that of an installation without esbuild's program. */
+function bundlerFailure(shown: string, message: string): BatonError {
+  const [cause] = message.trim().split('\n');
+  const hint = message.includes('esbuild')
+    ? 'install baton again on this machine, without --omit=optional'
+    : 'deploy again, or run the function as a program: baton deploy DIRECTORY -- node FILE';
+  return invalidPath(`${shown}: the bundler failed: ${cause}`, hint);
+}
+
+function refusal(
+  shown: string,
+  entry: string,
+  { errors = [], message = '' }: Partial<BuildFailure>,
+): BatonError {
   // A broken configuration may be why an import is not found.
   const configuration = errors.find(({ location }) => location?.file.endsWith('tsconfig.json'));
   const problem = configuration ?? errors[0];
-  if (problem === undefined)
-    return invalidPath(`${shown}: does not compile`, 'fix the module and deploy again');
+  if (problem === undefined) return bundlerFailure(shown, message);
   const { location, text, detail } = problem;
   const place =
     location === null ? '' : ` (${basename(location.file)}:${location.line}:${location.column + 1})`;
