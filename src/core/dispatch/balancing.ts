@@ -23,7 +23,7 @@ export const BALANCING = {
     const other = random.below(free.length - 1);
     const a = at(free, i);
     const b = at(free, other >= i ? other + 1 : other);
-    return nearer(b.inFlight < a.inFlight ? b : a);
+    return nearer(isBetter(b, a) ? b : a);
   },
 
   /** In the order of `ready`, skipping endpoints without a free slot. */
@@ -49,7 +49,7 @@ export const BALANCING = {
     let best = at(free, start);
     for (let k = 1; k < free.length; k++) {
       const candidate = at(free, (start + k) % free.length);
-      if (candidate.inFlight < best.inFlight) best = candidate;
+      if (isBetter(candidate, best)) best = candidate;
     }
     return nearer(best);
   },
@@ -59,6 +59,15 @@ export const BALANCING = {
     return at(free, random.below(free.length));
   },
 } as const;
+
+/**
+ * At equal load, an untried endpoint goes before one that only fails, because the leader may have started it to compare their hosts.
+ * Later choices are random again: taking turns could give one of them all the bad requests of a periodic caller.
+ */
+function isBetter(one: EndpointState, other: EndpointState): boolean {
+  if (one.inFlight !== other.inFlight) return one.inFlight < other.inFlight;
+  return other.outcomes.onlyFails && !one.outcomes.hasSucceeded && !one.outcomes.isFailing;
+}
 
 function at(endpoints: readonly EndpointState[], index: number): EndpointState {
   const state = endpoints[index];
