@@ -61,12 +61,13 @@ export const BALANCING = {
 } as const;
 
 /**
- * At equal load, an untried endpoint goes before one that only fails, because the leader may have started it to compare their hosts.
- * Later choices are random again: taking turns could give one of them all the bad requests of a periodic caller.
+ * At equal load, an untried endpoint goes before one that has kept failing since the untried one arrived: the leader may be comparing their
+ * hosts. Other ties are random, so that a sandbox can show that its errors have ended, and a periodic caller's bad requests reach both.
  */
 function isBetter(one: EndpointState, other: EndpointState): boolean {
   if (one.inFlight !== other.inFlight) return one.inFlight < other.inFlight;
-  return other.outcomes.onlyFails && !one.outcomes.hasSucceeded && !one.outcomes.isFailing;
+  const keepsFailing = other.outcomes.onlyFails && other.activeMs > one.sinceMs;
+  return keepsFailing && !one.outcomes.hasSucceeded && !one.outcomes.isFailing;
 }
 
 function at(endpoints: readonly EndpointState[], index: number): EndpointState {
