@@ -367,7 +367,8 @@ export class ControlPlane implements ControlPlaneBackend {
   }
 
   hasArtifact(digest: Digest): boolean {
-    return this.#artifacts.has(digest);
+    // A file that could not be read is tried again: it may be the only copy.
+    return this.#artifacts.has(digest) || this.#artifacts.bytesOf(digest) > 0;
   }
 
   listArtifacts(): readonly StoredArtifact[] {

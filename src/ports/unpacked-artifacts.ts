@@ -53,6 +53,11 @@ export interface UnpackedArtifacts {
    * write to their directory: if one fails after others have started, the next one gets a fresh directory, and running ones keep theirs.
    */
   onSandbox(directory: string, became: SandboxEvent): void;
+  /**
+   * Call it when a sandbox has failed. Unless that was done lately, it compares the directory's files with their checksums.
+   * If they are damaged, `ensure` then provides a good copy.
+   */
+  checkForDamage?(digest: Digest, directory: string): void;
   /** Does nothing while a sandbox uses it. */
   forget(digest: Digest): Promise<void>;
   /** Syncs the trees that sandboxes may have written to, so that the next process keeps them. */

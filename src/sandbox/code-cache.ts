@@ -10,6 +10,7 @@ import type {
   WantedImage,
 } from '../ports/unpacked-artifacts.ts';
 import type { ArtifactCache } from './artifacts/artifact-cache.ts';
+import { DamageChecks } from './damage-checks.ts';
 import type { ImageStore } from './images/image-store.ts';
 
 /** Other programs fill the disk too, so it is watched between fetches. */
@@ -27,12 +28,14 @@ export interface CodeCacheParts {
 
 export class CodeCache implements UnpackedArtifacts {
   readonly #parts: CodeCacheParts;
+  readonly #checks: DamageChecks;
   #onRemoved: (digest: Digest) => void = () => undefined;
   /** One trim at a time: the space of a removal is free only when that has ended. */
   #trimming: Promise<void> = Promise.resolve();
 
   constructor(parts: CodeCacheParts) {
     this.#parts = parts;
+    this.#checks = new DamageChecks(parts.clock);
   }
 
   held(): readonly Digest[] {
@@ -47,7 +50,12 @@ export class CodeCache implements UnpackedArtifacts {
     return [...this.#parts.artifacts.cached(), ...this.#parts.images.cached()];
   }
 
-  ensure(digest: Digest, sources: readonly string[], wanted?: WantedArtifact | WantedImage): Promise<string> {
+  async ensure(
+    digest: Digest,
+    sources: readonly string[],
+    wanted?: WantedArtifact | WantedImage,
+  ): Promise<string> {
+    await this.#checks.waitFor(digest);
     const makeRoom = (bytes: number): Promise<void> => this.#trim(bytes);
     return wanted !== undefined && 'name' in wanted
       ? this.#parts.images.ensure(digest, sources, wanted, makeRoom)
@@ -78,7 +86,24 @@ export class CodeCache implements UnpackedArtifacts {
     this.#parts.images.onSandbox(directory, became);
   }
 
+  checkForDamage(digest: Digest, directory: string): void {
+    this.#checks.begin(digest, () => this.#isDamaged(digest, directory));
+  }
+
+  async #isDamaged(digest: Digest, directory: string): Promise<boolean> {
+    const { artifacts, images, logger } = this.#parts;
+    try {
+      const damage = (await artifacts.findDamage(directory)) ?? (await images.findDamage(digest));
+      if (damage !== undefined) logger.warn({ directory, damage }, 'cached code is damaged; replacing it');
+      return damage !== undefined;
+    } catch (error) {
+      logger.warn({ directory, error: explain(error) }, 'cannot check cached code');
+      return false;
+    }
+  }
+
   async forget(digest: Digest): Promise<void> {
+    this.#checks.forget(digest);
     await Promise.all([this.#parts.artifacts.forget(digest), this.#parts.images.forget(digest)]);
   }
 

@@ -3,7 +3,8 @@
  *
  *   AF1  a file under its final name is complete, verified and durable: written beside, hashed, fsynced, renamed, and the
  *        folder fsynced;
- *   AF2  what is read is verified again: a file that rotted is reported, never served whole.
+ *   AF2  what is read is verified again: a file that rotted is reported, never served whole;
+ *   AF3  an unreadable file counts as missing, but stays until a good copy replaces it: the error may pass, and it may be the only copy.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import {
@@ -15,6 +16,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  type Stats,
 } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -32,18 +34,23 @@ const SYNC_EVERY_BYTES = 33_554_432;
 /** Each read and write is a round trip to another thread, and TLS delivers only 16 KiB at a time. */
 const PIECE_BYTES = 262_144;
 const MAX_PENDING = 64;
+/** Errors of the process, or of the connection that a file is sent to. They say nothing about the file. */
+const OTHER_CAUSES = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'ECONNRESET', 'ETIMEDOUT']);
 
 export class FileArtifactStore implements ArtifactStore {
   readonly #directory: string;
   readonly #maxBytes: number;
   /** Renamed, while the folder is not synced yet. Another deployment with the same part must not count on them. */
   readonly #unsynced = new Set<Digest>();
+  /** AF3: their last read failed. */
+  readonly #unreadable = new Set<Digest>();
 
   constructor(directory: string, maxBytes: number = limits.artifactBytes) {
     this.#directory = directory;
     this.#maxBytes = maxBytes;
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    for (const name of readdirSync(directory)) if (name.endsWith('.tmp')) rmSync(join(directory, name));
+    for (const name of readdirSync(directory))
+      if (name.endsWith('.tmp')) rmSync(join(directory, name), { recursive: true });
   }
 
   #path(digest: Digest): string {
@@ -66,9 +73,12 @@ export class FileArtifactStore implements ArtifactStore {
         });
       }
       if (!this.has(digest)) this.#unsynced.add(digest);
+      // A damaged inode may appear as a directory, which a rename cannot replace.
+      if (statOf(this.#path(digest))?.isDirectory() === true) rmSync(this.#path(digest), { recursive: true });
       await rename(temporary, this.#path(digest));
       await nodeFiles.syncFolder(this.#directory);
       this.#unsynced.delete(digest);
+      this.#unreadable.delete(digest);
       return { digest, bytes };
     } catch (error) {
       // On a read-only disk this fails too.
@@ -83,34 +93,46 @@ export class FileArtifactStore implements ArtifactStore {
   }
 
   has(digest: Digest): boolean {
-    return !this.#unsynced.has(digest) && existsSync(this.#path(digest));
+    return !this.#unsynced.has(digest) && !this.#unreadable.has(digest) && existsSync(this.#path(digest));
   }
 
   async *read(digest: Digest): AsyncIterable<Uint8Array> {
     const path = this.#path(digest);
-    if (!existsSync(path)) {
-      throw new BatonError('not-found', `no artifact ${digest}`, { fields: { digest } });
-    }
+    const inode = statOf(path)?.ino;
+    // Another reader may have found the same damage, and a good copy may be in its place by now.
+    const isSameFile = (): boolean => statOf(path)?.ino === inode;
+    const fields = { digest };
     const hash = createHash('sha256');
     // AF2: the last chunk is held back until the checksum is known.
     let held: Buffer | undefined;
-    for await (const chunk of createReadStream(path, {
-      highWaterMark: PIECE_BYTES,
-    }) as AsyncIterable<Buffer>) {
-      hash.update(chunk);
-      if (held !== undefined) yield held;
-      held = chunk;
-      countGarbage(chunk.length);
+    try {
+      for await (const chunk of createReadStream(path, {
+        highWaterMark: PIECE_BYTES,
+      }) as AsyncIterable<Buffer>) {
+        hash.update(chunk);
+        if (held !== undefined) yield held;
+        held = chunk;
+        countGarbage(chunk.length);
+      }
+    } catch (cause) {
+      const { code = '', syscall } = cause as NodeJS.ErrnoException;
+      if (code === 'ENOENT') throw new BatonError('not-found', `no artifact ${digest}`, { fields });
+      if ((syscall !== 'open' && syscall !== 'read') || OTHER_CAUSES.has(code)) throw cause;
+      if (isSameFile()) this.#unreadable.add(digest);
+      throw new BatonError('damaged', `artifact ${digest} cannot be read: ${syscall} failed with ${code}`, {
+        fields,
+      });
     }
     if (hash.digest('hex') !== digest) {
-      await rename(path, `${path}.damaged`);
-      throw new BatonError('damaged', `artifact ${digest} fails its checksum`, { fields: { digest } });
+      if (isSameFile()) await rename(path, `${path}.damaged`).catch(() => this.#unreadable.add(digest));
+      throw new BatonError('damaged', `artifact ${digest} fails its checksum`, { fields });
     }
+    this.#unreadable.delete(digest);
     if (held !== undefined) yield held;
   }
 
   bytesOf(digest: Digest): number {
-    return statSync(this.#path(digest), { throwIfNoEntry: false })?.size ?? 0;
+    return statOf(this.#path(digest))?.size ?? 0;
   }
 
   *list(): Iterable<StoredArtifact> {
@@ -119,7 +141,7 @@ export class FileArtifactStore implements ArtifactStore {
       for (let entry = directory.readSync(); entry !== null; entry = directory.readSync()) {
         const { name } = entry;
         if (!/^[0-9a-f]{64}$/.test(name)) continue;
-        const stat = statSync(join(this.#directory, name), { throwIfNoEntry: false });
+        const stat = statOf(join(this.#directory, name));
         if (stat !== undefined) yield { digest: parseDigest(name), bytes: stat.size };
       }
     } finally {
@@ -128,6 +150,7 @@ export class FileArtifactStore implements ArtifactStore {
   }
 
   async remove(digest: Digest): Promise<void> {
+    this.#unreadable.delete(digest);
     if (!this.has(digest)) return;
     const leaving = this.#temporary();
     try {
@@ -136,7 +159,7 @@ export class FileArtifactStore implements ArtifactStore {
       // A full disk may have no room for the new name.
       rmSync(this.#path(digest), { force: true });
     }
-    await rm(leaving, { force: true });
+    await rm(leaving, { recursive: true, force: true });
   }
 
   space(): DiskSpace | undefined {
@@ -145,6 +168,15 @@ export class FileArtifactStore implements ArtifactStore {
     } catch {
       return undefined;
     }
+  }
+}
+
+/** Undefined: it is missing, or its inode cannot be read. */
+function statOf(path: string): Stats | undefined {
+  try {
+    return statSync(path, { throwIfNoEntry: false });
+  } catch {
+    return undefined;
   }
 }
 

@@ -119,7 +119,7 @@ export class Artifacts {
   }
 
   list(): readonly StoredArtifact[] {
-    return [...this.#ports.store.list()];
+    return [...this.#ports.store.list()].filter(({ digest }) => this.has(digest));
   }
 
   bytesOf(digest: Digest): number {
@@ -132,7 +132,10 @@ export class Artifacts {
       yield* this.#ports.store.read(digest);
     } catch (error) {
       if (isBatonError(error, 'damaged')) {
-        this.#ports.logger.warn({ digest }, 'artifact is damaged; fetching it from another replica');
+        this.#ports.logger.warn(
+          { digest, error: explain(error) },
+          'artifact is damaged; fetching it from another replica',
+        );
         void this.#holdFromAny(digest);
       }
       throw error;
@@ -272,7 +275,13 @@ export class Artifacts {
         );
       }
     }
+    if (!this.has(digest) && this.bytesOf(digest) > 0) await this.#readAgain(digest).catch(() => undefined);
     return failed;
+  }
+
+  /** An unreadable copy counts again once a read succeeds. */
+  async #readAgain(digest: Digest): Promise<void> {
+    for await (const piece of this.#ports.store.read(digest)) void piece;
   }
 
   /**

@@ -116,7 +116,7 @@ export class ArtifactSweeper {
     for (const digest of named()) {
       // A snapshot may have replaced the state during a pause.
       if (isNamed(digest)) this.#retention.onNamed(digest);
-      if (!stored.has(digest)) missing.push(digest);
+      if (!stored.has(digest) || !store.has(digest)) missing.push(digest);
       namedBytes += stored.get(digest) ?? 0;
       if (slices.count()) await slices.pause();
     }

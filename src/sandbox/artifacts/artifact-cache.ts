@@ -5,10 +5,9 @@
  * A small artifact is stored as an archive first. Others are assembled from their parts (assembly.ts), and only their trees are kept.
  */
 import { statSync } from 'node:fs';
-import { access, mkdtemp, rename } from 'node:fs/promises';
+import { access, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { chargeShared, type CachedCode } from '../../core/worker/cache-policy.ts';
-import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
@@ -21,12 +20,13 @@ import type {
   WantedArtifact,
 } from '../../ports/unpacked-artifacts.ts';
 import { indexBeside } from '../layers.ts';
-import { assemble, notProvided } from './assembly.ts';
-import { extract, isDiskFull, unpackError, type UnpackedLimits } from './extract.ts';
+import { assemble } from './assembly.ts';
+import { unpackError, type UnpackedLimits } from './extract.ts';
 import { FetchProgress } from './fetch-progress.ts';
 import { PackageLayers } from './package-layers.ts';
 import { PartIndex } from './part-index.ts';
 import { removeTree } from './remove-tree.ts';
+import { StoredArchives } from './stored-archives.ts';
 import { isMarkedSynced, removeMark, syncAndMark } from './synced-mark.ts';
 import { measureTree, ownerId, Trees, UNPACKING, type StoredTree, type TreeSize } from './trees.ts';
 
@@ -60,7 +60,6 @@ export interface ArtifactCacheOptions {
 
 export class ArtifactCache implements UnpackedArtifacts {
   readonly #directory: string;
-  readonly #store: ArtifactStore;
   readonly #source: ArtifactSource;
   readonly #limits: UnpackedLimits;
   readonly #isReadOnly: boolean;
@@ -72,8 +71,7 @@ export class ArtifactCache implements UnpackedArtifacts {
   /** Artifacts that are being removed: a new request for one waits for that. */
   readonly #leaving = new Map<Digest, Promise<void>>();
   readonly #trees: Trees;
-  /** The sizes of the stored archives. */
-  readonly #archives = new Map<Digest, number>();
+  readonly #archives: StoredArchives;
   readonly #unsynced = new Set<StoredTree>();
   /** One sync at a time, so that a slow disk does not occupy the thread pool. */
   #syncing: Promise<void> = Promise.resolve();
@@ -85,7 +83,6 @@ export class ArtifactCache implements UnpackedArtifacts {
     options: ArtifactCacheOptions = {},
   ) {
     this.#directory = directory;
-    this.#store = store;
     this.#source = source;
     this.#limits = options.limits ?? { bytes: limits.unpackedBytes, files: limits.unpackedFiles };
     this.#isReadOnly = options.isReadOnly ?? false;
@@ -93,7 +90,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#logger = options.logger;
     this.#index = new PartIndex(indexBeside(directory), this.#isReadOnly);
     this.#trees = new Trees(directory);
-    for (const { digest, bytes } of store.list()) this.#archives.set(digest, bytes);
+    this.#archives = new StoredArchives(join(directory, UNPACKING), store, source, this.#limits);
     for (const tree of this.#trees.all()) this.#adopt(tree);
     this.#index.prune();
     this.#layers = new PackageLayers(directory, this.#index);
@@ -107,10 +104,10 @@ export class ArtifactCache implements UnpackedArtifacts {
     const isSynced = isMarkedSynced(stat);
     const isIndexed = isSynced && this.#index.adopt(digest, path);
     const isAnonymous = !this.#isReadOnly && owner === undefined;
-    tree.bytes = DISK_FACTOR * (this.#archives.get(digest) ?? 0);
+    tree.bytes = DISK_FACTOR * (this.#archives.sizes.get(digest) ?? 0);
     Object.assign(tree, this.#index.sizeOf(digest));
     // Release 0.5 kept all archives, and marked no directory.
-    if (isAnonymous && !isSynced && this.#archives.has(digest)) tree.state = 'inherited';
+    if (isAnonymous && !isSynced && this.#archives.sizes.has(digest)) tree.state = 'inherited';
     else if (owner === undefined ? !isIndexed : !isSynced || this.#isReadOnly) {
       // The index is about to forget why this tree is unusable.
       removeMark(path, stat);
@@ -160,7 +157,7 @@ export class ArtifactCache implements UnpackedArtifacts {
 
   /** One row for each directory, and for each archive without one. */
   cached(): readonly CachedCode[] {
-    const packed = [...this.#archives.keys()]
+    const packed = [...this.#archives.sizes.keys()]
       .filter((digest) => this.#trees.of(digest).length === 0)
       .map((digest) => ({ digest, bytes: 0, usedMs: 0, sandboxes: 0, shared: [] }));
     return chargeShared(
@@ -169,7 +166,7 @@ export class ArtifactCache implements UnpackedArtifacts {
         bytes,
         usedMs,
         isInUse: sandboxes > 0 || this.#inFlight.has(digest),
-        shared: [...shared, { id: digest, bytes: this.#archives.get(digest) ?? 0 }],
+        shared: [...shared, { id: digest, bytes: this.#archives.sizes.get(digest) ?? 0 }],
       })),
     );
   }
@@ -218,6 +215,27 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#discardReplaced(tree.digest);
   }
 
+  /** Reads all files of the tree. No further sandbox starts in a damaged one. @returns the first damage */
+  async findDamage(directory: string): Promise<string | undefined> {
+    const tree = this.#trees.at(directory);
+    if (tree === undefined) return undefined;
+    // Otherwise it could be removed meanwhile.
+    tree.sandboxes++;
+    try {
+      const damage = await this.#damageOf(tree);
+      if (damage !== undefined) tree.state = 'given-up';
+      return damage;
+    } finally {
+      this.onSandbox(directory, 'gone');
+    }
+  }
+
+  async #damageOf({ digest, path }: StoredTree): Promise<string | undefined> {
+    const indexed = this.#index.get(digest);
+    if (indexed !== undefined) return indexed.root === path ? this.#index.findDamage(digest) : undefined;
+    return this.#isReadOnly ? this.#archives.findDamage(digest, path) : undefined;
+  }
+
   /** A suspect tree stays until its successor has taken the unchanged parts from it. */
   #discardReplaced(digest: Digest): void {
     for (const tree of this.#trees.of(digest).slice(0, -1))
@@ -263,9 +281,8 @@ export class ArtifactCache implements UnpackedArtifacts {
   }
 
   async #remove(digest: Digest): Promise<void> {
-    this.#archives.delete(digest);
     const removals = this.#trees.of(digest).map((tree) => this.#trees.remove(tree));
-    await Promise.all([this.#store.remove(digest), ...removals]);
+    await Promise.all([this.#archives.remove(digest), ...removals]);
     await Promise.all([this.#index.remove(digest), this.#layers.release(digest)]);
   }
 
@@ -292,7 +309,10 @@ export class ArtifactCache implements UnpackedArtifacts {
     const parts = wanted?.parts;
     const path = this.#trees.pathForNew(digest);
     let size: Partial<TreeSize> | undefined;
-    if (parts !== undefined || (progress.bytes >= limits.slowFetchBytes && !this.#store.has(digest))) {
+    if (
+      parts !== undefined ||
+      (progress.bytes >= limits.slowFetchBytes && !this.#archives.sizes.has(digest))
+    ) {
       await makeRoom?.(DISK_FACTOR * Math.max(0, progress.bytes - this.claim(parts ?? [])));
       await this.#assemble(digest, path, parts ?? [digest], sources, progress).catch(
         async (error: unknown) => {
@@ -303,8 +323,7 @@ export class ArtifactCache implements UnpackedArtifacts {
       size = this.#index.sizeOf(digest);
     } else {
       await makeRoom?.(DISK_FACTOR * progress.bytes);
-      if (!this.#store.has(digest)) await this.#fetch(digest, sources, progress);
-      size = { bytes: await this.#unpack(digest, path, progress) };
+      size = { bytes: await this.#archives.unpack(digest, path, sources, progress) };
     }
     return this.#trees.add(digest, path, { suspectFromMs: performance.now() + PROBATION_MS, ...size });
   }
@@ -360,38 +379,6 @@ export class ArtifactCache implements UnpackedArtifacts {
     const isBackground = progress.isBackground();
     const ms = Math.round(performance.now() - beganMs);
     this.#logger?.info({ digest, parts: parts.length, fetchedBytes, isBackground, ms }, 'artifact unpacked');
-  }
-
-  async #fetch(digest: Digest, sources: readonly string[], progress: FetchProgress): Promise<void> {
-    let last: unknown;
-    for (const source of sources) {
-      try {
-        const content = this.#source.fetch(source, digest, source === sources.at(-1));
-        await this.#store.put(progress.of('fetching', content), digest);
-        return;
-      } catch (error) {
-        // Another replica would not help.
-        if (error instanceof BatonError && isDiskFull(error.cause)) throw error;
-        last = error;
-      }
-    }
-    throw notProvided(`artifact ${digest.slice(0, 12)}`, last);
-  }
-
-  /** @returns the size of the tree */
-  async #unpack(digest: Digest, directory: string, progress: FetchProgress): Promise<number> {
-    const beside = await mkdtemp(join(this.#directory, UNPACKING));
-    try {
-      const bytes = await extract(progress.of('unpacking', this.#store.read(digest)), beside, this.#limits);
-      await rename(beside, directory);
-      this.#archives.set(digest, this.#store.bytesOf(digest));
-      return bytes;
-    } catch (cause) {
-      await removeTree(beside);
-      // Nothing else would remove the archive of an artifact that was never unpacked.
-      if (!this.#archives.has(digest)) await this.#store.remove(digest);
-      throw unpackError('the artifact', cause);
-    }
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { link, rm, symlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { Parser, type ReadEntry } from 'tar';
 import { BatonError } from '../../lib/errors.ts';
 import { FileWriter } from './file-writer.ts';
@@ -50,8 +51,8 @@ export const diskBytes = (bytes: number, files: number): number => bytes + (file
 export interface Extracted {
   /** With their modes, parents first, and without the root. */
   readonly directories: ReadonlyMap<string, number>;
-  /** Also those that a link is to replace. */
-  readonly files: Set<string>;
+  /** With the CRC-32 of their content. Also those that a link is to replace. */
+  readonly files: Map<string, number>;
   readonly links: Links;
   readonly bytes: number;
 }
@@ -70,7 +71,7 @@ export async function extractFiles(
   const writer = new FileWriter(root, isShared);
   const links: Links = { hard: new Map(), symbolic: new Map() };
   const directories = new Map<string, number>();
-  const files = new Set<string>();
+  const files = new Map<string, number>();
   let bytes = 0;
   let entries = 0;
   // An archive need not list the directories above its entries.
@@ -97,8 +98,8 @@ export async function extractFiles(
     }
     if (path === root) throw new BatonError('damaged', 'a file or link has no name');
     if (FILE_TYPES.has(type)) {
-      files.add(path);
-      return writer.addFile(path, entry);
+      files.set(path, 0);
+      return writer.addFile(path, entry, (chunk) => files.set(path, crc32(chunk, files.get(path))));
     }
     writer.addDirectory(dirname(path), undefined);
     if (type === 'SymbolicLink') links.symbolic.set(path, linkpath);

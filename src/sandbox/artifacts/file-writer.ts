@@ -50,7 +50,7 @@ export class FileWriter {
   }
 
   /** Its content may span several batches. */
-  addFile(path: string, entry: ReadEntry): void {
+  addFile(path: string, entry: ReadEntry, onChunk: (chunk: Buffer) => void): void {
     const { mode = 0o666, mtime } = entry;
     let descriptor = -1;
     this.#add(path, async () => {
@@ -64,7 +64,10 @@ export class FileWriter {
         await close(descriptor);
       }),
     );
-    entry.on('data', (chunk: Buffer) => this.#add(path, () => writeAll(descriptor, chunk)));
+    entry.on('data', (chunk: Buffer) => {
+      onChunk(chunk);
+      this.#add(path, () => writeAll(descriptor, chunk));
+    });
   }
 
   /** Writes all that was added. Also after an error, it ends only when no call is running. */

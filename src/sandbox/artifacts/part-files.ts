@@ -1,12 +1,14 @@
 /** Puts the files of one part into a tree that other parts are filling too. The calls block, so a thread runs them (part-threads.ts). */
 import * as fs from 'node:fs';
 import { setImmediate as turn } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
 import { BatonError } from '../../lib/errors.ts';
 import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
 import { diskBytes, extractFiles, type UnpackedLimits } from './extract.ts';
 
 /** Other jobs of the thread get a turn after this many files. */
 const FILES_PER_TURN = 256;
+const READ_BYTES = 1_048_576;
 const INSTALLED = /(?:^|\/)(?:node_modules|site-packages|dist-packages|\.venv)\//;
 
 type Pairs<T> = readonly (readonly [path: string, value: T])[];
@@ -17,6 +19,8 @@ export interface Listing {
   readonly directories: Pairs<number>;
   /** With their fingerprints. */
   readonly files: Pairs<string>;
+  /** The CRC-32 of each file, in their order. Release 0.9 recorded none. */
+  readonly checksums?: readonly number[];
   readonly hardLinks: Pairs<string>;
   /** They are created when all parts are complete. */
   readonly symbolicLinks: Pairs<string>;
@@ -85,10 +89,11 @@ export async function unpackPart(
     linked.add(path);
   }
   for (const path of links.symbolic.keys()) if (files.delete(path)) fs.unlinkSync(path);
-  for (const path of [...directories.keys(), ...files]) setOwner(path, tree);
+  for (const path of [...directories.keys(), ...files.keys()]) setOwner(path, tree);
   return {
     directories: [...directories].map(([path, mode]) => [nameOf(path), mode]),
-    files: withFingerprints([...files].map(nameOf), tree),
+    files: withFingerprints([...files.keys()].map(nameOf), tree),
+    checksums: [...files.values()],
     hardLinks: [...links.hard].map(([path, target]) => [nameOf(path), nameOf(target)]),
     symbolicLinks: [...links.symbolic].map(([path, target]) => [nameOf(path), target]),
     bytes,
@@ -142,6 +147,31 @@ export function checkPart(listing: Listing, tree: Tree): Listing {
   const changed = listing.files.find(([name, print]) => fingerprint(`${tree.root}/${name}`, tree) !== print);
   if (changed !== undefined) throw new BatonError('damaged', `${changed[0]} was changed`);
   return listing;
+}
+
+/** A failing disk changes no fingerprint. @throws if a file of the part has other content, or cannot be read */
+export async function verifyPart(listing: Listing, { root }: Tree): Promise<Listing> {
+  const buffer = Buffer.allocUnsafe(READ_BYTES);
+  for (const [i, [name]] of listing.files.entries()) {
+    if (listing.checksums === undefined) throw new BatonError('damaged', `${name} has no checksum`);
+    if (checksumOf(`${root}/${name}`, buffer) !== listing.checksums[i])
+      throw new BatonError('damaged', `${name} fails its checksum`);
+    if (i % FILES_PER_TURN === 0) await turn();
+  }
+  return listing;
+}
+
+function checksumOf(path: string, buffer: Buffer): number {
+  // A pipe or a link to a device in its place would block the thread.
+  const file = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK | fs.constants.O_NOFOLLOW);
+  try {
+    let checksum = 0;
+    for (let bytes = fs.readSync(file, buffer); bytes > 0; bytes = fs.readSync(file, buffer))
+      checksum = crc32(buffer.subarray(0, bytes), checksum);
+    return checksum;
+  } finally {
+    fs.closeSync(file);
+  }
 }
 
 /** Moves a part's files out of the tree at `from`. Its directories stay there, and an overlay shows their modes and owners. */

@@ -2,14 +2,17 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
+import { crc32 } from 'node:zlib';
+import * as z from 'zod';
 import type { SharedFiles } from '../../core/worker/cache-policy.ts';
-import { BatonError } from '../../lib/errors.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { syncPath, syncTree } from '../../os/sync-tree.ts';
 import { BELOW, layersOf } from '../layers.ts';
 import type { AssembledTree, UnpackedPart } from './assembly.ts';
 import { BLOCK_BYTES } from './extract.ts';
 import { fileBytesOf, linkedBytesOf, type Listing } from './part-files.ts';
+import { runJob } from './part-threads.ts';
 import type { TreeSize } from './trees.ts';
 
 /** A program that changes a file does so in each of its trees, so further copies are not worth a try. */
@@ -19,6 +22,8 @@ interface IndexedPart extends SharedFiles {
   readonly packedBytes: number;
   /** The path from the tree to the layer that has its files. */
   readonly layer?: string | undefined;
+  /** The CRC-32 of its listing. */
+  readonly checksum?: number | undefined;
 }
 
 interface IndexedLayer {
@@ -35,6 +40,21 @@ interface TreeSummary {
   readonly parts: Readonly<Record<Digest, IndexedPart>>;
 }
 
+const summarySchema = z.object({
+  isReadOnly: z.boolean(),
+  ownBytes: z.number(),
+  parts: z.record(
+    z.string(),
+    z.object({
+      id: z.string(),
+      bytes: z.number(),
+      packedBytes: z.number(),
+      layer: z.string().optional(),
+      checksum: z.number().optional(),
+    }),
+  ),
+});
+
 interface IndexedTree extends TreeSummary {
   readonly root: string;
 }
@@ -45,6 +65,8 @@ export class PartIndex {
   readonly #summary: string;
   /** Complete trees, by artifact; the newest last. */
   readonly #trees = new Map<Digest, IndexedTree>();
+  /** Parts that were found damaged. Their other copies may come from the damaged one, so each is verified before it is reused. */
+  readonly #doubted = new Set<Digest>();
 
   constructor(directory: string, isReadOnly: boolean) {
     this.#directory = directory;
@@ -94,9 +116,10 @@ export class PartIndex {
     const directory = join(this.#directory, artifact);
     if (!existsSync(directory)) return true;
     try {
-      const summary = JSON.parse(readFileSync(join(directory, this.#summary), 'utf8')) as TreeSummary;
+      const summary = summarySchema.parse(JSON.parse(readFileSync(join(directory, this.#summary), 'utf8')));
       if (summary.isReadOnly !== this.#isReadOnly) return false;
-      if (!layersOf(root).every(existsSync)) return false;
+      const layers = layersIn(summary.parts).map((layer) => join(root, layer));
+      if (layersOf(root).slice(1).join() !== layers.join() || !layers.every(existsSync)) return false;
       this.#trees.set(artifact, { root, ...summary });
       return true;
     } catch {
@@ -124,7 +147,7 @@ export class PartIndex {
       const bytes = layer === undefined ? linkedBytes : fileBytesOf(listing);
       const directoryBytes = layer === undefined ? 0 : BLOCK_BYTES * listing.directories.length;
       ownBytes += text.length + fileBytesOf(listing) - bytes;
-      parts[part] = { id: filesId, bytes: bytes + directoryBytes, packedBytes, layer };
+      parts[part] = { id: filesId, bytes: bytes + directoryBytes, packedBytes, layer, checksum: crc32(text) };
     }
     const summary: TreeSummary = { isReadOnly: this.#isReadOnly, ownBytes, parts };
     await writeFile(join(directory, BELOW), JSON.stringify(layersIn(parts)));
@@ -140,6 +163,7 @@ export class PartIndex {
 
   async remove(artifact: Digest): Promise<void> {
     this.#trees.delete(artifact);
+    for (const part of this.#doubted) if (this.holdersOf(part).length === 0) this.#doubted.delete(part);
     await rm(join(this.#directory, artifact), { recursive: true, force: true });
   }
 
@@ -155,12 +179,43 @@ export class PartIndex {
     }
   }
 
-  /** @throws if the tree is being removed, or its listing is damaged */
+  /** @throws if the tree is being removed, or this copy is found damaged */
   async copyIn(artifact: Digest, part: Digest): Promise<UnpackedPart> {
+    const copy = await this.#read(artifact, part);
+    if (this.#doubted.has(part)) await this.#run('verify', copy);
+    return copy;
+  }
+
+  /** Reads all files of the artifact's tree. @returns the first damage */
+  async findDamage(artifact: Digest): Promise<string | undefined> {
+    let damage: string | undefined;
+    for (const part of Object.keys(this.#trees.get(artifact)?.parts ?? {}).filter(isDigest))
+      try {
+        const copy = await this.#read(artifact, part);
+        if (!(await this.#wasWritten(copy))) await this.#run('verify', copy);
+      } catch (error) {
+        this.#doubted.add(part);
+        damage ??= explain(error);
+      }
+    return damage;
+  }
+
+  /** Without jails, a program may change its own files. */
+  async #wasWritten(copy: UnpackedPart): Promise<boolean> {
+    return !this.#isReadOnly && (await this.#run('check', copy).catch(() => undefined)) === undefined;
+  }
+
+  #run(kind: 'check' | 'verify', { root, listing }: UnpackedPart): Promise<Listing> {
+    return runJob({ kind, tree: { root, isReadOnly: this.#isReadOnly }, listing });
+  }
+
+  async #read(artifact: Digest, part: Digest): Promise<UnpackedPart> {
     const text = await readFile(join(this.#directory, artifact, `${part}.json`), 'utf8');
     const tree = this.#trees.get(artifact);
     const files = tree?.parts[part];
     if (tree === undefined || files === undefined) throw new BatonError('not-found', 'the tree was removed');
+    if (files.checksum !== undefined && files.checksum !== crc32(text))
+      throw new BatonError('damaged', `the listing of part ${part} fails its checksum`);
     const root = resolve(tree.root, files.layer ?? '.');
     return { root, listing: JSON.parse(text) as Listing, packedBytes: files.packedBytes, filesId: files.id };
   }

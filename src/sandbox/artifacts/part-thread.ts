@@ -4,11 +4,19 @@ import { parentPort, type MessagePort } from 'node:worker_threads';
 import type { BatonError } from '../../lib/errors.ts';
 import { countGarbage } from '../../os/young-garbage.ts';
 import type { UnpackedLimits } from './extract.ts';
-import { checkPart, movePart, reusePart, unpackPart, type Listing, type Tree } from './part-files.ts';
+import {
+  checkPart,
+  movePart,
+  reusePart,
+  unpackPart,
+  verifyPart,
+  type Listing,
+  type Tree,
+} from './part-files.ts';
 
 export type Job =
   | { readonly kind: 'unpack'; readonly tree: Tree; readonly limits: UnpackedLimits }
-  | { readonly kind: 'check'; readonly tree: Tree; readonly listing: Listing }
+  | { readonly kind: 'check' | 'verify'; readonly tree: Tree; readonly listing: Listing }
   | {
       readonly kind: 'reuse' | 'move';
       readonly tree: Tree;
@@ -40,8 +48,8 @@ async function* contentFrom(port: MessagePort): AsyncGenerator<Uint8Array> {
 
 function perform(job: Job, port: MessagePort): Listing | Promise<Listing> {
   if (job.kind === 'unpack') return unpackPart(contentFrom(port), job.tree, job.limits);
-  if (job.kind === 'check') return checkPart(job.listing, job.tree);
-  return (job.kind === 'move' ? movePart : reusePart)(job.from, job.listing, job.tree);
+  if ('from' in job) return (job.kind === 'move' ? movePart : reusePart)(job.from, job.listing, job.tree);
+  return (job.kind === 'check' ? checkPart : verifyPart)(job.listing, job.tree);
 }
 
 async function run(job: Job, port: MessagePort): Promise<JobMessage> {

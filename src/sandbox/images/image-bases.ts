@@ -9,6 +9,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { z } from 'zod';
 import type { SharedFiles } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -61,7 +62,11 @@ interface ImageRecord {
   readonly files: PartFiles;
   /** The id is the name of its directory. */
   readonly bases: readonly SharedFiles[];
+  /** The CRC-32 of the other two, on the disk. */
+  readonly checksum?: number;
 }
+
+const checksumOf = ({ files, bases }: ImageRecord): number => crc32(JSON.stringify([files, bases]));
 
 export class ImageBases {
   readonly #directory: string;
@@ -86,6 +91,19 @@ export class ImageBases {
   async release(image: Digest): Promise<void> {
     if (!this.#records.delete(image)) return;
     for (const path of this.#setAsideUnused()) await rm(path, { recursive: true, force: true });
+  }
+
+  /** The image, and those that share a base with it. */
+  relativesOf(image: Digest): readonly Digest[] {
+    const own = new Set(this.of(image).map(({ id }) => id));
+    const sharing = [...this.#records.keys()].filter((other) => this.of(other).some(({ id }) => own.has(id)));
+    return [...new Set([image, ...sharing])];
+  }
+
+  /** As {@link release}, while sandboxes may still run in the images. @returns the directories to remove after them */
+  abandon(images: readonly Digest[]): readonly string[] {
+    for (const image of images) this.#records.delete(image);
+    return this.#setAsideUnused();
   }
 
   /** IB2. @returns the directories to remove */
@@ -127,7 +145,7 @@ export class ImageBases {
       files,
       bases: bases.map((at) => ({ id: basename(at), bytes: bytesOf(at) })),
     };
-    await writeFile(join(tool.cwd, RECORD), JSON.stringify(record));
+    await writeFile(join(tool.cwd, RECORD), JSON.stringify({ ...record, checksum: checksumOf(record) }));
     this.#records.set(digest, record);
     return diskUsage('.', tool);
   }
@@ -191,10 +209,12 @@ function listOf(roots: readonly string[], { cwd }: ToolOptions): string {
   return JSON.stringify(roots.map((root) => relative(join(cwd, ROOTFS), root)));
 }
 
-/** Undefined: the image did not come in parts, or was not synced. */
+/** Undefined: the image did not come in parts, or its record is damaged. */
 function recordOf(image: string): ImageRecord | undefined {
   try {
-    return JSON.parse(readFileSync(join(image, RECORD), 'utf8')) as ImageRecord;
+    const record = JSON.parse(readFileSync(join(image, RECORD), 'utf8')) as ImageRecord;
+    const isIntact = record.checksum === undefined || record.checksum === checksumOf(record);
+    return isIntact && Array.isArray(record.bases) ? record : undefined;
   } catch {
     return undefined;
   }
@@ -202,6 +222,21 @@ function recordOf(image: string): ImageRecord | undefined {
 
 /** @param image its directory */
 export const hasBases = (image: string): boolean => (recordOf(image)?.bases.length ?? 0) > 0;
+
+/** Whether the notes beside its bases agree with its record. Further images are built from them. @param image its directory */
+export function hasIntactBases(image: string): boolean {
+  const bases = recordOf(image)?.bases ?? [];
+  const at = (id: string, name: string): string => join(dirname(image), id, name);
+  const roots = bases.map(({ id }) => at(id, ROOTFS));
+  try {
+    return (
+      roots.every((root, i) => layersOf(root).join() === roots.slice(i).join()) &&
+      bases.every(({ id, bytes }) => readFileSync(at(id, SIZE), 'utf8') === String(bytes))
+    );
+  } catch {
+    return false;
+  }
+}
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 

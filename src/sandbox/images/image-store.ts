@@ -20,7 +20,8 @@ import type { MakeRoom, SandboxEvent, WantedImage } from '../../ports/unpacked-a
 import { FetchProgress, isPrefetch } from '../artifacts/fetch-progress.ts';
 import { attributeOf, setAttribute } from '../jail/kernel/attributes.ts';
 import { systemError } from '../jail/kernel/libc.ts';
-import { hasBases, ImageBases, UNFINISHED } from './image-bases.ts';
+import { hasBases, hasIntactBases, ImageBases, UNFINISHED } from './image-bases.ts';
+import { failsChecksum, recordChecksum } from './image-checksums.ts';
 import {
   applyLayers,
   completeImage,
@@ -71,6 +72,8 @@ export class ImageStore {
   readonly #unsynced = new Map<Digest, Promise<void>>();
   /** IM2: sandboxes by the image that they run in or wait for. */
   readonly #users = new Map<Digest, number>();
+  /** IM2: directories that were set aside as damaged, with the images whose sandboxes may still use them. */
+  readonly #damaged = new Map<string, readonly Digest[]>();
   /** Pulls that wait for their turn. */
   readonly #waiting: (() => void)[] = [];
   readonly #closing = new AbortController();
@@ -82,7 +85,7 @@ export class ImageStore {
     mkdirSync(directory, { recursive: true });
     for (const digest of readdirSync(directory).filter(isDigest)) {
       const bytes = sizeOf(join(directory, digest));
-      if (bytes === 0) this.#setAside(digest);
+      if (bytes === 0 || !hasIntactBases(join(directory, digest))) this.#setAside(digest);
       else this.#usage.set(digest, { bytes, usedMs: statSync(join(directory, digest)).mtimeMs });
     }
     this.#bases = new ImageBases(directory, [...this.#usage.keys()]);
@@ -139,6 +142,48 @@ export class ImageStore {
       this.#count(digest, -1);
   }
 
+  /** Reads all files of the image. If one is damaged, the next start pulls it again, and so do those of images with the same bases. */
+  async findDamage(digest: Digest): Promise<string | undefined> {
+    if (!this.#has(digest)) return undefined;
+    this.#count(digest, 1);
+    try {
+      for (const cwd of this.#directoriesOf(digest)) {
+        if (!(await failsChecksum({ cwd, signal: this.#closing.signal }))) continue;
+        await this.#giveUp(digest);
+        return `the files in ${cwd} fail their checksum`;
+      }
+      return undefined;
+    } finally {
+      this.#count(digest, -1);
+    }
+  }
+
+  /** Its own, and those of its bases. */
+  #directoriesOf(digest: Digest): readonly string[] {
+    const names = [digest, ...this.#bases.of(digest).map(({ id }) => id)];
+    return names.map((name) => join(this.#options.directory, name));
+  }
+
+  async #giveUp(digest: Digest): Promise<void> {
+    // A running pull needs its bases, and a running sync must not vouch for the next directory of its name.
+    for (const image of this.#bases.relativesOf(digest)) {
+      await this.#pulls.get(image)?.done.catch(() => undefined);
+      await this.#unsynced.get(image);
+    }
+    const images = this.#bases.relativesOf(digest).filter((image) => this.#has(image));
+    const paths = [...images.map((image) => this.#setAside(image)), ...this.#bases.abandon(images)];
+    for (const path of paths) this.#damaged.set(path, images);
+  }
+
+  /** If a removal fails, the next start of the worker tries again. */
+  #removeDamaged(): void {
+    for (const [path, images] of this.#damaged) {
+      if (images.some((image) => this.#users.has(image))) continue;
+      this.#damaged.delete(path);
+      rm(path, { recursive: true }).catch(() => undefined);
+    }
+  }
+
   async forget(digest: Digest): Promise<void> {
     // A running sync must not vouch for the next directory of this name.
     await this.#unsynced.get(digest);
@@ -158,6 +203,7 @@ export class ImageStore {
     const count = (this.#users.get(digest) ?? 0) + change;
     if (count > 0) this.#users.set(digest, count);
     else this.#users.delete(digest);
+    this.#removeDamaged();
   }
 
   #has(digest: Digest): boolean {
@@ -178,6 +224,7 @@ export class ImageStore {
     const { directory, logger } = this.#options;
     const tool = { cwd: join(directory, digest), signal: this.#closing.signal };
     try {
+      for (const cwd of this.#directoriesOf(digest)) await recordChecksum({ ...tool, cwd });
       await outputOf('sync', ['--file-system', '.'], tool);
       if (!hasBases(tool.cwd)) await writeFile(join(tool.cwd, SIZE), String(bytes), { flush: true });
       else if (!setAttribute(tool.cwd, SIZE_ATTRIBUTE, String(bytes))) throw systemError('record its size');

@@ -1,7 +1,7 @@
 /** Images whose layers come as parts. */
 import { execFileSync, execSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -104,6 +104,18 @@ describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`,
     );
     expect(imageProgram(second, { command: [] }).argv).toEqual(['serve']);
     expect(Math.round(store.cached().reduce((sum, { bytes }) => sum + bytes, 0) / 1e6)).toBe(2);
+  });
+
+  it('is fetched again only if a file is damaged, and so are the images that share the file', async () => {
+    const digest = digestOf([system, one].join());
+    await unpack(system, two);
+    await expect.poll(() => Number(attributeOf(first, 'trusted.baton.bytes')), PATIENCE).toBeGreaterThan(0);
+    expect(await store.findDamage(digest)).toBeUndefined();
+    execSync('for file in base-*/rootfs/home/data; do printf rot >$file; done', { cwd: folder.path });
+    expect(await store.findDamage(digest)).toContain('fail their checksum');
+    expect(existsSync(first)).toBe(false);
+    for (const top of [one, two])
+      expect(readImageFile(join(await unpack(system, top), 'rootfs'), 'home/data')).toBe('own');
   });
 
   /** Runs a command in the overlay that a jail gets. */

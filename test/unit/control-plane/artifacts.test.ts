@@ -1,6 +1,6 @@
 /** AR1 and AR3: what a registration names is on a majority, and what was counted there stays. Real stores, three replicas. */
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
@@ -169,6 +169,35 @@ it('names a damaged copy, and replaces it from another replica', async () => {
   await expect(readText(leader().artifacts.read(ARTIFACT))).rejects.toThrow(`${ARTIFACT} fails its checksum`);
   await vi.waitUntil(() => leader().store.has(ARTIFACT), { timeout: 10_000 });
   expect(await readText(leader().artifacts.read(ARTIFACT))).toBe('a function');
+});
+
+describe('an unreadable copy', () => {
+  const path = (): string => join(directory, 'r1', ARTIFACT);
+
+  /** A directory fails read(2), as a bad sector does. */
+  async function failRead(): Promise<void> {
+    renameSync(path(), join(directory, 'content'));
+    mkdirSync(path());
+    await expect(readText(leader().artifacts.read(ARTIFACT))).rejects.toMatchObject({ code: 'damaged' });
+  }
+
+  it('is replaced from another replica', async () => {
+    for (const { http } of members) await uploadTo(http);
+    await failRead();
+    await vi.waitUntil(() => leader().store.has(ARTIFACT), { timeout: 10_000 });
+    expect(await readText(leader().artifacts.read(ARTIFACT))).toBe('a function');
+  });
+
+  it('stays if it is the only one, and counts again when the error has passed', async () => {
+    await uploadTo('http://r1');
+    await failRead();
+    await leader().artifacts.holdAll([ARTIFACT]);
+    expect([leader().artifacts.reserve([ARTIFACT]), leader().artifacts.list()]).toEqual([[], []]);
+    rmSync(path(), { recursive: true });
+    renameSync(join(directory, 'content'), path());
+    await leader().artifacts.secure(ARTIFACT);
+    await vi.waitUntil(() => holders(ARTIFACT).length === 3, { timeout: 10_000 });
+  });
 });
 
 it('reserves parts while one replica is down, and counts none as present while two are', async () => {
