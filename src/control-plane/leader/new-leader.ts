@@ -14,7 +14,7 @@ export function newLeader(
   fence: Fence,
   config: ControlPlaneConfig,
   ports: Pick<ControlPlanePorts, 'clock' | 'bus' | 'nonce'>,
-  raft: Pick<RaftDriver, 'state' | 'servers' | 'members'>,
+  raft: Pick<RaftDriver, 'state' | 'servers' | 'members' | 'status'>,
 ): Leader {
   const { state, servers } = raft;
   const { up, upSinceMs, server } = ports.bus.status();
@@ -39,6 +39,14 @@ export function newLeader(
         // The leader comes first: it has each new artifact, and does not stay on a sick host.
         const rank = (id: string): number => (id === config.replica ? 0 : 1);
         return voters.sort((a, b) => rank(a.id) - rank(b.id)).map(({ http }) => http);
+      },
+      get soundSources() {
+        const { reachable, nonVoters } = raft.status();
+        return raft.members
+          .filter(
+            ({ id, isLearner }) => isLearner !== true && reachable.includes(id) && !nonVoters.includes(id),
+          )
+          .map(({ http }) => http);
       },
     },
     state.records(),

@@ -44,8 +44,10 @@ export interface LeaderOptions {
   readonly decideEveryMs: number;
   readonly trialTimeoutMs: number;
   readonly followTimeoutMs: number;
-  /** Base URLs of replicas that hold artifacts. */
+  /** Base URLs of replicas that hold artifacts, the leader's first. */
   readonly artifactSources: readonly string[];
+  /** Those of them that respond, and are not refilling their disk. */
+  readonly soundSources?: readonly string[];
   /** Instead of `limits.codeSweepMs`. */
   readonly codeSweepMs?: number;
   /** For functions that choose none. */

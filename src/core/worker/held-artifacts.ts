@@ -1,6 +1,6 @@
 /**
- * The artifacts that a worker holds unpacked: the most recently used, up to a bound. Others are not reported, and are deleted once no
- * sandbox runs from them.
+ * The artifacts that a worker holds unpacked: the most recently used, and at least one for each sandbox that it can run. Others are deleted
+ * once no sandbox runs from them. Reports list only the latest ones, since leaders refuse longer lists.
  */
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -13,17 +13,22 @@ export interface ArtifactChanges {
 export const NO_ARTIFACT_CHANGES: ArtifactChanges = { added: [], removed: [] };
 
 export class HeldArtifacts {
+  readonly #maxKept: number;
   /** Least recently used first. */
+  readonly #kept: Set<Digest>;
+  /** The reported ones, in the same order. */
   readonly #held: Set<Digest>;
   /** Changes since the last report. */
   #unsent = new Map<Digest, 'added' | 'removed'>();
   /** Given up, and still on the disk. */
   readonly #superfluous: Set<Digest>;
 
-  /** @param held the most recently used last */
-  constructor(held: readonly Digest[]) {
+  /** @param held the most recently used last @param sandboxes the worker's capacity */
+  constructor(held: readonly Digest[], sandboxes = 0) {
+    this.#maxKept = Math.max(limits.artifactsPerWorker, sandboxes);
     this.#held = new Set(held.slice(-limits.artifactsPerWorker));
-    this.#superfluous = new Set(held.slice(0, -limits.artifactsPerWorker));
+    this.#kept = new Set(held.slice(-this.#maxKept));
+    this.#superfluous = new Set(held.slice(0, -this.#maxKept));
   }
 
   get list(): readonly Digest[] {
@@ -34,11 +39,15 @@ export class HeldArtifacts {
   use(digest: Digest): boolean {
     const isNew = !this.#held.delete(digest);
     this.#held.add(digest);
+    this.#kept.delete(digest);
+    this.#kept.add(digest);
     this.#superfluous.delete(digest);
     if (!isNew) return false;
     this.#unsent.set(digest, 'added');
     const [oldest] = this.#held;
-    if (this.#held.size > limits.artifactsPerWorker && oldest !== undefined) this.giveUp(oldest);
+    if (this.#held.size > limits.artifactsPerWorker && oldest !== undefined) this.#unlist(oldest);
+    const [oldestKept] = this.#kept;
+    if (this.#kept.size > this.#maxKept && oldestKept !== undefined) this.giveUp(oldestKept);
     return true;
   }
 
@@ -61,6 +70,11 @@ export class HeldArtifacts {
 
   /** @returns whether there is something to report */
   drop(digest: Digest): boolean {
+    this.#kept.delete(digest);
+    return this.#unlist(digest);
+  }
+
+  #unlist(digest: Digest): boolean {
     if (!this.#held.delete(digest)) return false;
     this.#unsent.set(digest, 'removed');
     return true;

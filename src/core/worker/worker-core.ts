@@ -60,7 +60,7 @@ export class WorkerCore {
     this.#fence = options.fence;
     this.#cordoned = options.cordoned;
     this.#draining = options.draining;
-    this.#artifacts = new HeldArtifacts(options.artifacts);
+    this.#artifacts = new HeldArtifacts(options.artifacts, options.capacity.sandboxes);
     this.#cache = new PauseCache(options.capacity);
     this.#reporter = new Reporter({
       options,

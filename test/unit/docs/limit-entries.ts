@@ -812,8 +812,8 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   workerProbes: [INTERNAL, 'Workers probed at once', 'Further probes wait.'],
   artifactsPerWorker: [
     INTERNAL,
-    'Unpacked artifacts that a worker keeps and reports',
-    'The least recently used are removed.',
+    'Unpacked artifacts that a worker reports',
+    'It keeps up to `capacity.sandboxes`, if that is more.',
   ],
   connectionsPerAddress: [
     INTERNAL,

@@ -96,6 +96,8 @@ export class Stage {
   hasPorts = false;
   /** Every command that a worker was sent, in order. */
   readonly commands: string[] = [];
+  /** By worker: the replicas that its last start was to fetch code from. */
+  readonly sources: Map<string, string> = new Map();
   /** What each batch of the endpoint stream did. */
   readonly batches: string[][] = [];
   /** The sandbox of each endpoint that was published, in order. */
@@ -339,6 +341,7 @@ export class Stage {
       some = true;
       if (effect.kind === 'command') {
         const { command } = effect.envelope;
+        if (command.kind === 'create') this.sources.set(effect.worker, command.artifactSources.join(' '));
         this.commands.push(
           `${effect.worker} ${'pause' in command ? 'pause' : command.kind}${'sandbox' in command ? ` ${command.sandbox}` : ''}`,
         );

@@ -31,6 +31,16 @@ describe('artifacts that a worker holds', () => {
     expect(held.list.slice(-2)).toEqual([named(10), a]);
   });
 
+  it('are at least as many as its sandboxes, also after a restart', () => {
+    const many = Array.from({ length: 256 }, (_, i) => named(i));
+    const held = new HeldArtifacts(many, 256);
+    expect(held.hasSuperfluous).toBe(false);
+    for (const digest of many.toReversed()) held.use(digest);
+    expect([held.hasSuperfluous, held.list.length]).toEqual([false, limits.artifactsPerWorker]);
+    held.use(a);
+    expect(held.takeSuperfluous(new Set())).toEqual([named(255)]);
+  });
+
   it('go from the disk beyond the bound, when nothing runs from them any more', () => {
     const many = Array.from({ length: limits.artifactsPerWorker + 2 }, (_, i) => named(i));
     const held = new HeldArtifacts(many);

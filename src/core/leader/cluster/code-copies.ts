@@ -22,6 +22,7 @@ import { fits } from '../../placement/filter.ts';
 import { fitRequestOf, type WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import type { CodePass, CopyRequest } from './code-pass.ts';
+import { sourcesFor } from './code-sources.ts';
 import { edit } from './edit.ts';
 
 /** Busy: a worker has just gained or lost code, as in a deployment. */
@@ -157,7 +158,7 @@ function askForCopy(s: LeaderState, pass: CodePass, record: FunctionRecord, revi
     s.command(worker, {
       kind: 'prefetch',
       code: codeOf(sandbox),
-      artifactSources: s.options.artifactSources,
+      artifactSources: sourcesFor(s, worker, sandbox),
     });
     const count = last?.count ?? 0;
     const waitMs = (PATIENCE.leastMs + sandbox.artifactBytes / PATIENCE.bytesPerMs) * 2 ** count;

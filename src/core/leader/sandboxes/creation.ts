@@ -2,6 +2,7 @@
 import { revisionId, type SandboxId } from '../../../lib/ids.ts';
 import type { CreateSandbox } from '../../model/command.ts';
 import type { Task } from '../../model/task.ts';
+import { sourcesFor } from '../cluster/code-sources.ts';
 import { claimCreated } from '../cluster/roster.ts';
 import type { Placed, PlacedTask, RevisionNode, Sandbox, WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
@@ -54,7 +55,8 @@ export function createSandbox(
     isLimited,
     trial: order.kind === 'trial',
     owner,
-    artifactSources: s.options.artifactSources,
+    // A follower may still be fetching the code of a trial.
+    artifactSources: order.kind === 'trial' ? s.options.artifactSources : sourcesFor(s, worker, spec),
     ...(order.kind === 'revision' && order.isExtra && { isExtra: true }),
     ...(isOptional && { isOptional }),
     ...(order.kind === 'revision' && order.isOverloaded && { isOverloaded: true }),
