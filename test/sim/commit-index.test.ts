@@ -1,10 +1,11 @@
 /**
- * A deposed leader wakes up to everything that its successor has sent meanwhile: the new term, and entries, already committed, in
+ * A deposed leader wakes up to everything that its successors have sent meanwhile: the new term, and entries, already committed, in
  * place of its own that lost. All of it is one save, and power goes at every moment of it. What it calls committed afterwards must
  * be what the others committed, so that it can go on with them.
  */
 import { documentToWire } from '../../src/api/resources/document.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/spec.ts';
+import { replicaId } from '../../src/lib/ids.ts';
 import { expect, it } from 'vitest';
 import { ARTIFACT } from './clients.ts';
 import { drawOptions } from './options.ts';
@@ -66,7 +67,11 @@ async function depose(world: World): Promise<SimReplica> {
   deposed.process?.pause();
   for (const other of others) world.network.join(deposed.id, other.id);
   await until(world, 'a successor', () => others.includes(world.leader() ?? deposed));
-  // What comes after the first commit of the new term tells of it, together with the entries.
+  // Until a peer replies, a leader sends it only the term's first entry. The next leader's first append has the commit index for it.
+  const next = others.find((replica) => replica !== world.leader()) as SimReplica;
+  await world.scheduler.runUntil(world.nowMs + HEARTBEATS_MS);
+  void world.leader()?.controlPlane?.transferLeadership(replicaId(next.id));
+  await until(world, 'a second successor', () => world.leader() === next);
   for (const version of [3, 4]) {
     const successor = others.find((replica) => replica === world.leader());
     if (successor === undefined) throw new Error('nobody succeeded');

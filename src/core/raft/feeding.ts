@@ -22,12 +22,10 @@ export function flushLeader(s: RaftState): void {
   }
 }
 
+/** It repeats no data, because each read and commit causes a heartbeat. Its reply shows whether data was lost. */
 function heartbeat(s: RaftState, peer: Peer): void {
-  const { feeding } = peer;
-  if (feeding.mode === 'probe') feeding.paused = false;
-  if (feeding.mode === 'snapshot') {
-    feeding.paused = false;
-    sendChunk(s, peer);
+  if (peer.feeding.mode === 'snapshot') {
+    sendChunk(s, peer, 0);
     // An empty append at the beginning of the log always matches. It carries the round and resets the follower's election timer.
     return sendAppend(s, peer, 0, 0, false);
   }
@@ -62,7 +60,7 @@ function sendAppend(
 export function feed(s: RaftState, peer: Peer): void {
   for (;;) {
     const { feeding } = peer;
-    if (feeding.mode === 'snapshot') return sendChunk(s, peer);
+    if (feeding.mode === 'snapshot') return;
     const prevIndex = peer.next - 1;
     const prevTerm = s.log.termAt(prevIndex);
     if (prevTerm === undefined) return startSnapshot(s, peer);
@@ -83,25 +81,21 @@ function startSnapshot(s: RaftState, peer: Peer): void {
   sendChunk(s, peer);
 }
 
-/** One chunk at a time; a heartbeat unpauses, so a lost one is repeated. */
-export function sendChunk(s: RaftState, peer: Peer): void {
+/** @param maxBytes 0: it only asks which byte the peer needs next */
+export function sendChunk(s: RaftState, peer: Peer, maxBytes: number = limits.chunkBytes): void {
   const { feeding } = peer;
-  if (feeding.mode !== 'snapshot' || feeding.paused) return;
   const { snapshot } = s.log;
-  if (snapshot === undefined) return;
-  if (snapshot.index !== feeding.index || snapshot.term !== feeding.term) {
-    // A newer snapshot took the place of the one that was being sent.
-    peer.becomeSnapshot(snapshot.index, snapshot.term);
-    return sendChunk(s, peer);
-  }
-  feeding.paused = true;
+  if (feeding.mode !== 'snapshot' || snapshot === undefined) return;
+  // A newer snapshot took the place of the one that was being sent.
+  if (snapshot.index !== feeding.index || snapshot.term !== feeding.term) return startSnapshot(s, peer);
+  if (maxBytes > 0) feeding.sentRound = s.round;
   s.send(peer.id, {
     kind: 'snapshot',
     index: snapshot.index,
     lastTerm: snapshot.term,
     offset: feeding.offset,
     total: snapshot.data.length,
-    data: snapshot.data.subarray(feeding.offset, feeding.offset + limits.chunkBytes),
+    data: snapshot.data.subarray(feeding.offset, feeding.offset + maxBytes),
     round: s.round,
   });
 }

@@ -14,8 +14,9 @@ export type Feeding =
       readonly mode: 'snapshot';
       readonly index: number;
       readonly term: number;
+      /** Of the chunk in flight. */
       offset: number;
-      paused: boolean;
+      sentRound: number;
     };
 
 export class Peer {
@@ -87,7 +88,7 @@ export class Peer {
   }
 
   becomeSnapshot(index: number, term: number): void {
-    this.feeding = { mode: 'snapshot', index, term, offset: 0, paused: false };
+    this.feeding = { mode: 'snapshot', index, term, offset: 0, sentRound: 0 };
     this.#inflight = [];
   }
 }

@@ -19,7 +19,6 @@ export function becomeFollower(s: RaftState, term: number, leader: ReplicaId | '
     s.lastAcked = 0;
     s.leaderRound = 0;
     s.leaderGone = false;
-    s.incoming = undefined;
   }
   s.role = 'follower';
   s.leader = leader;

@@ -1,4 +1,9 @@
-/** Snapshots travel in chunks bound to one index and term; a lost chunk is sent again, a transfer resumes where it was. */
+/**
+ * Snapshots travel in chunks bound to one index and term, one chunk at a time. A transfer resumes where it was, within the leader's term.
+ *
+ * Each heartbeat has an empty chunk. Chunks and their replies keep their order, also behind a slow link or disk. So a chunk is lost if the
+ * reply to a later round still asks for it, and only then is it sent again.
+ */
 import type { ReplicaId } from '../../lib/ids.ts';
 import { feed, sendChunk } from './feeding.ts';
 import { maybeCommit, noteRound } from './quorum.ts';
@@ -21,10 +26,8 @@ export function onChunkReply(s: RaftState, from: ReplicaId, reply: ChunkReply): 
     maybeCommit(s);
     return feed(s, peer);
   }
-  // The reply to a repeated chunk: the chunk that it asks for was already sent, and is repeated by a heartbeat if it was lost.
-  if (feeding.paused && feeding.offset === reply.offset) return;
+  if (reply.offset === feeding.offset && reply.round <= feeding.sentRound) return;
   feeding.offset = reply.offset;
-  feeding.paused = false;
   sendChunk(s, peer);
 }
 
@@ -43,7 +46,7 @@ export function onChunk(s: RaftState, from: ReplicaId, chunk: Chunk): void {
     s.incoming = incoming;
   }
   if (chunk.offset !== incoming.received) return reply(s, from, chunk, incoming.received, false);
-  incoming.parts.push(chunk.data);
+  if (chunk.data.length > 0) incoming.parts.push(chunk.data);
   incoming.received += chunk.data.length;
   if (incoming.received < chunk.total) return reply(s, from, chunk, incoming.received, false);
   s.incoming = undefined;

@@ -242,6 +242,8 @@ export class RaftState {
     this.backoff.termBegan(this.nowMs);
     this.term = term;
     this.vote = '';
+    // Another leader may encode the same snapshot differently.
+    this.incoming = undefined;
     this.#hardDirty = true;
     this.#changed = true;
   }

@@ -265,6 +265,24 @@ export const replication: readonly Mutant[] = [
     checks: ['golden', 'sim'],
   },
   {
+    id: 'chunk-repeated-by-heartbeats',
+    group: 'raft',
+    title: 'each heartbeat repeats the chunk in flight, which floods a slow link',
+    source: 'own; it was here',
+    edits: [
+      { file: 'src/core/raft/feeding.ts', find: 'sendChunk(s, peer, 0);', replace: 'sendChunk(s, peer);' },
+    ],
+    checks: ['golden'],
+  },
+  {
+    id: 'lost-chunk-not-repeated',
+    group: 'raft',
+    title: 'a transfer never continues after a lost chunk',
+    source: 'own',
+    edits: [{ file: SNAPSHOT, find: ' && reply.round <= feeding.sentRound', replace: '' }],
+    checks: ['golden', 'sim'],
+  },
+  {
     id: 'chunk-offset-ignored',
     group: 'raft',
     title: 'a chunk that arrives twice is put into the snapshot twice',
