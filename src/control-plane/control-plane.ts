@@ -65,6 +65,7 @@ import { refusal } from './raft/refusals.ts';
 import { sickLeaderHint } from './raft/sickness.ts';
 import { Registrations } from './functions/registrations.ts';
 import { Replica } from './replica.ts';
+import { checkReplica } from './replica-checks.ts';
 import { requestRecords } from './monitoring/request-records.ts';
 import { Secrets } from './secrets/secrets.ts';
 import { Releases } from './tasks/releases.ts';
@@ -226,6 +227,10 @@ export class ControlPlane implements ControlPlaneBackend {
 
   stateHash(): string {
     return this.#replica.driver().state.hash();
+  }
+
+  checks(): ReturnType<ControlPlaneBackend['checks']> {
+    return checkReplica(this.#replica.driver(), this.#ports);
   }
 
   clusterVersion(): number {

@@ -38,6 +38,8 @@ export interface StoreIdentity {
   readonly votesAboveTerm: number;
   /** The members before the log's first membership entry, so that an edit of the configuration changes no majority. */
   readonly founders?: readonly Member[];
+  /** Identifies the copy from which the epoch was recovered. */
+  readonly origin?: number;
 }
 
 export type OpenedStore =
@@ -50,6 +52,8 @@ export type OpenedStore =
       readonly entries: readonly StoredEntry[];
       /** Length of an incomplete last record that was cut; for the log line. */
       readonly tornBytes: number;
+      /** Only while the log is empty: the folder to which a damaged one was moved. */
+      readonly damagedLog?: string;
     }
   /** Nothing here: only an explicit bootstrap or rejoin may create it. */
   | { readonly kind: 'empty' }

@@ -31,6 +31,8 @@ export interface Consuming {
 
 export interface MessageSources {
   readonly names: readonly string[];
+  /** Without a connection. @throws Error that names a missing or invalid file of this source */
+  checkFiles(source: string): void;
   /** At most `limits.sourceMessages` are unacknowledged at a time. Rejects if the source or the stream cannot be reached. */
   consume(consumer: SourceConsumer, onMessage: (message: SourceMessage) => void): Promise<Consuming>;
   /** Deletes the consumer, and with it its position. */

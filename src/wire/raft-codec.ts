@@ -2,6 +2,7 @@
 import type { ClockReading } from '../core/clock/cluster-time.ts';
 import { replicaId, type ReplicaId } from '../lib/ids.ts';
 import { unreachable } from '../lib/assert.ts';
+import type { HistoryMark } from '../core/raft/history.ts';
 import { SICKNESSES, type LogEntry, type RaftBody, type RaftMessage } from '../core/raft/types.ts';
 import { incarnationFrom } from './common-codec.ts';
 import * as wire from './gen/baton/v1/raft.ts';
@@ -27,6 +28,8 @@ function bodyTo(body: RaftBody): Body {
       return { $case: 'timeoutNow', value: {} };
     case 'removed':
       return { $case: 'removed', value: {} };
+    case 'diverged':
+      return { $case: 'diverged', value: body };
     case 'ping':
       return { $case: 'ping', value: body };
     case 'pong':
@@ -83,6 +86,8 @@ function bodyFrom(body: Body): RaftBody {
       return { kind: 'timeout-now' };
     case 'removed':
       return { kind: 'removed' };
+    case 'diverged':
+      return { kind: 'diverged', incarnation: incarnationFrom(body.value.incarnation) };
     case 'ping':
       return { kind: 'ping', number: body.value.number };
     case 'pong': {
@@ -106,6 +111,7 @@ export function encodeRaftMessage(
   natsServer = '',
   padding?: Uint8Array,
   reading?: ClockReading,
+  history?: HistoryMark,
 ): Uint8Array {
   const { cluster, epoch, memberHash, from, to, term, incarnation, commandVersion, voter, body } = message;
   return pack(wire.RaftMessage, {
@@ -120,6 +126,7 @@ export function encodeRaftMessage(
     voter,
     natsServer,
     padding,
+    history,
     wallMs: reading?.wallMs,
     agreedMs: reading?.agreedMs,
     hasMembership: message.hasMembership === true,
@@ -131,11 +138,12 @@ export function decodeRaftMessage(bytes: Uint8Array): RaftMessage {
   return decodeRaftEnvelope(bytes).message;
 }
 
-/** Also returns the NATS server that the message was sent through, and the sender's times. */
+/** Also returns the NATS server that the message was sent through, and the sender's times and history. */
 export function decodeRaftEnvelope(bytes: Uint8Array): {
   readonly message: RaftMessage;
   readonly natsServer: string;
   readonly reading: ClockReading | undefined;
+  readonly history: HistoryMark | undefined;
 } {
   return unpack('raft message', wire.RaftMessage, bytes, (message) => ({
     message: {
@@ -153,6 +161,7 @@ export function decodeRaftEnvelope(bytes: Uint8Array): {
     },
     natsServer: message.natsServer,
     reading: readingFrom(message),
+    history: message.history,
   }));
 }
 

@@ -1,6 +1,6 @@
 /** Secrets in a real cluster: with jails where the machine allows them. */
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NatsConnection } from 'nats';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -304,4 +304,20 @@ it('holds a token to its role and prefix, over HTTP too', async () => {
   expect((await ci.call('listSecrets', { name: '' })).rows.map(({ name }) => name)).toEqual(['team-a']);
   await expect(ci.call('listSecrets', { name: 'outside' })).rejects.toMatchObject({ code: 'forbidden' });
   expect(statSync(join(cluster.dir, 'secrets.key')).mode & 0o777).toBe(0o600);
+});
+
+it('the status names each replica whose key file is missing, until it is back', async () => {
+  const path = join(cluster.dir, 'secrets.key');
+  const keyless = async (): Promise<string[]> =>
+    (await cluster.status()).problems
+      .flatMap(({ message }) => /replica (\w+) .* lacks key/.exec(message)?.[1] ?? [])
+      .sort();
+  await cluster.json('secret', 'rotate-key');
+  renameSync(path, `${path}.away`);
+  try {
+    await expect.poll(keyless, { timeout: 20_000 }).toEqual(cluster.view.replicas.map(({ id }) => id));
+  } finally {
+    renameSync(`${path}.away`, path);
+  }
+  expect(await keyless()).toEqual([]);
 });

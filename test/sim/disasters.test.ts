@@ -10,7 +10,7 @@ it.each(disasters)(
     const { violations, trace } = await simulateDisaster(disaster, 1 + disasters.indexOf(disaster));
     const story = trace.lines.join('\n');
     expect(violations, story).toEqual([]);
-    expect(story).toMatch(/as after a restore or a recovery|from another cluster/);
+    expect(story).toMatch(/as after a restore or a recovery|from another cluster|whose history differs/);
   },
 );
 
@@ -28,4 +28,14 @@ it('a leader of a lower epoch is rejected, and data planes report that they are 
   for (const { id } of [...world.planes, ...world.workers])
     expect(world.trace.lines.join('\n')).toContain(`${id}: ignoring the leader`);
   expect(world.violations).toEqual([]);
+});
+
+it('only the diverged replica logs that it must start empty', async () => {
+  const { violations, trace } = await simulateDisaster('unequal-directories-put-back', 1);
+  expect(violations).toEqual([]);
+  expect(trace.lines.filter((line) => line.includes('start it empty'))).toEqual([
+    expect.stringMatching(
+      /(r\d): the history of this replica differs from that of the majority .* stop \1, /,
+    ),
+  ]);
 });

@@ -4,11 +4,14 @@
  */
 import { divergence } from '../../chaos/verifiers/convergence.ts';
 import { writtenToWire } from '../../src/api/resources/document.ts';
+import { consistencyProblems } from '../../src/api/resources/health.ts';
 import type { ControlPlane } from '../../src/control-plane/control-plane.ts';
+import { recoverStore } from '../../src/control-plane/raft/recovery.ts';
 import type { BackupEntry } from '../../src/core/model/metadata.ts';
 import { ROOT } from '../../src/core/model/token.ts';
+import { majorityOf } from '../../src/core/raft/membership.ts';
 import { explain } from '../../src/lib/errors.ts';
-import { clusterId } from '../../src/lib/ids.ts';
+import { clusterId, replicaId } from '../../src/lib/ids.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import type { SaveBatch } from '../../src/ports/log-store.ts';
 import { ARTIFACT } from './clients.ts';
@@ -24,7 +27,9 @@ export type Disaster =
   | 'restore-in-the-same-term'
   | 'recover-twice'
   | 'directory-put-back'
-  | 'another-cluster-name';
+  | 'another-cluster-name'
+  | 'recover-from-unequal-copies'
+  | 'unequal-directories-put-back';
 
 export const DISASTERS: Readonly<Record<Disaster, (run: Run) => Promise<void>>> = {
   /** The new cluster is in a higher term when the others first receive its beacons. */
@@ -38,6 +43,8 @@ export const DISASTERS: Readonly<Record<Disaster, (run: Run) => Promise<void>>> 
   },
   'directory-put-back': (run) => run.putBack(1),
   'another-cluster-name': (run) => run.rename(),
+  'recover-from-unequal-copies': (run) => run.recoverUnequal(),
+  'unequal-directories-put-back': (run) => run.putBackUnequal(),
 };
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'];
@@ -63,14 +70,7 @@ export class Run {
     this.#startOthers();
     this.#keepCalling();
     for (const name of ['alpha', 'beta', 'gamma']) await this.deploy(name);
-    const { disk } = await this.#leader();
-    // Followers can commit an entry before the leader's own write is durable.
-    await world.scheduler.runUntil(world.nowMs + PATIENCE_MS, () => disk.unsettled.length === 0);
-    const { term, commit, snapshot, entries } = disk.log;
-    this.#copy = {
-      log: { hardState: { term, vote: '', commit }, snapshot, entries },
-      versions: new Map(this.#versions),
-    };
+    this.#copy = { log: await this.#leadersLog(), versions: new Map(this.#versions) };
     for (let kills = this.#random.below(3); kills > 0; kills--) await this.#killLeader();
     await this.deploy('delta');
     await this.deploy('beta');
@@ -98,6 +98,54 @@ export class Run {
     this.#versions = new Map(this.#copy?.versions);
     await this.#startReplicas(this.#copy?.log, epoch);
     if (this.#random.below(3) === 0) this.#restartOthers();
+  }
+
+  /** A majority is recovered, but one of them from a later copy. There is no leader until that one has the same copy. */
+  async recoverUnequal(): Promise<void> {
+    const { world } = this;
+    world.hasUnequalCopies = true;
+    const later = await this.#leadersLog();
+    const majority = shuffled(world.replicas, this.#random).slice(0, majorityOf(world.replicas.length));
+    const odd = majority.slice(0, 1);
+    this.#versions = new Map(this.#copy?.versions);
+    this.#empty(world.replicas);
+    await this.#recover(odd, later);
+    await this.#recover(majority.slice(1), this.#copy?.log);
+    this.#start(world.replicas);
+    if (await world.scheduler.runUntil(world.nowMs + 3_000, () => world.leader() !== undefined))
+      throw new Error('replicas from unequal copies have elected a leader');
+    await this.#statusNames('no majority');
+    this.#empty(odd);
+    await this.#recover(odd, this.#copy?.log);
+    this.#start(odd);
+    await this.#untilEqual();
+  }
+
+  /** One replica gets a later copy than the others, and starts when they have assigned its indexes again. */
+  async putBackUnequal(): Promise<void> {
+    const { world } = this;
+    world.hasUnequalCopies = true;
+    const later = await this.#leadersLog();
+    const [odd, ...others] = shuffled(world.replicas, this.#random) as [SimReplica, ...SimReplica[]];
+    this.#versions = new Map(this.#copy?.versions);
+    this.#empty(world.replicas);
+    await world.bootstrap(later, 1, [odd]);
+    await world.bootstrap(this.#copy?.log, 1, others);
+    // Without their reports, the replicas also use the same terms again.
+    if (this.#random.below(2) === 0) for (const { id } of [...world.workers, ...world.planes]) this.#cut(id);
+    this.#start(others);
+    for (let left = 1 + this.#random.below(6); left > 0; left--) await this.deploy('gamma');
+    this.#start([odd]);
+    await this.#statusNames(odd.id);
+    for (const { id } of [odd, ...others]) {
+      const { controlPlane } = await this.#leader();
+      await this.#done(Promise.allSettled([controlPlane?.transferLeadership(replicaId(id))]));
+      if ((await this.#leader()) === odd) throw new Error('the minority leads');
+    }
+    world.network.heal();
+    this.#empty([odd]);
+    this.#start([odd]);
+    await this.#untilEqual();
   }
 
   /** A backup, a new bootstrap that has been through `moreTerms` more terms than the old cluster, and a restore. */
@@ -135,19 +183,70 @@ export class Run {
     this.#versions.set(name, version);
   }
 
-  async #startReplicas(log: SaveBatch | undefined, epoch: number): Promise<void> {
+  async #leadersLog(): Promise<SaveBatch> {
     const { world } = this;
-    for (const { process, disk } of world.replicas) {
+    const { disk } = await this.#leader();
+    // Followers can commit an entry before the leader's own write is durable.
+    await world.scheduler.runUntil(world.nowMs + PATIENCE_MS, () => disk.unsettled.length === 0);
+    const { term, commit, snapshot, entries } = disk.log;
+    return { hardState: { term, vote: '', commit }, snapshot, entries };
+  }
+
+  async #startReplicas(log: SaveBatch | undefined, epoch: number): Promise<void> {
+    this.#empty(this.world.replicas);
+    await this.world.bootstrap(log, epoch);
+    this.#start(this.world.replicas);
+    await this.#leader();
+  }
+
+  #empty(replicas: readonly SimReplica[]): void {
+    for (const { process, disk } of replicas) {
       process?.kill();
       disk.wipe();
       disk.drive.held = false;
     }
-    await world.bootstrap(log, epoch);
-    for (const replica of world.replicas) {
+  }
+
+  #start(replicas: readonly SimReplica[]): void {
+    for (const replica of replicas) {
       replica.disk.artifacts.set(ARTIFACT, { digest: ARTIFACT, bytes: 1 });
-      world.startReplica(replica);
+      this.world.startReplica(replica);
     }
-    await this.#leader();
+  }
+
+  async #recover(replicas: readonly SimReplica[], log: SaveBatch | undefined): Promise<void> {
+    const { world } = this;
+    await world.bootstrap(log, 1, replicas);
+    const members = world.replicas.map(({ id }) => ({ id: replicaId(id), grpc: '', http: '' }));
+    for (const replica of replicas) {
+      const config = { cluster: world.cluster, replica: replicaId(replica.id), members, dataDir: 'data' };
+      const store = world.offlineStore(replica);
+      await this.#done(recoverStore(store, config, false).finally(() => store.close()));
+    }
+  }
+
+  /** Whichever replica the operator asks. */
+  async #statusNames(minority: string): Promise<void> {
+    for (const { id, service } of this.world.replicas)
+      await this.#within(`the status of ${id} to name ${minority}`, async () => {
+        await this.world.scheduler.runUntil(this.world.nowMs + 100);
+        const reply = service?.call('getStatus', { brief: true }, false).catch(() => undefined);
+        const status = reply && (await this.#done(reply));
+        const named = status && consistencyProblems(status).map(({ subject }) => subject ?? 'no majority');
+        return named?.join() === minority ? undefined : `it names ${named?.join() || 'nothing'}`;
+      });
+  }
+
+  async #untilEqual(): Promise<void> {
+    await this.#within('the repair', async () => {
+      const hash = (await this.#leader()).controlPlane?.stateHash();
+      const isWell = ({ controlPlane: one }: SimReplica): boolean =>
+        one?.isReady() === true &&
+        one.raft().voter &&
+        one.raft().diverged.length === 0 &&
+        one.stateHash() === hash;
+      return this.world.replicas.find((one) => !isWell(one))?.id;
+    });
   }
 
   #startOthers(): void {

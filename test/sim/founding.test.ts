@@ -98,3 +98,26 @@ it('crashes and cuts during the first start break no rule of Raft', async () => 
     expect(world.violations).toEqual([]);
   }
 });
+
+it('an only replica with a damaged log starts no new cluster, and the status names the damage, also after a restart', async () => {
+  const world = new World({ ...drawOptions(1), replicas: 1 });
+  world.bootstrapIfNew = true;
+  const [replica] = world.replicas as [SimReplica];
+  world.startReplica(replica);
+  expect(await comes(world, () => isWhole(world))).toBe(true);
+  replica.process?.kill();
+  replica.disk.isRotten = true;
+  replica.disk.drive.names.delete('/raft/identity');
+  for (let starts = 0; starts < 2; starts++) {
+    world.startReplica(replica);
+    expect(await comes(world, () => votes(replica))).toBe(false);
+    const reply = replica.service?.call('getStatus', { allProblems: true }, false);
+    await world.scheduler.runUntil(world.nowMs + 1_000);
+    expect((await reply)?.problems[0]).toMatchObject({
+      message: 'no leader: the log of r1 is damaged, and was moved to /raft/damaged-1',
+      hint: expect.stringMatching(/^restore a backup/),
+    });
+    replica.process?.kill();
+  }
+  expect(world.trace.lines.at(-1)).toContain('its log was damaged, and is in /raft/damaged-1');
+});

@@ -80,6 +80,8 @@ export class World {
   callWebhook: CallWebhook | undefined;
   maxBacklog: number = controlPlaneDefaults.maxBacklog;
   bootstrapIfNew = false;
+  /** Otherwise it is a violation if a replica finds another history than its own. */
+  hasUnequalCopies = false;
   /** Of workers and data planes. */
   areEphemeral = false;
   /** The offers of each worker. */
@@ -166,7 +168,9 @@ export class World {
 
   #logger(id: string): Logger {
     const say = (fields: Readonly<Record<string, unknown>>, message: string): void => {
-      const { error } = fields;
+      const { error, diverged } = fields;
+      if (diverged !== undefined && !this.hasUnequalCopies)
+        this.violation(`state-machine safety: ${id}: ${message}`);
       this.tell(`${id}: ${message}${typeof error === 'string' ? ` (${error})` : ''}`);
     };
     const logger: Logger = {
@@ -219,11 +223,14 @@ export class World {
   }
 
   /** As `baton bootstrap` does it; `history` is what each disk holds from the beginning. */
-  async bootstrap(history?: SaveBatch, epoch = 1): Promise<void> {
+  async bootstrap(
+    history?: SaveBatch,
+    epoch = 1,
+    replicas: readonly SimReplica[] = this.replicas,
+  ): Promise<void> {
     let created = 0;
-    for (const replica of this.replicas) {
-      const { process, random } = this.#begin(replica.id);
-      const store = this.#store(replica, process, random.fork('disk'));
+    for (const replica of replicas) {
+      const store = this.offlineStore(replica);
       const identity = {
         cluster: this.cluster,
         replica: replicaId(replica.id),
@@ -238,7 +245,13 @@ export class World {
         .then(() => store.close())
         .then(() => created++);
     }
-    await this.scheduler.runUntil(this.nowMs + 1_000, () => created === this.replicas.length);
+    await this.scheduler.runUntil(this.nowMs + 1_000, () => created === replicas.length);
+  }
+
+  /** For a command on the directory of a stopped replica. */
+  offlineStore(replica: SimReplica): WitnessedLogStore {
+    const { process, random } = this.#begin(replica.id);
+    return this.#store(replica, process, random.fork('disk'));
   }
 
   #store(replica: SimReplica, process: SimProcess, random: Prng): WitnessedLogStore {

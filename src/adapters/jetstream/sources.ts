@@ -17,6 +17,7 @@ import type {
   SourceConsumer,
   SourceMessage,
 } from '../../ports/message-sources.ts';
+import { certificatesIn, readKeyPair, readPem } from '../../tls/files.ts';
 import { addressOf, probe } from '../nats/dial.ts';
 import { codeOf, CODES } from './connection.ts';
 
@@ -64,6 +65,16 @@ export class NatsSources implements MessageSources {
     this.names = Object.keys(logins);
     this.#logins = new Map(Object.entries(logins));
     this.#options = options;
+  }
+
+  checkFiles(source: string): void {
+    const { credentials, tls: { ca, cert, key } = {} } = this.#logins.get(source) ?? {};
+    const path = `sources.${source}`;
+    if (credentials !== undefined && !canSign(readPem(credentials, `${path}.credentials`)))
+      throw new Error(`${credentials} has no valid NATS credentials`);
+    if (ca !== undefined && certificatesIn(readPem(ca, `${path}.tls.ca`)).length === 0)
+      throw new Error(`${ca} has no valid certificate`);
+    if (cert !== undefined && key !== undefined) readKeyPair({ cert, key }, `${path}.tls`);
   }
 
   async consume(consumer: SourceConsumer, onMessage: (message: SourceMessage) => void): Promise<Consuming> {
@@ -199,6 +210,15 @@ async function connectTo(server: string, login: SourceLogin, name: string): Prom
     ...(credentials !== undefined && { authenticator: credsAuthenticator(await readFile(credentials)) }),
     ...((tls !== undefined || server.startsWith('tls:')) && { tls: secure as TlsOptions, resolve: false }),
   });
+}
+
+function canSign(credentials: string): boolean {
+  try {
+    credsAuthenticator(Buffer.from(credentials))();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 async function untilClosed(connection: NatsConnection): Promise<void> {

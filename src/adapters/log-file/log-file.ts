@@ -43,11 +43,13 @@ import { nodeFiles } from '../system/node-files.ts';
 import { HardStateFiles } from './hard-state-files.ts';
 import {
   beyond,
+  damagedFolders,
   merged,
   ownFiles,
   readDirectory,
   segmentsOf,
   SLOTS,
+  wasUsed,
   type StoredDirectory,
 } from './read-directory.ts';
 import { chainSeed, encodeRecord, seal } from './records.ts';
@@ -118,6 +120,9 @@ export class FileLogStore implements LogStore {
     this.#keptBytes = end.keptBytes;
     this.#chain = end.chain;
     await this.#guard(() => this.#settle(found));
+    const isEmpty = snapshot === undefined && entries.length === 0;
+    const aside = isEmpty ? damagedFolders(this.#files, this.#directory) : [];
+    const damagedLog = aside.findLast((folder) => wasUsed(this.#files, folder));
     return {
       kind: 'ready',
       identity,
@@ -125,6 +130,7 @@ export class FileLogStore implements LogStore {
       snapshot,
       entries: entries.slice(),
       tornBytes: end.tornBytes,
+      ...(damagedLog !== undefined && { damagedLog }),
     };
   }
 
@@ -179,8 +185,7 @@ export class FileLogStore implements LogStore {
     await this.#closeFiles();
     const names = ownFiles(this.#files, this.#directory);
     if (names.length === 0) return;
-    let number = 1;
-    while (this.#files.exists(this.#path(`damaged-${number}`))) number++;
+    const number = damagedFolders(this.#files, this.#directory).length + 1;
     const aside = this.#path(`damaged-${number}`);
     this.#files.makeFolder(aside);
     for (const name of names) await this.#files.rename(this.#path(name), join(aside, name));
@@ -188,7 +193,7 @@ export class FileLogStore implements LogStore {
 
   /** One after the other, because they use the same temporary file. */
   setIdentity(identity: StoreIdentity): Promise<void> {
-    const bytes = seal(wire.StoredIdentity.encode({ founders: [], ...identity }).finish());
+    const bytes = seal(wire.StoredIdentity.encode({ founders: [], origin: 0, ...identity }).finish());
     const done = this.#identities.then(() =>
       this.#guard(() => writeDurably(this.#path('identity'), bytes, this.#files)),
     );

@@ -69,6 +69,23 @@ export function segmentsOf(files: Files, directory: string): number[] {
     .sort((a, b) => a - b);
 }
 
+/** The folders with files that were set aside as damaged, oldest first. */
+export function damagedFolders(files: Files, directory: string): string[] {
+  const folders: string[] = [];
+  for (;;) {
+    const next = join(directory, `damaged-${folders.length + 1}`);
+    if (!files.exists(next)) return folders;
+    folders.push(next);
+  }
+}
+
+/** False: its files are those of an interrupted creation. */
+export function wasUsed(files: Files, folder: string): boolean {
+  const created = new Set<string>([...SLOTS, 'mark', 'log-1']);
+  if (ownFiles(files, folder).some((name) => !created.has(name))) return true;
+  return scanSegment(files.read(join(folder, 'log-1')) ?? Buffer.alloc(0), 1).payloads.length > 1;
+}
+
 /** A text says what is damaged. */
 export function readDirectory(files: Files, directory: string): StoredDirectory | string {
   const read = (name: string): Buffer | undefined => files.read(join(directory, name));
@@ -125,7 +142,7 @@ export function beyond({ index, term }: StoredSnapshot, log: readonly StoredEntr
 function readIdentity(bytes: Buffer | undefined): StoreIdentity | undefined {
   const content = bytes === undefined ? undefined : unseal(bytes);
   if (content === undefined) return undefined;
-  const { cluster, replica, epoch, incarnationMs, voter, votesAboveTerm, founders } =
+  const { cluster, replica, epoch, incarnationMs, voter, votesAboveTerm, founders, origin } =
     wire.StoredIdentity.decode(content);
   return {
     cluster: clusterId(cluster),
@@ -135,6 +152,7 @@ function readIdentity(bytes: Buffer | undefined): StoreIdentity | undefined {
     voter,
     votesAboveTerm,
     ...(founders.length > 0 && { founders: founders.map(memberFrom) }),
+    ...(origin !== 0 && { origin }),
   };
 }
 

@@ -259,6 +259,7 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
     reachable: raft.reachable,
     version: options.version,
     certificate: certificateView(self.id, earliest(options.facts?.certificates() ?? [])),
+    checks: backend.checks(),
     condition: condition && {
       host: condition.host,
       wallMs: condition.wallMs,

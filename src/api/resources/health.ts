@@ -1,6 +1,8 @@
 /** Finds the problems of a cluster in its status reply. */
+import { majorityOf } from '../../core/raft/membership.ts';
 import { ageText, counted, keysText } from '../../lib/wording.ts';
 import type { ClusterStatus, Event, FunctionScale, Replica } from '../../wire/gen/baton/api/v1/api.ts';
+import { divergenceProblems, minorityOf, RECOVERY_PAGE } from './replica-problems.ts';
 import { expiryState, expiryText, mixedVersionsText, renewalHint } from './status-texts.ts';
 
 export interface Problem {
@@ -78,7 +80,7 @@ function leaderProblems(status: ClusterStatus): readonly Problem[] {
   if (ofStart.length > 0) return ofStart;
   if (reconstruction === undefined) {
     const voters = replicas.filter(({ learner }) => !learner).length;
-    const quorum = Math.floor(voters / 2) + 1;
+    const quorum = majorityOf(voters);
     const text = leader === '' ? 'no leader' : `leader ${leader} is not responding`;
     return [
       {
@@ -97,10 +99,23 @@ function leaderProblems(status: ClusterStatus): readonly Problem[] {
   ];
 }
 
-/** The replicas that respond have empty data directories. */
+/** Too many replicas have empty data directories for an election. */
 export function startProblems({ reconstruction, replicas }: ClusterStatus): readonly Problem[] {
+  if (reconstruction !== undefined) return [];
+  const members = replicas.filter(({ learner }) => !learner);
+  const damage = members.flatMap(({ id, checks }) =>
+    checks?.damagedLog ? [`the log of ${id} is damaged, and was moved to ${checks.damagedLog}`] : [],
+  );
   const areEmpty = replicas.filter(isUp).every(({ term, voter }) => term === 0 && !voter);
-  return reconstruction === undefined && areEmpty ? [notStarted(replicas)] : [];
+  if (areEmpty && damage.length === 0) return [notStarted(replicas)];
+  const lost = members.filter((one) => isUp(one) && !one.voter);
+  const wasUsed = damage.length > 0 || members.some(({ term }) => term > 0);
+  if (!wasUsed || members.length - lost.length >= majorityOf(members.length)) return [];
+  const emptied = lost.filter(({ checks }) => !checks?.damagedLog).map(({ id }) => `${id} has lost its data`);
+  const hasSurvivor = members.some((one) => one.voter || one.appliedIndex > 0);
+  const repair = hasSurvivor ? 'recover the cluster from a survivor' : 'restore a backup';
+  const text = `no leader: ${[...damage, ...emptied].join('; ')}`;
+  return [{ kind: 'leader', tone: 'bad', text, hint: `${repair} (${RECOVERY_PAGE})` }];
 }
 
 function notStarted(replicas: readonly Replica[]): Problem {
@@ -116,12 +131,14 @@ function notStarted(replicas: readonly Replica[]): Problem {
     kind: 'leader',
     tone: 'bad',
     text: 'no leader: no replica has any data',
-    hint: 'a new cluster needs baton bootstrap, or a few seconds with --bootstrap-if-new; after a loss of all volumes, see docs/operate/backup.md#disaster-recovery',
+    hint: `a new cluster needs baton bootstrap, or a few seconds with --bootstrap-if-new; after a loss of all volumes, see ${RECOVERY_PAGE}`,
   };
 }
 
 function replicaProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
-  const replicas = notStopped(status.replicas, local?.replicas);
+  // A diverged replica is cut off and lags, but not because of its network or its disk.
+  const minority = minorityOf(status.replicas);
+  const replicas = notStopped(status.replicas, local?.replicas).filter((one) => !minority.includes(one));
   const up = replicas.filter(isUp);
   const leader = up.find(({ id }) => id === status.leader);
   const isCutOff = ({ id }: Replica): boolean => leader !== undefined && !leader.reachable.includes(id);
@@ -166,22 +183,11 @@ function replicaProblems(status: ClusterStatus, local: LocalProcesses | undefine
 
 export const isUp = ({ role }: Replica): boolean => role !== 'unreachable';
 
-function consistencyProblems({ replicas }: ClusterStatus): readonly Problem[] {
-  const up = replicas.filter(isUp);
-  const problems: Problem[] = [];
-  const diverged = up.filter((one) =>
-    up.some(
-      ({ appliedIndex, stateHash }) => appliedIndex === one.appliedIndex && stateHash !== one.stateHash,
-    ),
-  );
-  if (diverged.length > 0)
-    problems.push({
-      kind: 'divergence',
-      tone: 'bad',
-      text: `replicas ${idsText(diverged)} have different state hashes at the same log index`,
-      hint: 'compare them with baton get replicas, and take a backup',
-    });
-  return problems;
+export const consistencyProblems = ({ replicas }: ClusterStatus): readonly Problem[] =>
+  divergenceProblems(replicas).map(fromReply);
+
+function fromReply({ kind, subject, severity, message, hint }: ClusterStatus['problems'][number]): Problem {
+  return { kind, subject, tone: severity === 'critical' ? 'bad' : 'warning', text: message, hint };
 }
 
 function versionProblems(status: ClusterStatus): readonly Problem[] {
@@ -267,9 +273,7 @@ export const healthOf = ([worst]: readonly Problem[]): 'healthy' | 'degraded' | 
 
 /** The problems that no row of a process shows: of the queue, disks, clocks and connections. */
 export function checkProblems({ queue, problems, wallMs }: ClusterStatus, nowMs: number): readonly Problem[] {
-  const found = problems.map(({ kind, subject, severity, message, hint }): Problem => {
-    return { kind, subject, tone: severity === 'critical' ? 'bad' : 'warning', text: message, hint };
-  });
+  const found = problems.map(fromReply);
   if (queue?.isProblem === true) {
     const tone = queue.state === 'lost' || queue.state === 'degraded' ? 'warning' : 'bad';
     found.unshift({ kind: 'queue', tone, text: queue.message, hint: queue.hint });

@@ -4,6 +4,7 @@ import type { Fault } from '../../core/model/condition.ts';
 import type { ProcessInfo } from '../../core/model/process-info.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { Processes } from './certificate-views.ts';
+import { leaderFileProblems } from './replica-problems.ts';
 
 export const MAX_PROBLEMS = 50;
 const MAX_IDS = 5;
@@ -48,6 +49,7 @@ export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'prob
     ...clockProblems(all, wallMs ?? 0),
     ...all.filter(({ id }) => id === facts.badlyLinked).map(linksProblem),
     ...faultProblems(all, facts),
+    ...leaderFileProblems(facts.replicas),
     ...facts.ofHosts,
     ...(facts.ofVolumes ?? []),
     ...(facts.ofAvoided ?? []),

@@ -30,6 +30,7 @@ import type { Address } from '../../core/raft/membership.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { LogPage, LogsQuery } from './logs-backend.ts';
+import type { ReplicaChecks } from '../../wire/gen/baton/api/v1/api.ts';
 import type { RequestPage, RequestsQuery } from './requests-backend.ts';
 import type { AuditBackend } from './audit-backend.ts';
 import type { QuotaBackend } from './quotas-backend.ts';
@@ -350,6 +351,8 @@ export interface ControlPlaneBackend {
   /** The index of the state that `stateHash` covers. It may be below the commit index: a replica stops at a command that it cannot apply. */
   appliedIndex(): number;
   stateHash(): string;
+  /** It reads a few small files. */
+  checks(): ReplicaChecks;
   /** The version that all replicas have reached, as the state stores it; 0: none yet. */
   clusterVersion(): number;
   /** `self` only once the term's no-op is applied. */

@@ -17,6 +17,7 @@ import { DISK_COLUMNS } from '../summary/disks.ts';
 import {
   backupText,
   checkProblems,
+  consistencyProblems,
   FAILURE_KINDS,
   healthOf,
   pausedAlertsText,
@@ -285,7 +286,7 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
   return [
     `${status.cluster}: ${leads}, term ${view.term}, commit ${view.commitIndex}${reconstruction === undefined ? '' : `, ${reconstruction.phase}`}\n`,
     reconstruction === undefined ? '' : termLine(view.term, reconstruction),
-    ...[...startProblems(status), ...checkProblems(status, Date.now())].map(
+    ...[...startProblems(status), ...consistencyProblems(status), ...checkProblems(status, Date.now())].map(
       (problem) => `${healthOf([problem])}: ${printable(`${problem.text} — ${problem.hint}`)}\n`,
     ),
     upkeepLines(status, isLocal),

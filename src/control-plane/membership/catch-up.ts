@@ -1,10 +1,13 @@
 /** A replica that started empty: fetches the artifacts that its state names, and logs why it has no vote yet. */
+import { RECOVERY_PAGE } from '../../api/resources/replica-problems.ts';
 import { memberOf } from '../../core/raft/membership.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import { explain } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { Artifacts } from '../artifacts/artifacts.ts';
 import type { ControlPlanePorts, MemberAddress } from '../config.ts';
+import type { RaftDriver } from '../raft/raft-driver.ts';
+import { secretsKeyFault } from '../replica-checks.ts';
 import type { Replica } from '../replica.ts';
 import { addressOf } from './members.ts';
 
@@ -32,7 +35,7 @@ export async function catchUp(
       missingKey(replica, ports) ??
       (await fetchArtifacts(replica, artifacts));
     if (problem === undefined) raft.artifactsReady(appliedIndex);
-    const reason = problem ?? reasonOf(self, raft.status());
+    const reason = problem ?? unrepairedDamage(raft) ?? reasonOf(self, raft.status());
     if (reason !== last.reason) last = { reason, logAtMs: clock.now() + FIRST_LOG_MS };
     if (clock.now() >= last.logAtMs) {
       logger.warn({}, `this replica has no vote yet: ${reason}`);
@@ -67,17 +70,16 @@ function addCommand(self: MemberAddress): string {
 }
 
 /** A new voter may lead next, and must then deliver secrets. */
-function missingKey(replica: Replica, { cipher }: Ports): string | undefined {
+function missingKey(replica: Replica, ports: Ports): string | undefined {
   const { membership, id } = replica.driver().status();
-  const key = replica.driver().state.tables.secrets.dataKeys.at(-1)?.wrappedBy;
-  if (key === undefined || cipher === undefined || memberOf(membership, id)?.isLearner !== true)
-    return undefined;
-  try {
-    if (cipher.keyIds().includes(key)) return undefined;
-    return `${cipher.keyFile} lacks key ${key}, which encrypts the secrets; copy the file from another replica`;
-  } catch (error) {
-    return explain(error);
-  }
+  if (memberOf(membership, id)?.isLearner !== true) return undefined;
+  const fault = secretsKeyFault(replica.driver().state, ports);
+  return fault && `${fault}; copy the key file for secrets from another replica`;
+}
+
+function unrepairedDamage(raft: RaftDriver): string | undefined {
+  if (raft.damagedLog === undefined || raft.status().leader !== '') return undefined;
+  return `its log was damaged, and is in ${raft.damagedLog}; if no other replica can lead, see ${RECOVERY_PAGE}`;
 }
 
 function reasonOf(self: MemberAddress, { leader, awaited, term }: RaftStatus): string {

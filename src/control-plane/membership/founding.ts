@@ -2,7 +2,8 @@
  * `--bootstrap-if-new`: an empty replica takes its vote when no other replica has ever seen an election (core/raft/rejoin.ts, RJ6).
  *
  * Replicas that have all lost their disks look the same. A running worker shows the difference: it still sends heartbeats to its last
- * leader. A new cluster would stop that worker's sandboxes, so the replica then waits for the operator.
+ * leader. A new cluster would stop that worker's sandboxes, so the replica then waits for the operator. So does one whose log was
+ * damaged.
  */
 import { sleep } from '../../lib/waiting.ts';
 import { senderOf } from '../../wire/subjects.ts';
@@ -19,6 +20,7 @@ export async function foundIfNew(
   { clock, bus, logger }: Pick<ControlPlanePorts, 'clock' | 'bus' | 'logger'>,
 ): Promise<void> {
   const raft = replica.driver();
+  if (raft.damagedLog !== undefined) return;
   const isUndecided = (): boolean => !replica.isStopped && !raft.status().voter && raft.status().term === 0;
   let witness: string | undefined;
   const subscription = bus.subscribe(replica.subjects.allHeartbeats, ({ subject }) => {

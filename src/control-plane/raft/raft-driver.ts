@@ -18,6 +18,7 @@ import type {
   MetadataOutcome,
   ProposedCommand,
 } from '../../core/model/metadata.ts';
+import { AppliedHistory } from '../../core/raft/history.ts';
 import type { MembershipChange } from '../../core/raft/membership.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type {
@@ -82,6 +83,7 @@ export class RaftDriver {
   readonly #identity: ReplicaIdentity;
   #state = new MetadataState();
   #lastAppliedTerm = 0;
+  readonly #history = new AppliedHistory();
   readonly #waiters = new RaftWaiters();
   readonly #padding = new Padding();
   readonly #warnings: RaftWarnings;
@@ -163,15 +165,26 @@ export class RaftDriver {
   }
 
   #receive(from: string, payload: Uint8Array): void {
-    const { message, natsServer, reading } = decodeRaftEnvelope(payload);
+    const { message, natsServer, reading, history } = decodeRaftEnvelope(payload);
     // Identity is the subject's, which NATS permissions guard; a body that claims another is refused.
     if (message.from !== from) throw new BatonError('unauthorized', `${from} claims to be ${message.from}`);
     if (reading !== undefined && this.members.some(({ id }) => id === from))
       this.#ports.clusterTime?.onReplica(from, reading, this.members.length);
-    this.#raft.step(message, this.#ports.clock.now());
+    const hasOtherHistory =
+      history !== undefined && this.#history.contradicts(history, this.#identity.origin);
+    this.#raft.step(message, this.#ports.clock.now(), hasOtherHistory);
+    this.#adoptOrigin(message, history?.origin ?? 0);
     this.#detector.heard(message.from);
     if (this.#peers.has(message.from)) this.#servers.set(message.from, natsServer);
     this.#warnings.received(message);
+  }
+
+  /** A replica that started empty belongs to the recovery of the leader that has filled it. */
+  #adoptOrigin(message: RaftMessage, origin: number): void {
+    if (origin === 0 || this.#identity.origin !== 0) return;
+    const { leader, epoch, lastIndex } = this.#raft.status();
+    if (message.from === leader && message.epoch === epoch && lastIndex > 0)
+      this.#identity.update({ origin }).catch((error) => this.#storageFailed(error));
   }
 
   #tick(): void {
@@ -224,9 +237,10 @@ export class RaftDriver {
   }
 
   #encode(message: RaftMessage, padding?: Uint8Array, reading?: ClockReading): KeepAliveMessage {
+    const history = this.#history.mark(this.#identity.origin);
     return {
       subject: this.#peers.get(message.to) ?? this.#subjects.raft(message.to, message.from),
-      payload: encodeRaftMessage(message, this.#ports.raftBus.status().server, padding, reading),
+      payload: encodeRaftMessage(message, this.#ports.raftBus.status().server, padding, reading, history),
     };
   }
 
@@ -286,6 +300,7 @@ export class RaftDriver {
       return false;
     }
     this.#lastAppliedTerm = snapshot.term;
+    this.#history.record(snapshot.index, snapshot.term, this.#state.commandsHash);
     this.#compaction.restored(snapshot.index);
     return true;
   }
@@ -306,6 +321,7 @@ export class RaftDriver {
     }
     const applied = this.#state.apply(entry.index, command);
     this.#lastAppliedTerm = entry.term;
+    this.#history.record(entry.index, entry.term, this.#state.commandsHash);
     this.#events.onApplied(applied, this.#waiters.applied(entry, applied.outcome));
     return true;
   }
@@ -426,6 +442,11 @@ export class RaftDriver {
 
   get epoch(): number {
     return this.#identity.epoch;
+  }
+
+  /** Until a leader has sent it entries: the folder with the damaged log of this replica. */
+  get damagedLog(): string | undefined {
+    return this.#state.appliedIndex === 0 ? this.#identity.damagedLog : undefined;
   }
 
   /** The NATS servers that other members were last heard through. */

@@ -1,4 +1,6 @@
 /** Logs, once each, the conditions that keep a replica out of its cluster until an operator acts. */
+import { minorityRepair } from '../../api/resources/replica-problems.ts';
+import { majorityOf, votersOf } from '../../core/raft/membership.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { RaftMessage, RaftStatus } from '../../core/raft/types.ts';
 import type { Logger } from '../../ports/system.ts';
@@ -9,6 +11,7 @@ export class RaftWarnings {
   #epoch: number;
   #hasLoggedFounders = false;
   #hasLoggedRemoval = false;
+  #loggedDiverged = '';
 
   constructor(raft: Raft, logger: Logger) {
     this.#raft = raft;
@@ -30,7 +33,7 @@ export class RaftWarnings {
     if (own >= epoch) return;
     this.#logger.error(
       { from, epoch, own },
-      'the cluster was recovered under a higher epoch without this replica: delete its data directory and start it again',
+      'the cluster was recovered under a higher epoch without this replica: stop it, move its data directory away, and start it empty',
     );
   }
 
@@ -42,7 +45,27 @@ export class RaftWarnings {
     );
   }
 
-  changed({ isRemoved }: RaftStatus): void {
+  changed(status: RaftStatus): void {
+    this.#diverged(status);
+    this.#removed(status);
+  }
+
+  #diverged({ id, diverged, membership }: RaftStatus): void {
+    const others = diverged.join(', ');
+    if (others === this.#loggedDiverged) return;
+    this.#loggedDiverged = others;
+    if (others === '') return;
+    const voters = votersOf(membership);
+    const isMinority = voters.filter((voter) => diverged.includes(voter)).length >= majorityOf(voters.length);
+    this.#logger.error(
+      { diverged },
+      isMinority
+        ? `the history of this replica differs from that of the majority (${others}): if they have a leader, ${minorityRepair(id)}`
+        : `ignoring ${others}, whose history differs from that of this replica: baton status names the repair`,
+    );
+  }
+
+  #removed({ isRemoved }: RaftStatus): void {
     if (!isRemoved || this.#hasLoggedRemoval) return;
     this.#hasLoggedRemoval = true;
     this.#logger.error(

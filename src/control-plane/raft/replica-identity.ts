@@ -9,6 +9,8 @@ import { foundersIn } from '../membership/members.ts';
 
 export class ReplicaIdentity {
   readonly founders: readonly Member[];
+  /** The replica started empty, because its log was damaged and moved to this folder. */
+  readonly damagedLog: string | undefined;
   readonly #store: LogStore;
   #identity: StoreIdentity;
   #written: Promise<void> = Promise.resolve();
@@ -20,6 +22,7 @@ export class ReplicaIdentity {
     const isUsed = identity.voter && (snapshot !== undefined || entries.length > 0);
     const isProven = isUsed && stored.some(({ id }) => id === config.replica);
     this.founders = isProven ? stored.map((one) => listed.find(({ id }) => id === one.id) ?? one) : listed;
+    this.damagedLog = opened.damagedLog;
     this.#store = store;
     // The entries of a recovered directory, or of one from an earlier release, do not prove the present list.
     this.#identity = { ...identity, founders: isUsed && !isProven ? [] : this.founders };
@@ -27,6 +30,11 @@ export class ReplicaIdentity {
 
   get epoch(): number {
     return this.#identity.epoch;
+  }
+
+  /** 0: the epoch did not begin with a recovery, or this replica has no entries of it yet. */
+  get origin(): number {
+    return this.#identity.origin ?? 0;
   }
 
   /** Resolves when the change and all earlier ones are durable. */

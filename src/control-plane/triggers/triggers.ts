@@ -32,7 +32,12 @@ const FORGET = { attempts: 20, pauseMs: 3_000 } as const;
 const MAX_PROBLEMS = 20;
 
 const noSource = (): Promise<never> => Promise.reject(new Error('the leader has no sources'));
-const NO_SOURCES: MessageSources = { names: [], consume: noSource, forget: noSource };
+const NO_SOURCES: MessageSources = {
+  names: [],
+  checkFiles: () => undefined,
+  consume: noSource,
+  forget: noSource,
+};
 
 const keyOf = (name: FunctionName, trigger: Trigger): string =>
   createHash('sha256')

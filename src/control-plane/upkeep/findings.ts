@@ -32,7 +32,7 @@ const TIMING: Readonly<Record<string, Partial<Finding>>> = {
   backup: { relearnMs: 0 },
   leader: { relearnMs: 0, patienceMs: 10_000 },
   reconstruction: { relearnMs: 0, patienceMs: MINUTE_MS },
-  // It shows only while the replicas are at the same index.
+  // Unequal state hashes show only while the replicas are at the same index.
   divergence: { gapMs: MINUTE_MS },
   queue: { patienceMs: 15_000 },
   // Sandboxes return to a host only after it has been up for a minute.

@@ -4,7 +4,7 @@
  */
 import { assert, unreachable } from '../../lib/assert.ts';
 import type { Digest, FunctionName, FunctionUid } from '../../lib/ids.ts';
-import { addLanes, hashText, lanesToHex, subtractLanes, type Lanes } from '../../lib/lanes.ts';
+import { addLanes, hashLane, hashText, lanesToHex, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import type { AuditRecord } from '../model/audit.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -43,6 +43,7 @@ export class MetadataState {
   readonly #all: readonly Table[] = Object.values(this.#tables);
   #requests: RequestTable;
   #requestLanes: Lanes = [0, 0, 0, 0];
+  #commandsHash = 0;
   #appliedIndex = 0;
   #clusterVersion = 0;
 
@@ -82,6 +83,11 @@ export class MetadataState {
   hash(): string {
     const own = addLanes(this.#requestLanes, [this.#clusterVersion, 0, 0, 0]);
     return lanesToHex(this.#all.reduce((sum, table) => addLanes(sum, table.hash()), own));
+  }
+
+  /** A hash of the remembered requests and their indexes. Unlike `hash`, it is cheap enough to read after each entry. */
+  get commandsHash(): number {
+    return this.#commandsHash;
   }
 
   /** Applies the command at `index`. */
@@ -125,8 +131,7 @@ export class MetadataState {
     const request: RememberedRequest = { id: command.requestId, index, fingerprint, outcome };
     const evicted = this.#requests.remember(request);
     this.#addRequestHash(request);
-    if (evicted !== undefined)
-      this.#requestLanes = subtractLanes(this.#requestLanes, hashText(canonical(evicted)));
+    if (evicted !== undefined) this.#subtractRequestHash(evicted);
     const isDeployed = command.kind === 'put-function' && outcome.kind === 'put';
     const unstaged = isDeployed && this.#tables.secrets.applyDeployment(command.name);
     const applied = { ...executed, ...unstaged, change: executed.change };
@@ -143,6 +148,12 @@ export class MetadataState {
 
   #addRequestHash(request: RememberedRequest): void {
     this.#requestLanes = addLanes(this.#requestLanes, hashText(canonical(request)));
+    this.#commandsHash = (this.#commandsHash + commandHash(request)) >>> 0;
+  }
+
+  #subtractRequestHash(request: RememberedRequest): void {
+    this.#requestLanes = subtractLanes(this.#requestLanes, hashText(canonical(request)));
+    this.#commandsHash = (this.#commandsHash - commandHash(request)) >>> 0;
   }
 
   get appliedIndex(): number {
@@ -205,6 +216,10 @@ export class MetadataState {
   artifacts(): ReadonlySet<Digest> {
     return new Set(this.tables.functions.artifacts());
   }
+}
+
+function commandHash({ index, id, fingerprint }: RememberedRequest): number {
+  return hashLane(`${index} ${id.nonce} ${fingerprint}`);
 }
 
 function* concat<T>(parts: readonly Iterable<T>[]): Generator<T> {

@@ -78,6 +78,7 @@ export const CAPABILITIES = {
   oldRevisions: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // the setting oldRevisions
   compression: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // the setting compress
   setKeys: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // a revision stores which keys the user set
+  divergence: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // replicas compare their histories
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

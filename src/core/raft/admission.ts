@@ -8,6 +8,7 @@
  *   AD4  messages of another epoch or of an earlier incarnation are dropped.
  */
 import { orderIncarnation } from '../model/fence.ts';
+import { admitHistory } from './divergence.ts';
 import type { Peer } from './progress.ts';
 import { bridgeEpochs, onEarlierIncarnation } from './rejoin.ts';
 import { becomeFollower } from './roles.ts';
@@ -15,7 +16,7 @@ import type { RaftState } from './state.ts';
 import type { RaftMessage } from './types.ts';
 
 /** False: refused. */
-export function admit(s: RaftState, message: RaftMessage): boolean {
+export function admit(s: RaftState, message: RaftMessage, hasOtherHistory: boolean): boolean {
   const isOurs = message.to === s.id && message.from !== s.id && message.cluster === s.config.cluster;
   if (s.failed || s.isRemoved || !isOurs || !hasSameFounders(s, message)) return false;
   const isRemoved = s.committedMembership.removed.includes(message.from);
@@ -25,7 +26,13 @@ export function admit(s: RaftState, message: RaftMessage): boolean {
     if (message.body.kind !== 'removed') s.send(message.from, { kind: 'removed' });
     return false;
   }
-  return admitIncarnation(s, s.contact(message.from), message);
+  const peer = s.contact(message.from);
+  if (!admitIncarnation(s, peer, message)) return false;
+  peer.commandVersion = message.commandVersion;
+  peer.voter = message.voter;
+  if (!admitHistory(s, peer, message, hasOtherHistory)) return false;
+  peer.lastHeardMs = s.nowMs;
+  return true;
 }
 
 /** AD1. */
@@ -44,14 +51,12 @@ function admitIncarnation(s: RaftState, peer: Peer, message: RaftMessage): boole
   if (order === 'newer') {
     peer.incarnation = message.incarnation;
     peer.reset(s.log.lastIndex);
+    peer.hasDiverged = false;
     // The leader that we followed was restarted: it does not lead any more.
     if (s.role === 'follower' && s.leader === peer.id && message.body.kind !== 'append') {
       becomeFollower(s, s.term, '');
     }
   }
-  peer.commandVersion = message.commandVersion;
-  peer.voter = message.voter;
-  peer.lastHeardMs = s.nowMs;
   return true;
 }
 

@@ -31,6 +31,8 @@ export class Peer {
   /** 0: not heard yet. */
   commandVersion = 0;
   voter = true;
+  /** This incarnation has committed other entries (divergence.ts). */
+  hasDiverged = false;
   lastHeardMs: number = Number.NEGATIVE_INFINITY;
   /** Highest confirmation round that this peer echoed in the leader's term. */
   ackedRound = 0;

@@ -93,10 +93,11 @@ export class Raft {
     tickRejoin(s);
   }
 
-  step(message: RaftMessage, nowMs: number): void {
+  /** @param hasOtherHistory the sender has applied other entries, or was recovered from another copy */
+  step(message: RaftMessage, nowMs: number, hasOtherHistory: boolean = false): void {
     const s = this.#s;
     s.nowMs = nowMs;
-    if (!admit(s, message)) return void s.refused++;
+    if (!admit(s, message, hasOtherHistory)) return void s.refused++;
     const { body, from, term } = message;
     if (term > 0 && s.rejoin !== undefined) s.rejoin.hasHeardOfTerm = true;
     if (term > s.term && body.kind !== 'vote-request' && body.kind !== 'rejoin-request') {
@@ -131,6 +132,9 @@ export class Raft {
         return;
       case 'removed':
         return onRemoved(s);
+      case 'diverged':
+        // It was for an earlier incarnation.
+        return;
       default:
         return unreachable(body, 'message');
     }
@@ -361,6 +365,7 @@ export class Raft {
       applied: s.applied,
       quorumContactMs: s.quorumContactMs,
       reachable: [s.id, ...peers.filter((peer) => this.#isReachable(peer)).map((peer) => peer.id)].sort(),
+      diverged: peers.filter((peer) => peer.hasDiverged).map((peer) => peer.id),
       nonVoters: [
         ...(s.voter ? [] : [s.id]),
         ...s.otherVoters.filter((peer) => !peer.voter).map((peer) => peer.id),

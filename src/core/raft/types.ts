@@ -148,6 +148,8 @@ export type RaftBody =
   | { readonly kind: 'handover'; readonly cause: Sickness }
   /** The receiver's removal is committed. */
   | { readonly kind: 'removed' }
+  /** This incarnation of the receiver has committed other entries than the sender. */
+  | { readonly kind: 'diverged'; readonly incarnation: Incarnation }
   /** A replica without a vote asks everyone for their terms, and the leader for state and a confirmed commit index. */
   | { readonly kind: 'rejoin-request'; readonly nonce: number }
   | {
@@ -237,6 +239,8 @@ export interface RaftStatus {
   readonly quorumContactMs: number;
   /** Members heard from within two election timeouts (self included). */
   readonly reachable: readonly ReplicaId[];
+  /** Members that are ignored, because they have committed other entries. */
+  readonly diverged: readonly ReplicaId[];
   /** Voters that have lost their vote, until their rejoin ends. */
   readonly nonVoters: readonly ReplicaId[];
   /** The lowest command version that every member announced; 0 while one is unknown. */

@@ -61,6 +61,8 @@ function bodyWords(body: RaftBody): string {
       return `Handover ${body.cause}`;
     case 'removed':
       return 'Removed';
+    case 'diverged':
+      return 'Diverged';
     case 'rejoin-request':
       return 'Rejoin';
     case 'rejoin-reply':

@@ -1,6 +1,7 @@
 /** Bugs in what a leader believes to be replicated, and in what a follower writes and says. */
 import type { Mutant } from '../mutant.ts';
 
+const HISTORY = 'src/core/raft/history.ts';
 const LOG = 'src/core/raft/log.ts';
 const PROGRESS = 'src/core/raft/progress.ts';
 const QUORUM = 'src/core/raft/quorum.ts';
@@ -263,6 +264,32 @@ export const replication: readonly Mutant[] = [
       },
     ],
     checks: ['golden', 'sim'],
+  },
+  {
+    id: 'origin-not-compared',
+    group: 'raft',
+    title: 'replicas that were recovered from unequal copies form one cluster',
+    source: 'own; it was here',
+    edits: [
+      {
+        file: HISTORY,
+        find: 'origin !== ownOrigin) return true',
+        replace: 'origin !== ownOrigin) return false',
+      },
+    ],
+    checks: ['tests'],
+    tests: ['test/sim/disasters.test.ts'],
+  },
+  {
+    id: 'commands-not-compared',
+    group: 'raft',
+    title: 'a replica that has applied other commands in the same terms may lead',
+    source: 'own; it was here',
+    edits: [
+      { file: HISTORY, find: '(commandsHash + term) >>> 0', replace: '(0 * commandsHash + term) >>> 0' },
+    ],
+    checks: ['tests'],
+    tests: ['test/sim/disasters.test.ts'],
   },
   {
     id: 'chunk-repeated-by-heartbeats',

@@ -171,6 +171,8 @@ export class World {
     if (message === undefined || this.cut.has(`${message.from}>${message.to}`)) return true;
     const replica = this.get(message.to);
     replica.raft?.step(message, this.nowMs);
+    if (message.body.kind === 'append' && replica.raft?.status().diverged.includes(message.from))
+      throw new Error(`${message.from} contradicts a committed entry of ${message.to}`);
     this.pump(replica);
     return true;
   }

@@ -86,6 +86,7 @@ export async function startReplica(
     }),
     appliedIndex: () => state.appliedIndex,
     stateHash: () => state.hash(),
+    checks: () => undefined,
     put: async ({ trial, author, written: _written, ...request }: PutRequest): Promise<PutResult> => {
       replica.interfere?.();
       replica.interfere = undefined;

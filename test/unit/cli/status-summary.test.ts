@@ -198,7 +198,10 @@ describe('a problem', () => {
       'bad: no leader: the running replicas have no data, and wait for r3',
     );
     expect(first(empty('r1'), empty('r2'), empty('r3'))).toBe('bad: no leader: no replica has any data');
-    expect(first(empty('r1'), empty('r2'), replica('r3'))).toContain('running sandboxes keep serving');
+    expect(first(empty('r1'), empty('r2'), replica('r3'))).toBe(
+      'bad: no leader: r1 has lost its data; r2 has lost its data',
+    );
+    expect(first(empty('r1'), replica('r2'), replica('r3'))).toContain('running sandboxes keep serving');
   });
 
   it('is a clock of the cluster that differs from this machine’s', () => {
@@ -215,10 +218,7 @@ describe('a problem', () => {
       'warning: replica r2 is not connected to the leader',
       { replicas: [replica('r1', { reachable: ['r1', 'r3'] }), replica('r2'), replica('r3')] },
     ],
-    [
-      'bad: replicas r1, r2, r3 have different state hashes at the same log index',
-      withR3({ stateHash: 'x' }),
-    ],
+    ['bad: the state of replica r3 differs from that of the majority', withR3({ stateHash: 'x' })],
     [
       'warning: processes run different versions: 0.2.0 (r1, r2, dp1, dp2, w2, w1), 0.1.0 (r3)',
       withR3({ version: '0.1.0' }),

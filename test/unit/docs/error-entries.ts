@@ -131,7 +131,7 @@ export const API_ERRORS: Readonly<Record<ErrorCode, ErrorEntry>> = {
     meaning: '`baton recover` found no usable state in the data directory.',
     retry: AFTER_FIX,
     remedy:
-      'Copy the data directory of the most up-to-date surviving replica there first. See [backup and recovery](../operate/backup.md).',
+      'Move it away, and put a copy of the best survivor’s directory in its place. See [backup and recovery](../operate/backup.md).',
   },
   io: {
     meaning: 'A file or socket operation failed. The message or the log has the system error.',

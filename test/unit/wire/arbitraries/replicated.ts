@@ -317,6 +317,7 @@ const body: Arbitrary<RaftBody> = fc.oneof(
     round: uint64,
   }),
   fc.constant<RaftBody>({ kind: 'timeout-now' }),
+  incarnation.map((one): RaftBody => ({ kind: 'diverged', incarnation: one })),
   fc.record({ kind: fc.constant('ping' as const), number: uint64 }),
   fc.record({
     kind: fc.constant('pong' as const),

@@ -124,6 +124,21 @@ export interface Handover {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** This incarnation of the receiver has committed other entries than the sender. */
+export interface Diverged {
+  readonly incarnation: Incarnation | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HistoryMark {
+  /** The last applied entry, and a hash of its term and of the commands up to it. */
+  readonly index: number;
+  readonly hash: number;
+  /** As in StoredIdentity. */
+  readonly origin: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface RaftMessage {
   readonly cluster: string;
   readonly epoch: number;
@@ -148,6 +163,7 @@ export interface RaftMessage {
     | { readonly $case: "ping"; readonly value: Ping }
     | { readonly $case: "pong"; readonly value: Pong }
     | { readonly $case: "handover"; readonly value: Handover }
+    | { readonly $case: "diverged"; readonly value: Diverged }
     | undefined;
   /** The NATS server that the sender is connected to. */
   readonly natsServer: string;
@@ -162,7 +178,11 @@ export interface RaftMessage {
     | number
     | undefined;
   /** The cluster's time, if the sender knows it. */
-  readonly agreedMs?: number | undefined;
+  readonly agreedMs?:
+    | number
+    | undefined;
+  /** Absent from earlier releases. */
+  readonly history?: HistoryMark | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -193,6 +213,8 @@ export interface StoredIdentity {
   readonly votesAboveTerm: number;
   /** The members before the first membership entry. */
   readonly founders: readonly Member[];
+  /** Identifies the copy from which the epoch was recovered; 0: none, or unknown. */
+  readonly origin: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1445,6 +1467,152 @@ export const Handover: MessageFns<Handover> = {
   },
 };
 
+function createBaseDiverged(): Diverged {
+  return { incarnation: undefined, _unknownFields: {} };
+}
+
+export const Diverged: MessageFns<Diverged> = {
+  encode(message: Diverged, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.incarnation !== undefined) {
+      Incarnation.encode(message.incarnation, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Diverged {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDiverged() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.incarnation = Incarnation.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHistoryMark(): HistoryMark {
+  return { index: 0, hash: 0, origin: 0, _unknownFields: {} };
+}
+
+export const HistoryMark: MessageFns<HistoryMark> = {
+  encode(message: HistoryMark, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).uint64(message.index);
+    }
+    if (message.hash !== 0) {
+      writer.uint32(21).fixed32(message.hash);
+    }
+    if (message.origin !== 0) {
+      writer.uint32(29).fixed32(message.origin);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HistoryMark {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHistoryMark() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 21) {
+              break;
+            }
+
+            message.hash = reader.fixed32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 29) {
+              break;
+            }
+
+            message.origin = reader.fixed32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseRaftMessage(): RaftMessage {
   return {
     cluster: "",
@@ -1462,6 +1630,7 @@ function createBaseRaftMessage(): RaftMessage {
     padding: undefined,
     wallMs: undefined,
     agreedMs: undefined,
+    history: undefined,
     _unknownFields: {},
   };
 }
@@ -1535,6 +1704,9 @@ export const RaftMessage: MessageFns<RaftMessage> = {
       case "handover":
         Handover.encode(message.body.value, writer.uint32(186).fork()).join();
         break;
+      case "diverged":
+        Diverged.encode(message.body.value, writer.uint32(218).fork()).join();
+        break;
     }
     if (message.natsServer !== "") {
       writer.uint32(154).string(message.natsServer);
@@ -1550,6 +1722,9 @@ export const RaftMessage: MessageFns<RaftMessage> = {
     }
     if (message.agreedMs !== undefined) {
       writer.uint32(209).double(message.agreedMs);
+    }
+    if (message.history !== undefined) {
+      HistoryMark.encode(message.history, writer.uint32(226).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1751,6 +1926,14 @@ export const RaftMessage: MessageFns<RaftMessage> = {
             message.body = { $case: "handover", value: Handover.decode(reader, reader.uint32()) };
             continue;
           }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.body = { $case: "diverged", value: Diverged.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 19: {
             if (tag !== 154) {
               break;
@@ -1789,6 +1972,14 @@ export const RaftMessage: MessageFns<RaftMessage> = {
             }
 
             message.agreedMs = reader.double();
+            continue;
+          }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.history = HistoryMark.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1989,6 +2180,7 @@ function createBaseStoredIdentity(): StoredIdentity {
     voter: false,
     votesAboveTerm: 0,
     founders: [],
+    origin: 0,
     _unknownFields: {},
   };
 }
@@ -2015,6 +2207,9 @@ export const StoredIdentity: MessageFns<StoredIdentity> = {
     }
     for (const v of message.founders) {
       Member.encode(v!, writer.uint32(2402).fork()).join();
+    }
+    if (message.origin !== 0) {
+      writer.uint32(61).fixed32(message.origin);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2094,6 +2289,14 @@ export const StoredIdentity: MessageFns<StoredIdentity> = {
             }
 
             message.founders.push(Member.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 61) {
+              break;
+            }
+
+            message.origin = reader.fixed32();
             continue;
           }
         }

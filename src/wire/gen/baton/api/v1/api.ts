@@ -91,7 +91,26 @@ export interface Replica {
     | CertificateExpiry
     | undefined;
   /** Absent: it is unreachable, or its release does not report it. */
-  readonly condition?: ProcessCondition | undefined;
+  readonly condition?:
+    | ProcessCondition
+    | undefined;
+  /** Absent like `condition`. */
+  readonly checks?: ReplicaChecks | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A replica's findings about its own log and files. */
+export interface ReplicaChecks {
+  /** It increases with each `baton recover`. */
+  readonly epoch: number;
+  /** The replicas that it ignores, because they have committed other entries. */
+  readonly diverged: readonly string[];
+  /** While it has no data: the folder to which it has moved its damaged log. */
+  readonly damagedLog: string;
+  /** Missing or wrong files that it would need as the leader. */
+  readonly problems: readonly Problem[];
+  /** The names under `sources` in its configuration. */
+  readonly sources: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -258,7 +277,7 @@ export interface DiskUse {
 }
 
 export interface Problem {
-  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, memory, headroom, volume, receiver or backup. */
+  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, memory, headroom, volume, receiver, backup, key or source. */
   readonly kind: string;
   /** critical: calls or deployments fail, or data is at risk. Otherwise warning. */
   readonly severity: string;
@@ -3650,6 +3669,7 @@ function createBaseReplica(): Replica {
     version: "",
     certificate: undefined,
     condition: undefined,
+    checks: undefined,
     _unknownFields: {},
   };
 }
@@ -3706,6 +3726,9 @@ export const Replica: MessageFns<Replica> = {
     }
     if (message.condition !== undefined) {
       ProcessCondition.encode(message.condition, writer.uint32(3362).fork()).join();
+    }
+    if (message.checks !== undefined) {
+      ReplicaChecks.encode(message.checks, writer.uint32(3370).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3865,6 +3888,120 @@ export const Replica: MessageFns<Replica> = {
             }
 
             message.condition = ProcessCondition.decode(reader, reader.uint32());
+            continue;
+          }
+          case 421: {
+            if (tag !== 3370) {
+              break;
+            }
+
+            message.checks = ReplicaChecks.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplicaChecks(): ReplicaChecks {
+  return { epoch: 0, diverged: [], damagedLog: "", problems: [], sources: [], _unknownFields: {} };
+}
+
+export const ReplicaChecks: MessageFns<ReplicaChecks> = {
+  encode(message: ReplicaChecks, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.epoch !== 0) {
+      writer.uint32(8).uint64(message.epoch);
+    }
+    for (const v of message.diverged) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.damagedLog !== "") {
+      writer.uint32(26).string(message.damagedLog);
+    }
+    for (const v of message.problems) {
+      Problem.encode(v!, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.sources) {
+      writer.uint32(42).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicaChecks {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicaChecks() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.epoch = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.diverged.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.damagedLog = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.problems.push(Problem.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.sources.push(reader.string());
             continue;
           }
         }

@@ -1,0 +1,70 @@
+/** Problems of the replicas' logs and files, which need an operator. */
+import { majorityOf } from '../../core/raft/membership.ts';
+import { keysText } from '../../lib/wording.ts';
+import type { Problem, Replica } from '../../wire/gen/baton/api/v1/api.ts';
+
+export const RECOVERY_PAGE = 'docs/operate/backup.md#disaster-recovery';
+
+/** The majority need not have the state that the operator wants, so nothing is deleted. */
+export const minorityRepair = (id: string): string =>
+  `stop ${id}, move its data directory away, and start it empty; to keep its state instead, see ${RECOVERY_PAGE}`;
+
+function differ(a: Replica, b: Replica): boolean {
+  if (a.checks?.diverged.includes(b.id) || b.checks?.diverged.includes(a.id)) return true;
+  if (a.appliedIndex === 0 || b.appliedIndex === 0) return false;
+  if (a.checks && b.checks && a.checks.epoch !== b.checks.epoch) return true;
+  return a.appliedIndex === b.appliedIndex && a.stateHash !== b.stateHash;
+}
+
+/** The replicas that differ from a majority with one history. */
+export function minorityOf(replicas: readonly Replica[]): Replica[] {
+  const voters = replicas.filter(({ learner }) => !learner);
+  // A leader ignores no replica that it reaches, so its proof also holds for them.
+  const opposes = (voter: Replica, one: Replica): boolean =>
+    differ(voter, one) ||
+    replicas.some(
+      ({ role, checks, reachable }) =>
+        role === 'leader' && checks?.diverged.includes(one.id) && reachable.includes(voter.id),
+    );
+  return replicas.filter((one) => {
+    const others = voters.filter((voter) => voter.voter && opposes(voter, one));
+    return others.some((a) => others.filter((b) => !differ(a, b)).length >= majorityOf(voters.length));
+  });
+}
+
+export function divergenceProblems(replicas: readonly Replica[]): Problem[] {
+  const problem = { kind: 'divergence', severity: 'critical' };
+  const minority = minorityOf(replicas);
+  if (minority.length > 0)
+    return minority.map(({ id }) => ({
+      ...problem,
+      subject: id,
+      message: `the state of replica ${id} differs from that of the majority`,
+      hint: minorityRepair(id),
+    }));
+  const diverged = replicas.filter((a) => replicas.some((b) => differ(a, b))).map(({ id }) => id);
+  if (diverged.length === 0) return [];
+  const message = `replicas ${keysText(diverged)} have different states or epochs, and no majority is known`;
+  const hint = `start all replicas; if this stays, recover the cluster from the directory of one (${RECOVERY_PAGE})`;
+  return [{ ...problem, message, hint }];
+}
+
+/** Work that would fail under one of the replicas. */
+export function leaderFileProblems(replicas: readonly Replica[]): Problem[] {
+  const sources = [...new Set(replicas.flatMap(({ checks }) => checks?.sources ?? []))];
+  return replicas.flatMap(({ id, checks }) => {
+    if (checks === undefined) return [];
+    const lacking = sources.filter((name) => !checks.sources.includes(name));
+    return [...checks.problems, ...lacking.map((name) => lackingSource(id, name))];
+  });
+}
+
+function lackingSource(id: string, name: string): Problem {
+  return {
+    kind: 'source',
+    subject: id,
+    severity: 'warning',
+    message: `replica ${id} lacks the source ${name}, whose triggers stop while it leads`,
+    hint: 'give all replicas the same sources, and restart those that changed',
+  };
+}

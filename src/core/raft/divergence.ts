@@ -1,0 +1,49 @@
+/**
+ * Replicas whose committed entries differ, because their directories came from unequal copies (docs/internals/adr/0030-replaced-history.md).
+ *
+ *   DV1  two such replicas ignore each other until one restarts. To Raft that is a broken link: a majority with one history continues, and
+ *        a minority keeps its log and cannot lead;
+ *   DV2  often only one of the two has the proof. It replies to each message with a notice, which is valid for one incarnation: the next
+ *        may have another directory.
+ */
+import { CAPABILITIES } from '../model/capabilities.ts';
+import { orderIncarnation } from '../model/fence.ts';
+import type { Peer } from './progress.ts';
+import { becomeFollower, campaignSoon } from './roles.ts';
+import type { RaftState } from './state.ts';
+import type { RaftMessage, SnapshotMark } from './types.ts';
+
+/** False: refused. @param hasOtherHistory the shell has a proof */
+export function admitHistory(
+  s: RaftState,
+  peer: Peer,
+  message: RaftMessage,
+  hasOtherHistory: boolean,
+): boolean {
+  if (!peer.hasDiverged && (hasOtherHistory || provesDivergence(s, message))) separate(s, peer);
+  if (!peer.hasDiverged) return true;
+  if (message.body.kind !== 'diverged' && message.commandVersion >= CAPABILITIES.divergence.replica)
+    s.send(peer.id, { kind: 'diverged', incarnation: message.incarnation });
+  return false;
+}
+
+function provesDivergence({ log, term, incarnation }: RaftState, message: RaftMessage): boolean {
+  const { body } = message;
+  if (body.kind === 'diverged') return orderIncarnation(body.incarnation, incarnation) === 'same';
+  // Only a leader of an earlier term may lack a committed entry (thesis 3.6).
+  if (body.kind !== 'append' || message.term < term) return false;
+  const contradicts = (entry: SnapshotMark): boolean =>
+    entry.index <= log.commit && (log.termAt(entry.index) ?? entry.term) !== entry.term;
+  return contradicts({ index: body.prevIndex, term: body.prevTerm }) || body.entries.some(contradicts);
+}
+
+function separate(s: RaftState, peer: Peer): void {
+  peer.hasDiverged = true;
+  peer.lastHeardMs = Number.NEGATIVE_INFINITY;
+  peer.reset(s.log.lastIndex);
+  s.roleChanged();
+  if (s.leader !== peer.id) return;
+  becomeFollower(s, s.term, '');
+  // Its requests let the other followers compare their histories too.
+  campaignSoon(s);
+}
