@@ -141,9 +141,9 @@ export const rollouts: readonly Mutant[] = [
       'a replaced revision gets requests after the new routes have settled (R7)',
       {
         file: 'src/core/dispatch/routes.ts',
-        find: 'return (followed ?? fn).routes;',
+        find: 'return followed ?? fn;',
         replace: `const earlier = fn.revisions.filter(({ id }) => isSettled(fn) && percentOf(fn, id) === 0);
-    return earlier.length > 0 ? earlier.map(({ id }) => ({ revision: id, percent: 100 })) : (followed ?? fn).routes;`,
+    return earlier.length > 0 ? { ...fn, routes: earlier.map(({ id }) => ({ revision: id, percent: 100 })) } : (followed ?? fn);`,
       },
     ),
     tests: ['test/property/recovery/roles.slow.test.ts'],
