@@ -143,11 +143,11 @@ export async function leak(scene: Scene): Promise<Verdict> {
     const stop = applications.keepBusy('leaker', 1);
     await play.stage.until('a kill by the kernel', TIMEOUT_MS, () => kernelKills() > before).finally(stop);
   });
-  const endOf = async (name: string): Promise<string> => {
-    const query = { kinds: ['withdrawn'], function: name, after: 0, afterTerm: 0 };
+  const endOf = async (name: string, kind: string): Promise<string> => {
+    const query = { kinds: [kind], function: name, after: 0, afterTerm: 0 };
     return (await play.stage.api.call('listEvents', query)).rows[0]?.message ?? 'it did not stop';
   };
-  const [sleeper, leaker] = [await endOf('sleeper'), await endOf('leaker')];
+  const [sleeper, leaker] = [await endOf('sleeper', 'withdrawn'), await endOf('leaker', 'sandbox-gone')];
   await applications.delete(['sleeper', 'leaker']);
   const wrong = [
     ...(sleeper.startsWith('it is idle') ? [] : [`the idle neighbour: ${sleeper}`]),

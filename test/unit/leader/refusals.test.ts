@@ -1,5 +1,6 @@
 /** A sandbox that refuses connections while its worker says that it is well: nobody knows whose fault it is, and callers wait. */
-import { describe, expect, it } from 'vitest';
+import { assert, describe, expect, it } from 'vitest';
+import { FULL_HOST } from '../../../src/core/model/memory.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { Stage } from './stage.ts';
 
@@ -62,6 +63,24 @@ describe('a sandbox that refuses connections', () => {
     stage.run(2_000);
     expect(stage.spread()).toEqual({ w1: 0, w2: 1 });
   });
+});
+
+it('a kill on a full host is reported even if refusals have already withdrawn the sandbox', () => {
+  const stage = new Stage().reconciled();
+  const { core } = stage.worker('w1', { capacity: { ...ROOMY.capacity, sandboxes: 1 } });
+  stage.put('hello', 1);
+  stage.run(1_000);
+  const [killed] = core.sandboxes.keys();
+  assert(killed);
+  stage.inFlight.set(killed, 1);
+  const messagesOf = (kind: string) =>
+    stage.events.filter(({ event }) => event === kind).map(({ message }) => message);
+  stage.refuses = ({ id }) => id === killed;
+  stage.run(2_000);
+  expect(messagesOf('withdrawn')).toEqual([expect.stringContaining('capacity for a replacement')]);
+  core.onGone(killed, FULL_HOST, '');
+  stage.run(100);
+  expect(messagesOf('sandbox-gone')).toEqual([FULL_HOST]);
 });
 
 it('a sandbox that nobody can use goes first where nothing has room beside it', () => {

@@ -149,7 +149,8 @@ function gone(s: LeaderState, placed: Sandbox, status: SandboxStatus | undefined
     else if (status?.busyCores === undefined) startFailed(s, placed, `${reason}${log}`);
     const message = `on ${placeOf(placed.worker)}: ${withNextTry(s, node, reason)}${log}`;
     if (node !== undefined) s.sandboxEvent('start-failed', placed, message);
-  } else if (placed.state === 'ready' || placed.state === 'unconfirmed') {
+  } else if (placed.state === 'ready' || placed.state === 'unconfirmed' || isFullHost(reason)) {
+    // On a full host, refused connections may have withdrawn it before its worker could report the kill.
     if (!isFullHost(reason)) endedByItself(s, placed, reason);
     else if (node !== undefined) {
       killedOnFullHost(s, placed, reason);
