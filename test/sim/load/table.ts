@@ -39,7 +39,7 @@ export const CONTROLLERS: Readonly<Record<string, Controller>> = {
     isException: true,
     switchOff: () => vi.spyOn(LongRequests.prototype, 'isLateBatch').mockReturnValue(false),
   },
-  'one a core': {
+  'one per core': {
     winsIn: 'a retried burst of slow requests',
     switchOff: () => vi.spyOn(LongRequests.prototype, 'isCapped').mockReturnValue(false),
   },
