@@ -27,6 +27,7 @@ import {
   roleProblem,
   verificationProblem,
 } from './certificate.ts';
+import { CIPHERS } from './ciphers.ts';
 import {
   certificatesIn,
   readKeyPair,
@@ -136,7 +137,11 @@ export class Identity implements ClientTls {
 
   /** Without tickets no session is resumed: a resumed one would bring back a certificate that has been renewed since. */
   #present(server: Server): void {
-    server.setSecureContext({ ...this.#loaded.pem, secureOptions: constants.SSL_OP_NO_TICKET });
+    server.setSecureContext({
+      ...this.#loaded.pem,
+      ciphers: CIPHERS,
+      secureOptions: constants.SSL_OP_NO_TICKET,
+    });
   }
 
   /** TL4 */

@@ -26,7 +26,7 @@ import { PROBE_MS } from '../client/tls-dial.ts';
 import { ProxiedConnection } from './proxied-connection.ts';
 import type { PublicCertificates } from './public-tls.ts';
 import { shareTickets, Shedding, type SharedSockets } from './shared-sockets.ts';
-import { SESSION_CONTEXT, type Certificates } from './tls.ts';
+import { CALLER_CONTEXT, type Certificates } from './tls.ts';
 
 export interface FrontOptions extends CallerOptions {
   /** The setting to name when the port is taken. */
@@ -193,7 +193,7 @@ export class SocketFront implements HttpFront {
     const options: TlsOptions & ServerOpts = {
       ...SOCKET_OPTIONS,
       ...choice,
-      ...SESSION_CONTEXT,
+      ...CALLER_CONTEXT,
       handshakeTimeout: headerTimeoutMs,
     };
     const server = createTlsServer(options, onConnection);

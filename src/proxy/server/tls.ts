@@ -1,8 +1,9 @@
 /** The certificates of the listener for callers: one for each name that they may use, read again when their files change. */
 import type { X509Certificate } from 'node:crypto';
-import { DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions, type Server } from 'node:tls';
+import type { SecureContext, SecureContextOptions, Server } from 'node:tls';
 import type { Logger } from '../../ports/system.ts';
 import { dateProblem } from '../../tls/certificate.ts';
+import { CIPHERS } from '../../tls/ciphers.ts';
 import { readKeyPair, watchCertificates, type KeyPair, type KeyPairFiles } from '../../tls/files.ts';
 
 const RSA_SIGNATURES = ['rsa_pss_rsae', 'rsa_pss_pss', 'rsa_pkcs1'].flatMap((scheme) =>
@@ -10,8 +11,11 @@ const RSA_SIGNATURES = ['rsa_pss_rsae', 'rsa_pss_pss', 'rsa_pkcs1'].flatMap((sch
 );
 const EC_SIGNATURES = ['ecdsa_secp256r1_sha256', 'ecdsa_secp384r1_sha384', 'ecdsa_secp521r1_sha512'];
 
-/** A session resumes only in the same context. Node's default depends on the arguments of the process. */
-export const SESSION_CONTEXT = { sessionIdContext: 'baton' } as const;
+export const CALLER_CONTEXT: SecureContextOptions = {
+  // A session resumes only in the same context. Node's default depends on the arguments of the process.
+  sessionIdContext: 'baton',
+  ciphers: CIPHERS,
+};
 
 export class Certificates {
   readonly close: () => void;
@@ -42,7 +46,7 @@ export class Certificates {
     this.#servers.add(server);
     const [first] = this.#loaded;
     if (first !== undefined)
-      server.setSecureContext({ ...first.pem, ...SESSION_CONTEXT, ...preferenceOf(this.all) });
+      server.setSecureContext({ ...first.pem, ...CALLER_CONTEXT, ...preferenceOf(this.all) });
   }
 
   contextFor(name: string): SecureContext | undefined {
@@ -62,7 +66,7 @@ function preferenceOf(all: readonly X509Certificate[]): SecureContextOptions {
   return {
     sigalgs: [...signatures, 'ed25519', 'ed448'].join(':'),
     // In TLS 1.2 the cipher suite decides. `+` moves suites to the end.
-    ciphers: `${DEFAULT_CIPHERS}:+${isRsa ? 'aRSA' : 'aECDSA'}`,
+    ciphers: `${CIPHERS}:+${isRsa ? 'aRSA' : 'aECDSA'}`,
   };
 }
 

@@ -177,3 +177,20 @@ it('holders of two authorities understand each other while one replaces the othe
   await issueInto(dirname(renewed.ca), theirs, R1);
   expect(await ask(new Identity(old), await serving(new Identity(renewed)))).toBe('served');
 });
+
+it.each([
+  ['TLS_AES_256_GCM_SHA384:TLS_AES_128_GCM_SHA256', 'TLS_AES_128_GCM_SHA256'],
+  ['TLS_AES_256_GCM_SHA384', 'TLS_AES_256_GCM_SHA384'],
+])('of %s, servers for processes and for callers choose %s', async (ciphers, chosen) => {
+  const files = await ours.files(R1);
+  const forCallers = createServer();
+  const certificates = new Certificates([files], quiet);
+  onTestFinished(certificates.close);
+  certificates.serve(forCallers);
+  for (const port of [await serving(new Identity(files)), await portOf(forCallers)]) {
+    const socket = connectTls({ host: '127.0.0.1', port, ciphers, ca: readFileSync(files.ca) });
+    await once(socket, 'secureConnect');
+    expect(socket.getCipher().name).toBe(chosen);
+    await text(socket.end());
+  }
+});
