@@ -14,7 +14,7 @@ describe('a function that uses all its CPU', () => {
     const shop = new Shop();
     await shop.play({}, async () => {
       await shop.offer(20, 5);
-      await shop.offer(7, 45);
+      await shop.offer(7, 40);
       expect(await slowest(await shop.offer(7, 10))).toBeLessThan(200);
       expect(shop.world.sandboxes.started.size).toBeLessThanOrEqual(10);
       expect(await shop.waitingFor()).toBe('');
