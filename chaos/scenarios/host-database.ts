@@ -7,6 +7,7 @@ import { explain } from '../../src/lib/errors.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import { pick } from '../draw.ts';
 import { DATABASE_CLIENT, shutOut, startDatabase, type Database } from '../hosts/database.ts';
+import { countedFailures, type EndedRequest } from '../hosts/failures-before-verdict.ts';
 import type { HostPlay } from '../hosts/play.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
 
@@ -221,20 +222,19 @@ class DatabaseRun {
   #call(clients: readonly Client[], seconds: number): Promise<Figure[]> {
     const { stage, random } = this.#play;
     const { chronicle, testbed } = stage;
-    const fails = async (name: string, second: number): Promise<boolean> => {
+    const send = async (name: string, second: number): Promise<EndedRequest> => {
       await stage.pause(second * 1_000);
       const sentMs = chronicle.now();
-      const { failure } = await stage.request(pick(random, testbed.hosts), `/function/${name}`);
+      const host = pick(random, testbed.hosts);
+      const { failure } = await stage.request(host, `/function/${name}`);
       chronicle.ended(chronicle.now(), failure === '', chronicle.now() - sentMs);
-      return failure !== '';
+      return { via: host.name, sentMs, endedMs: chronicle.now(), hasFailed: failure !== '' };
     };
     const called = clients.filter(({ isEager }) => !isEager);
     return Promise.all(
-      called.map(async ({ name }): Promise<Figure> => {
-        const results = await Promise.all(
-          Array.from({ length: seconds }, (_, second) => fails(name, second)),
-        );
-        return [name, results.filter(Boolean).length];
+      called.map(async ({ name, min }): Promise<Figure> => {
+        const results = await Promise.all(Array.from({ length: seconds }, (_, second) => send(name, second)));
+        return [name, countedFailures(results, min)];
       }),
     );
   }

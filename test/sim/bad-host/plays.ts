@@ -1,9 +1,10 @@
 /** The faults of the chaos scenario `host-database`, for the short tests and for those with many seeds. */
 import { expect } from 'vitest';
+import { countedFailures } from '../../../chaos/hosts/failures-before-verdict.ts';
 import type { DatabaseFault } from './database.ts';
 import { MINIMUMS, MINUTE_MS, Site } from './site.ts';
 
-const FUNCTIONS = { ...MINIMUMS, limited: { min: 1, concurrency: 4 } };
+const FUNCTIONS: typeof MINIMUMS = { ...MINIMUMS, limited: { min: 1, concurrency: 4 } };
 /** At one request a second. A verdict waits for two connect timeouts. */
 const MOST_FAILURES: Partial<Record<DatabaseFault, number>> = { dropped: 15, 'dropped for 10 s': 25 };
 
@@ -13,12 +14,14 @@ export function assertHostIsLeft(seed: number, fault: DatabaseFault): Promise<vo
   return site.run(FUNCTIONS, async () => {
     await site.callAll(names, 10_000);
     site.database.faults.set(site.victim, fault);
-    const failures = site.callAll(names, 2 * MINUTE_MS);
+    const failures = Object.entries(FUNCTIONS).map(async ([name, { min = 0 }]) =>
+      countedFailures(await site.send(name, 2 * MINUTE_MS), min),
+    );
     await site.cluster.sleep(MINUTE_MS);
     expect(await site.problems()).toContain(`(${site.victim})`);
     for (const [name, keys] of Object.entries(FUNCTIONS)) await site.deploy(name, keys);
     await site.deploy('newcomer', { min: 1 });
-    expect(await failures).toBeLessThanOrEqual(MOST_FAILURES[fault] ?? 10);
+    expect(Math.max(...(await Promise.all(failures)))).toBeLessThanOrEqual(MOST_FAILURES[fault] ?? 10);
     for (const name of [...names, 'newcomer']) expect(await site.workersOf(name)).not.toContain(site.victim);
     for (const name of names)
       expect(await site.avoidedBy(name)).toEqual([

@@ -1,5 +1,6 @@
 /** Three simulated hosts and their database, as an operator and callers see them. */
 import { expect } from 'vitest';
+import type { EndedRequest } from '../../../chaos/hosts/failures-before-verdict.ts';
 import { writtenToWire } from '../../../src/api/resources/document.ts';
 import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
 import { LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
@@ -66,22 +67,32 @@ export class Site {
     return this.deployOn(this.workers.slice(1), 'filler', { min: 6 });
   }
 
-  /** One request a second, through all hosts in turn. @returns the number of failures */
-  async call(
+  /** One request a second, through all hosts in turn. */
+  async send(
     name: string,
     ms: number,
     pathOf: (n: number) => string = () => 'db',
     sent: Sent = {},
-  ): Promise<number> {
+  ): Promise<EndedRequest[]> {
     const { cluster } = this;
-    const answers = [];
+    const { world } = cluster;
+    const sendOne = async (n: number): Promise<EndedRequest> => {
+      const sentMs = world.nowMs;
+      const via = sent.via ?? world.planes[n % 3];
+      const { status } = await cluster.send(`/function/${name}/${pathOf(n)}`, { ...sent, via });
+      return { via: via?.id ?? '', sentMs, endedMs: world.nowMs, hasFailed: status !== 200 };
+    };
+    const requests = [];
     for (let n = 0; n < ms / 1_000; n++) {
-      answers.push(
-        cluster.send(`/function/${name}/${pathOf(n)}`, { via: cluster.world.planes[n % 3], ...sent }),
-      );
+      requests.push(sendOne(n));
       await cluster.sleep(1_000);
     }
-    return (await Promise.all(answers)).filter(({ status }) => status !== 200).length;
+    return Promise.all(requests);
+  }
+
+  /** @returns the number of failures */
+  async call(...load: Parameters<Site['send']>): Promise<number> {
+    return (await this.send(...load)).filter(({ hasFailed }) => hasFailed).length;
   }
 
   /** @returns the most failures that one function had */
