@@ -30,8 +30,11 @@ it('a leader of a lower epoch is rejected, and data planes report that they are 
   expect(world.violations).toEqual([]);
 });
 
-it('only the diverged replica logs that it must start empty', async () => {
-  const { violations, trace } = await simulateDisaster('unequal-directories-put-back', 1);
+it('a replica that has diverged within the same term is found, and only it logs the repair', async () => {
+  const run = new Run(1);
+  await run.prepare(1);
+  await run.putBackUnequal(true);
+  const { violations, trace } = run.world;
   expect(violations).toEqual([]);
   expect(trace.lines.filter((line) => line.includes('start it empty'))).toEqual([
     expect.stringMatching(

@@ -64,14 +64,14 @@ export class Run {
   }
 
   /** A cluster under load, whose log has changed since a copy of it was taken. */
-  async prepare(): Promise<void> {
+  async prepare(elections?: number): Promise<void> {
     const { world } = this;
     await this.#startReplicas(undefined, 1);
     this.#startOthers();
     this.#keepCalling();
     for (const name of ['alpha', 'beta', 'gamma']) await this.deploy(name);
     this.#copy = { log: await this.#leadersLog(), versions: new Map(this.#versions) };
-    for (let kills = this.#random.below(3); kills > 0; kills--) await this.#killLeader();
+    for (let kills = elections ?? this.#random.below(3); kills > 0; kills--) await this.#killLeader();
     await this.deploy('delta');
     await this.deploy('beta');
     await this.#retry(({ service }, requestId) =>
@@ -122,7 +122,7 @@ export class Run {
   }
 
   /** One replica gets a later copy than the others, and starts when they have assigned its indexes again. */
-  async putBackUnequal(): Promise<void> {
+  async putBackUnequal(repeatsTerms?: boolean): Promise<void> {
     const { world } = this;
     world.hasUnequalCopies = true;
     const later = await this.#leadersLog();
@@ -132,7 +132,8 @@ export class Run {
     await world.bootstrap(later, 1, [odd]);
     await world.bootstrap(this.#copy?.log, 1, others);
     // Without their reports, the replicas also use the same terms again.
-    if (this.#random.below(2) === 0) for (const { id } of [...world.workers, ...world.planes]) this.#cut(id);
+    if (repeatsTerms ?? this.#random.below(2) === 0)
+      for (const { id } of [...world.workers, ...world.planes]) this.#cut(id);
     this.#start(others);
     for (let left = 1 + this.#random.below(6); left > 0; left--) await this.deploy('gamma');
     this.#start([odd]);

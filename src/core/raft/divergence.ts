@@ -27,6 +27,15 @@ export function admitHistory(
   return false;
 }
 
+/** Followers send each other nothing, so one would not notice that another was repaired. Any reply has the new incarnation. */
+export function askDiverged(s: RaftState): void {
+  for (const peer of s.peers.values()) {
+    if (!peer.hasDiverged || s.nowMs - peer.askedMs < s.config.electionTimeoutMs) continue;
+    peer.askedMs = s.nowMs;
+    s.send(peer.id, { kind: 'rejoin-request', nonce: 0 });
+  }
+}
+
 function provesDivergence({ log, term, incarnation }: RaftState, message: RaftMessage): boolean {
   const { body } = message;
   if (body.kind === 'diverged') return orderIncarnation(body.incarnation, incarnation) === 'same';

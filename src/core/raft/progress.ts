@@ -33,6 +33,8 @@ export class Peer {
   voter = true;
   /** This incarnation has committed other entries (divergence.ts). */
   hasDiverged = false;
+  /** When it was last asked for its incarnation, because it has diverged. */
+  askedMs: number = Number.NEGATIVE_INFINITY;
   lastHeardMs: number = Number.NEGATIVE_INFINITY;
   /** Highest confirmation round that this peer echoed in the leader's term. */
   ackedRound = 0;

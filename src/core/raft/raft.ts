@@ -7,6 +7,7 @@ import type { ReplicaId } from '../../lib/ids.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { admit, hasSameFounders, onRemoved } from './admission.ts';
 import { appendChange, obstacleTo } from './changes.ts';
+import { askDiverged } from './divergence.ts';
 import {
   countOwnVote,
   onHint,
@@ -99,6 +100,7 @@ export class Raft {
     s.nowMs = nowMs;
     if (!admit(s, message, hasOtherHistory)) return void s.refused++;
     const { body, from, term } = message;
+    if (from === s.leader) askDiverged(s);
     if (term > 0 && s.rejoin !== undefined) s.rejoin.hasHeardOfTerm = true;
     if (term > s.term && body.kind !== 'vote-request' && body.kind !== 'rejoin-request') {
       const isFromLeader = body.kind === 'append' || body.kind === 'snapshot';

@@ -6,7 +6,7 @@ import type { Raft } from '../../../src/core/raft/raft.ts';
 import type { RaftBody, RaftMessage } from '../../../src/core/raft/types.ts';
 import { core, MEMBERS } from './core.ts';
 
-const [r1, r2] = MEMBERS;
+const [r1, r2, r3] = MEMBERS;
 const OWN = { ms: 5, nonce: 1 };
 const SENDER = { ms: 7, nonce: 2 };
 
@@ -75,6 +75,17 @@ describe('a follower with the log 1 2 2, of which two entries are committed', ()
     expect(receive(raft, { kind: 'diverged', incarnation: OWN })).toEqual([]);
     expect(receive(raft, request)).toMatchObject([{ kind: 'diverged' }]);
     expect(receive(raft, request, { incarnation: { ms: 8, nonce: 3 } })).toMatchObject([{ granted: true }]);
+  });
+
+  it('asks a diverged follower once per election timeout, and so notices its repair', () => {
+    const raft = follower();
+    const heartbeat = (): string[] => receive(raft, append([]), { term: 2 }).map(({ kind }) => kind);
+    receive(raft, { kind: 'diverged', incarnation: OWN }, { from: r3 });
+    expect(heartbeat()).toEqual(['rejoin-request', 'append-reply']);
+    expect(heartbeat()).toEqual(['append-reply']);
+    const reply: RaftBody = { kind: 'rejoin-reply', nonce: 0, confirmedCommit: 0, knownIncarnationMs: 0 };
+    receive(raft, reply, { from: r3, term: 2, incarnation: { ms: 8, nonce: 3 } });
+    expect(raft.status().diverged).toEqual([]);
   });
 
   it('ignores a notice for its earlier incarnation', () => {
