@@ -34,17 +34,6 @@ const REGRESSIONS: readonly Regression[] = [
     length: 'long',
     seeds: [134],
   },
-  {
-    // Also in test/property/log-file/crashes.test.ts.
-    bug: 'after a failed fsync, a restarted replica takes unwritten pages in the cache for durable',
-    edit: {
-      file: 'src/adapters/log-file/read-directory.ts',
-      find: 'later.length > 0 || begun.goodBytes > markedBytes',
-      replace: 'later.length > 0',
-    },
-    length: 'long',
-    seeds: [19],
-  },
 ];
 
 export function everyFailedSeed(): (Regression & { readonly seed: number })[] {
