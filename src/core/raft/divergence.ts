@@ -36,10 +36,13 @@ export function askDiverged(s: RaftState): void {
   }
 }
 
-function provesDivergence({ log, term, incarnation }: RaftState, message: RaftMessage): boolean {
+function provesDivergence({ log, role, term, incarnation }: RaftState, message: RaftMessage): boolean {
   const { body } = message;
   if (body.kind === 'diverged') return orderIncarnation(body.incarnation, incarnation) === 'same';
   // Only a leader of an earlier term may lack a committed entry (thesis 3.6).
+  if (body.kind === 'append-reply' && role === 'leader' && message.term === term)
+    // The follower's snapshot is beyond this log. It cannot compare the entries, and would acknowledge all of them.
+    return body.ok && body.index > log.lastIndex;
   if (body.kind !== 'append' || message.term < term) return false;
   const contradicts = (entry: SnapshotMark): boolean =>
     entry.index <= log.commit && (log.termAt(entry.index) ?? entry.term) !== entry.term;

@@ -4,7 +4,7 @@ import { CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
 import { AppliedHistory } from '../../../src/core/raft/history.ts';
 import type { Raft } from '../../../src/core/raft/raft.ts';
 import type { RaftBody, RaftMessage } from '../../../src/core/raft/types.ts';
-import { core, MEMBERS } from './core.ts';
+import { core, ELECTION_TIMEOUT_MS, MEMBERS } from './core.ts';
 
 const [r1, r2, r3] = MEMBERS;
 const OWN = { ms: 5, nonce: 1 };
@@ -92,6 +92,21 @@ describe('a follower with the log 1 2 2, of which two entries are committed', ()
     const raft = follower();
     receive(raft, { kind: 'diverged', incarnation: { ms: 4, nonce: 9 } });
     expect(raft.status().diverged).toEqual([]);
+  });
+});
+
+describe('a leader of term 3 with one entry', () => {
+  it.each([
+    ['commits it with a follower that acknowledges it', 1, 3, { commit: 1, diverged: [] }],
+    ['ignores a follower whose snapshot is beyond it', 9, 3, { commit: 0, diverged: [r2] }],
+    ['takes no late reply to its earlier term for a divergence', 9, 2, { commit: 0, diverged: [] }],
+  ])('%s', (_, index, term, expected) => {
+    const raft = core({ term: 2, nowMs: -2 * ELECTION_TIMEOUT_MS });
+    raft.tick(0);
+    receive(raft, { kind: 'vote-reply', pre: true, granted: true, asked: 3 }, { term: 2 });
+    receive(raft, { kind: 'vote-reply', pre: false, granted: true, asked: 3 });
+    receive(raft, { kind: 'append-reply', ok: true, index, hintTerm: 0, refused: 0, round: 1 }, { term });
+    expect(raft.status()).toMatchObject({ role: 'leader', lastIndex: 1, ...expected });
   });
 });
 
