@@ -5,9 +5,11 @@ import type { Problem, Replica } from '../../wire/gen/baton/api/v1/api.ts';
 
 export const RECOVERY_PAGE = 'docs/operate/backup.md#disaster-recovery';
 
+const startEmpty = (id: string): string => `stop ${id}, move its data directory away, and start it empty`;
+
 /** The majority need not have the state that the operator wants, so nothing is deleted. */
 export const minorityRepair = (id: string): string =>
-  `stop ${id}, move its data directory away, and start it empty; to keep its state instead, see ${RECOVERY_PAGE}`;
+  `${startEmpty(id)}; to keep its state instead, see ${RECOVERY_PAGE}`;
 
 function differ(a: Replica, b: Replica): boolean {
   if (a.checks?.diverged.includes(b.id) || b.checks?.diverged.includes(a.id)) return true;
@@ -35,18 +37,31 @@ export function minorityOf(replicas: readonly Replica[]): Replica[] {
 export function divergenceProblems(replicas: readonly Replica[]): Problem[] {
   const problem = { kind: 'divergence', severity: 'critical' };
   const minority = minorityOf(replicas);
+  const others = replicas.filter((one) => !minority.includes(one));
   if (minority.length > 0)
-    return minority.map(({ id }) => ({
-      ...problem,
-      subject: id,
-      message: `the state of replica ${id} differs from that of the majority`,
-      hint: minorityRepair(id),
-    }));
+    return minority.map((one) => ({ ...problem, subject: one.id, ...minorityText(one, others) }));
   const diverged = replicas.filter((a) => replicas.some((b) => differ(a, b))).map(({ id }) => id);
   if (diverged.length === 0) return [];
   const message = `replicas ${keysText(diverged)} have different states or epochs, and no majority is known`;
   const hint = `start all replicas; if this stays, recover the cluster from the directory of one (${RECOVERY_PAGE})`;
   return [{ ...problem, message, hint }];
+}
+
+/** The operator has chosen the state of a recovered replica, so emptying it is not the first advice. */
+function minorityText(
+  { id, checks }: Replica,
+  others: readonly Replica[],
+): Pick<Problem, 'message' | 'hint'> {
+  const epochs = others.flatMap((other) => other.checks?.epoch ?? []);
+  if (checks === undefined || epochs.length === 0 || checks.epoch <= Math.max(...epochs))
+    return {
+      message: `the state of replica ${id} differs from that of the majority`,
+      hint: minorityRepair(id),
+    };
+  return {
+    message: `replica ${id} was recovered into epoch ${checks.epoch}, but the majority was not`,
+    hint: `to keep its state, recover all replicas from it (${RECOVERY_PAGE}); to keep theirs, ${startEmpty(id)}`,
+  };
 }
 
 /** Work that would fail under one of the replicas. */

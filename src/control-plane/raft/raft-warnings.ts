@@ -29,11 +29,11 @@ export class RaftWarnings {
 
   #higherEpoch({ from, epoch }: RaftMessage): void {
     this.#epoch = epoch;
-    const own = this.#raft.status().epoch;
+    const { id, epoch: own } = this.#raft.status();
     if (own >= epoch) return;
     this.#logger.error(
       { from, epoch, own },
-      'the cluster was recovered under a higher epoch without this replica: stop it, move its data directory away, and start it empty',
+      `${from} is in a higher epoch, from a recovery without this replica: if ${from} has a leader, ${minorityRepair(id)}`,
     );
   }
 

@@ -43,6 +43,15 @@ it.each<[string, Row[], string[]]>([
   expect(divergenceProblems(replicas(rows)).map(({ subject }) => subject ?? 'no majority')).toEqual(named);
 });
 
+it.each<[string, Row[], RegExp]>([
+  ['the only recovered replica is kept', [{ epoch: 2 }, {}, {}], /^to keep its state, recover all/],
+  ['the only one that missed the recovery starts empty', [{}, { epoch: 2 }, { epoch: 2 }], /^stop r1, /],
+])('by the first advice, %s', (_, rows, hint) => {
+  expect(divergenceProblems(replicas(rows))).toMatchObject([
+    { subject: 'r1', hint: expect.stringMatching(hint) },
+  ]);
+});
+
 it('a replica needs every source that another one has', () => {
   expect(leaderFileProblems(replicas([{ sources: ['orders'] }, {}, DOWN]))).toMatchObject([
     { message: 'replica r2 lacks the source orders, whose triggers stop while it leads' },
