@@ -4,7 +4,7 @@
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -113,10 +113,13 @@ it('the manual recovers a cluster whose emptied replicas were restarted, also af
     });
   await expect(followManual('r2', 'r1 r3')).rejects.toThrow(/r2\/data contains no data to recover from/);
 
+  const { ino } = statSync(dataOf('r2'));
   const copies = (await followManual('r1', 'r2 r3')).match(/^epoch .*/gm) ?? [];
   expect(copies[0]).toMatch(/^epoch 2, last index \d+ of term \d+, 1 function, state [\da-f]{32}$/);
   expect(copies).toEqual([copies[0], copies[0], copies[0]]);
-  expect(readdirSync(join(cluster.dir, 'r2'))).toContainEqual(expect.stringMatching(/^data\.old-\d+$/));
+  expect(readdirSync(dataOf('r2'))).toContainEqual(expect.stringMatching(/^old-\d+$/));
+  // It may be the mount point of the new disk, which cannot be moved.
+  expect(statSync(dataOf('r2')).ino).toBe(ino);
   await untilStatus('a healthy cluster', (status) => isWhole(status) && status.problems.length === 0);
   const { body } = await http(`${cluster.view.dataPlanes[0]?.url}/function/shop`);
   expect(JSON.parse(body)).toEqual({ version: 'kept', path: '/' });
