@@ -89,7 +89,7 @@ function readSlot(bytes: Buffer, slot: number): z.output<typeof slotSchema> | un
 export function damaged(path: string, cause?: unknown): BatonError {
   return new BatonError('damaged', `${path} is damaged`, {
     fields: { path },
-    hint: 'the file stores the highest fence that this worker accepted: remove it only when no old leader can still be running',
+    hint: `the file stores this worker's cordon and highest fence: when no old leader can still be running, run rm ${path}`,
     cause,
   });
 }

@@ -137,7 +137,7 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
       jwt: joseJwt,
       peers: identity?.peers,
       tracer: await startTracer(tracingOf(file.tracing, process.env), file.dataPlane, logger),
-      keySetFile: new FileTable(join(file.stateDir, 'key-sets')),
+      keySetFile: FileTable.synced(join(file.stateDir, 'key-sets')),
       facts: processFacts({
         identity,
         callers: () => certificates?.all ?? [],

@@ -3,7 +3,7 @@
  * one. The file `joined` tells the cases apart: it has a digest of the version and the configuration that last reached a leader.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DataPlaneFile } from '../../config/data-plane.ts';
 import type { JoinRecord } from '../../data-plane/config.ts';
@@ -18,7 +18,7 @@ export function joinRecordOf(file: DataPlaneFile, logger: Logger): JoinRecord {
     .update(JSON.stringify([batonVersion(), file]))
     .digest('hex');
   const record = {
-    hasJoined: existsSync(path) && readFileSync(path, 'utf8') === digest,
+    hasJoined: recordedIn(path) === digest,
     record(): void {
       if (record.hasJoined) return;
       record.hasJoined = true;
@@ -30,4 +30,13 @@ export function joinRecordOf(file: DataPlaneFile, logger: Logger): JoinRecord {
     },
   };
   return record;
+}
+
+/** Undefined: the file is missing or unreadable. */
+function recordedIn(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return undefined;
+  }
 }

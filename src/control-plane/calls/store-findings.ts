@@ -7,6 +7,9 @@ import { REWOUND, type StoreFindings } from './store-watch.ts';
 /** The leader has repaired the queue by then, so the loss is a problem only briefly, and a notice afterwards. */
 const REWOUND_MS = { problem: 60_000, notice: 86_400_000 } as const;
 
+const REFILL =
+  '; if its files are damaged, stop it first, and in its store_dir run mv jetstream jetstream.damaged';
+
 function serversText(servers: readonly string[], { hostOf }: StoreFindings): string {
   const named = servers.map((server) => {
     const host = hostOf(server);
@@ -58,7 +61,8 @@ export function copiesState(
     state: 'degraded',
     isProblem: isUsed,
     message: `the queue lacks a copy: no response from ${serversText(silent, findings)}`,
-    hint: 'start the server; if it runs, check its disk and its route port, and restart it',
+    // The other copies refill an empty one, but only one may be empty at a time.
+    hint: `start the server; if it runs, check its disk and its route port, and restart it${silent.length === 1 ? REFILL : ''}`,
   };
 }
 

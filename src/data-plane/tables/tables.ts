@@ -136,12 +136,12 @@ export class Tables {
     return this.specs.synced && this.#endpointSource !== 'none';
   }
 
-  /** Loads the table file. A damaged file is ignored. */
+  /** Loads the table file. A damaged or unreadable file is ignored. */
   async load(): Promise<void> {
     const { file, logger, clock, link, dispatcher, cluster } = this.#options;
-    const stored = await file.load();
-    if (stored === undefined) return;
     try {
+      const stored = await file.load();
+      if (stored === undefined) return;
       const saved = decodeTables(stored.bytes);
       if ((saved.specs.cluster ?? cluster) !== cluster)
         return logger.warn(
