@@ -140,6 +140,7 @@ async function playOne(
     count,
     faultsMs: minutes === undefined ? undefined : minutes * MS_PER_MINUTE,
     isShort,
+    only: options.only,
     tls: options.tls,
     directory: options.directory,
   };

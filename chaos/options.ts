@@ -1,5 +1,6 @@
 /** The command line of `npm run chaos --`. */
 import { parseArgs } from 'node:util';
+import { shellWord } from '../cluster/host/paths.ts';
 import { BatonError } from '../src/lib/errors.ts';
 
 export interface ChaosOptions {
@@ -12,6 +13,8 @@ export interface ChaosOptions {
   readonly minutes: number | undefined;
   /** Each run is one of many, and kept short. */
   readonly isShort: boolean;
+  /** The beginnings of the rows that `damage` plays; undefined: all. */
+  readonly only?: readonly string[] | undefined;
   /** Each cluster has TLS. */
   readonly tls: boolean;
   /** The cluster's directory; undefined: a temporary one. */
@@ -29,7 +32,7 @@ const MOST_SEED = 999_999_999;
 const MOST_MINUTES = 24 * 60;
 
 const USAGE =
-  'npm run chaos -- --scenario NAME[,NAME] | --all [--seed N] [--seeds N] [--minutes N | --kills N | --rounds N] [--tls] [--dir DIR] [--json FILE] [--resume] [--report DIR]';
+  'npm run chaos -- --scenario NAME[,NAME] | --all [--seed N] [--seeds N] [--minutes N | --kills N | --rounds N] [--only ROW[,ROW]] [--tls] [--dir DIR] [--json FILE] [--resume] [--report DIR]';
 
 /**
  * @param known names of scenarios, in the order in which they run
@@ -51,6 +54,8 @@ export function parseOptions(
       'cannot be combined with --kills or --rounds',
       'give --minutes, or one of --kills and --rounds',
     );
+  if (values.only !== undefined && scenarios.join() !== 'damage')
+    throw wrong('--only', 'only the scenario damage has rows', 'use it with --scenario damage');
   const isResumed = values.resume === true;
   if (isResumed && values.json === undefined)
     throw wrong('--resume', 'no results file to resume from', 'set it with --json FILE');
@@ -62,6 +67,7 @@ export function parseOptions(
     count,
     minutes,
     isShort: isMany && count === undefined && minutes === undefined,
+    only: values.only?.split(','),
     tls: values.tls === true,
     directory: values.dir,
     json: values.json,
@@ -72,7 +78,7 @@ export function parseOptions(
 
 /** The command that repeats one of these runs. */
 export function commandOf(
-  { count, minutes, isShort, tls }: ChaosOptions,
+  { count, minutes, isShort, only, tls }: ChaosOptions,
   scenario: string,
   seed: number,
 ): string {
@@ -80,6 +86,7 @@ export function commandOf(
     ...(isShort ? ['--seeds 1'] : []),
     ...(count === undefined ? [] : [`--rounds ${count}`]),
     ...(minutes === undefined ? [] : [`--minutes ${minutes}`]),
+    ...(only === undefined ? [] : [`--only ${shellWord(only.join())}`]),
     ...(tls ? ['--tls'] : []),
   ];
   return ['npm run chaos --', `--scenario ${scenario}`, `--seed ${seed}`, ...extent].join(' ');
@@ -93,6 +100,7 @@ interface Values {
   readonly minutes?: string | undefined;
   readonly seed?: string | undefined;
   readonly seeds?: string | undefined;
+  readonly only?: string | undefined;
   readonly tls?: boolean | undefined;
   readonly dir?: string | undefined;
   readonly json?: string | undefined;
@@ -114,6 +122,7 @@ function parse(argv: readonly string[]): Values {
         minutes: text,
         seed: text,
         seeds: text,
+        only: text,
         tls: flag,
         dir: text,
         json: text,

@@ -15,6 +15,8 @@ export interface ScenarioOptions {
   readonly faultsMs?: number | undefined;
   /** One of many runs: at most twenty seconds of faults, if neither of them is given. */
   readonly isShort?: boolean | undefined;
+  /** The beginnings of the rows that `damage` plays; undefined: all. */
+  readonly only?: readonly string[] | undefined;
   readonly disks?: readonly DiskFault[] | undefined;
 }
 

@@ -162,7 +162,8 @@ export class HostStage {
   }
 }
 
-function missingOf(host: HostMachine, { replicas, dataPlanes, workers }: ClusterStatus): string[] {
+/** The ids of the host's processes that take no part. */
+export function missingOf(host: HostMachine, { replicas, dataPlanes, workers }: ClusterStatus): string[] {
   const present = [
     ...replicas.filter(({ voter, role }) => voter && (role === 'leader' || role === 'follower')),
     ...dataPlanes.filter(({ live }) => live),

@@ -15,6 +15,7 @@ import { HostPlay, type Scene, type Span } from '../hosts/play.ts';
 import type { HostScenario } from '../scenario.ts';
 import { judgeLoss, judgeRecovery, RECOVERY_MS } from '../verifiers/hosts.ts';
 import type { Verdict } from '../verifiers/verdict.ts';
+import { damageFiles } from './damage.ts';
 import { refuseHosts } from './host-database.ts';
 import { fillDisks } from './host-full.ts';
 import { hangProcesses } from './host-hang.ts';
@@ -136,4 +137,10 @@ export const hostScenarios: readonly HostScenario[] = [
     shareParts,
   ),
   onHosts('host-pauses', 'hosts pause for up to 2 s on a saturated machine', pauseHosts),
+  {
+    name: 'damage',
+    about: 'one file at a time is damaged on one host',
+    prepare: demandHosts,
+    playOnHosts: damageFiles,
+  },
 ];

@@ -109,8 +109,8 @@ export class HostTestbed {
   }
 
   /** For a process at the switch. */
-  client(timeoutMs: number): ApiClient {
-    const servers = this.hosts.map(({ address }) => `${address}:${GRPC_PORT}`);
+  client(timeoutMs: number, hosts: readonly HostMachine[] = this.hosts): ApiClient {
+    const servers = hosts.map(({ address }) => `${address}:${GRPC_PORT}`);
     const identity = new Trust(readFileSync(this.authorityFile, 'utf8'));
     return new ApiClient({ servers, identity, timeoutMs, token: this.operatorToken });
   }

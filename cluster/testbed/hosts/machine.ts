@@ -165,10 +165,17 @@ export class HostMachine {
 
   /** Sends SIGKILL. The supervisor starts the process again. */
   async kill(service: Service): Promise<void> {
-    const { pid } = JSON.parse(readFileSync(join(this.#logs, service, PROCESS_FILE), 'utf8')) as {
-      pid: number;
-    };
-    await this.shell(`kill -KILL ${pid}`);
+    await this.shell(`kill -KILL ${this.#pidOf(service)}`);
+  }
+
+  /** Also reaches the process' children, such as the server behind the script of NATS. */
+  async signalGroup(service: Service, signal: 'KILL' | 'INT'): Promise<void> {
+    await this.shell(`kill -s ${signal} -- -${this.#pidOf(service)}`);
+  }
+
+  /** In the host's namespace. */
+  #pidOf(service: Service): number {
+    return (JSON.parse(readFileSync(join(this.#logs, service, PROCESS_FILE), 'utf8')) as { pid: number }).pid;
   }
 
   /** Allocates the rest of the disk, which takes no memory. */

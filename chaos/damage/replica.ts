@@ -1,0 +1,56 @@
+/** A replica leads, and writes the same backup as a sound one. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
+import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
+import { PATIENCE_MS, type HostStage } from '../hosts/stage.ts';
+import type { Role, Scene } from './role.ts';
+
+/** A replica writes its first snapshot after this many. */
+const COMMANDS = 10_000;
+const IN_FLIGHT = 64;
+
+/** @returns the failure, or an empty text */
+export async function lead({ api }: HostStage, { replica }: HostMachine): Promise<string> {
+  const leads = async (): Promise<boolean> =>
+    (await api.call('getStatus', { brief: true })).leader === replica;
+  if (!(await leads())) await api.call('transferLeadership', { to: replica });
+  return (await leads()) ? '' : `${replica} does not lead`;
+}
+
+async function* backupOf({ testbed }: HostStage, host: HostMachine): AsyncGenerator<Uint8Array> {
+  const client = testbed.client(PATIENCE_MS, [host]);
+  try {
+    for await (const { data } of client.stream(
+      'backup',
+      { withoutAudit: true },
+      AbortSignal.timeout(PATIENCE_MS),
+    ))
+      yield data;
+  } finally {
+    client.close();
+  }
+}
+
+export async function replicaRole({ stage, victim, other }: Scene): Promise<Role> {
+  // Distinct requests would make the state larger, and delay the snapshot tenfold.
+  const quota = { prefix: 'filler-', sandboxes: 1, unlimited: [], requestId: await stage.api.newRequestId() };
+  await concurrently(Array.from({ length: COMMANDS }).keys(), IN_FLIGHT, () =>
+    stage.api.call('setQuota', quota),
+  );
+  await stage.until('the replica has a snapshot', () => existsSync(join(victim.directory, 'log/snapshot')));
+  return {
+    endings: ['killed'],
+    async probe() {
+      const failure = await lead(stage, victim.host);
+      if (failure !== '') return failure;
+      const [own, sound] = await Promise.all([
+        buffer(backupOf(stage, victim.host)),
+        buffer(backupOf(stage, other)),
+      ]);
+      return own.equals(sound) ? '' : `its backup differs from that of ${other.replica}`;
+    },
+    probeOthers: () => lead(stage, other),
+  };
+}
