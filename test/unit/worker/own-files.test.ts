@@ -8,8 +8,9 @@ import { ArtifactCache } from '../../../src/sandbox/artifacts/artifact-cache.ts'
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
+import type { Task } from '../../../src/core/model/task.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
-import { clusterId, replicaId, workerId } from '../../../src/lib/ids.ts';
+import { clusterId, replicaId, sandboxId, workerId } from '../../../src/lib/ids.ts';
 import { prng } from '../../../src/lib/prng.ts';
 import type { SandboxExit, SandboxDriver } from '../../../src/ports/sandbox-driver.ts';
 import { subjects } from '../../../src/wire/subjects.ts';
@@ -50,7 +51,9 @@ const driver: SandboxDriver = {
   close: () => Promise.resolve(),
 };
 
-it('a function that removes its own files fails once, and starts again from whole ones', async () => {
+async function startWorker() {
+  story.length = 0;
+  const checkForDamage = vi.fn<() => void>();
   const directory = mkdtempSync(join(tmpdir(), 'baton-own-files-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   mkdirSync(join(directory, 'source'));
@@ -77,7 +80,9 @@ it('a function that removes its own files fails once, and starts again from whol
       random: { ...prng(1), fork: (name) => prng(name) },
       bus: broker.connect('w1'),
       driver,
-      artifacts: new ArtifactCache(join(directory, 'unpacked'), store, { fetch }),
+      artifacts: Object.assign(new ArtifactCache(join(directory, 'unpacked'), store, { fetch }), {
+        checkForDamage,
+      }),
       state: { load: () => Promise.resolve(state), save: () => Promise.resolve() },
       logger: quiet,
       nonce,
@@ -90,13 +95,40 @@ it('a function that removes its own files fails once, and starts again from whol
   onTestFinished(() => worker.stop());
   const leader = broker.connect('leader');
   const record = functionRecord(7, { sandbox: { artifact } });
-  const start = async (seq: number): Promise<void> => {
-    const command = createSandbox(`s-${seq}`, record);
+  const start = async (seq: number, task?: Task): Promise<void> => {
+    const command = { ...createSandbox(`s-${seq}`, record), ...(task && { task }) };
     const incarnation = { ms: state.incarnationMs + 1, nonce };
     const envelope = encodeCommand({ fence: state.fence, incarnation, seq, command });
     leader.publish(subjects(cluster).command(id, replicaId('r1')), envelope);
     await vi.waitFor(() => expect(story).toHaveLength(seq));
   };
+  return { start, record, checkForDamage };
+}
+
+it('a function that removes its own files fails once, and starts again from whole ones', async () => {
+  const { start, checkForDamage } = await startWorker();
   for (const seq of [1, 2, 3]) await start(seq);
   expect(story).toEqual(['s-1 started', 's-2 failed', 's-3 started']);
+  expect(checkForDamage).toHaveBeenCalledOnce();
 });
+
+it.each([0, 1])(
+  'the code of a background process is checked only if it fails: exit %i',
+  async (exitStatus) => {
+    const { start, record, checkForDamage } = await startWorker();
+    const { name, uid, number, spec } = createSandbox('s-1', record);
+    await start(1, {
+      kind: 'process',
+      name: 'job',
+      function: name,
+      uid,
+      number,
+      secretsStamp: 0,
+      resources: spec.resources,
+      command: 'job',
+      graceMs: 0,
+    });
+    exit({ sandbox: sandboxId('s-1'), reason: `exit ${exitStatus}`, log: '', exitStatus });
+    expect(checkForDamage).toHaveBeenCalledTimes(exitStatus);
+  },
+);
