@@ -33,7 +33,7 @@ async function* backupOf({ testbed }: HostStage, host: HostMachine): AsyncGenera
   }
 }
 
-export async function replicaRole({ stage, victim, other }: Scene): Promise<Role> {
+export async function replicaRole({ stage, victim, other, onSpread }: Scene): Promise<Role> {
   // Distinct requests would make the state larger, and delay the snapshot tenfold.
   const quota = { prefix: 'filler-', sandboxes: 1, unlimited: [], requestId: await stage.api.newRequestId() };
   await concurrently(Array.from({ length: COMMANDS }).keys(), IN_FLIGHT, () =>
@@ -45,11 +45,11 @@ export async function replicaRole({ stage, victim, other }: Scene): Promise<Role
     async probe() {
       const failure = await lead(stage, victim.host);
       if (failure !== '') return failure;
-      const [own, sound] = await Promise.all([
-        buffer(backupOf(stage, victim.host)),
-        buffer(backupOf(stage, other)),
-      ]);
-      return own.equals(sound) ? '' : `its backup differs from that of ${other.replica}`;
+      const sound = await buffer(backupOf(stage, other));
+      // A later good backup does not make up for it.
+      if (!sound.equals(await buffer(backupOf(stage, victim.host))))
+        onSpread(`a backup of ${victim.host.replica} differs from that of ${other.replica}`);
+      return '';
     },
     probeOthers: () => lead(stage, other),
   };

@@ -10,6 +10,8 @@ export interface Scene {
   readonly victim: Victim;
   /** A sound host, which has the leaders between the rows. */
   readonly other: HostMachine;
+  /** Fails the run. */
+  readonly onSpread: (finding: string) => void;
 }
 
 export interface Role {

@@ -137,8 +137,7 @@ export class Rounds {
     const named = isException(failure) ? undefined : command();
     await this.spread();
     if (named !== undefined) {
-      // Its target may be left from an earlier row.
-      await victim.repair(`rm -rf ./*.damaged; ${named}`);
+      await victim.repair(named);
       if ((await this.#failureOf(() => this.#probe())) === '') return { outcome: 'named', detail: named };
     }
     await victim.repair((isException(failure) && this.#role.reset) || 'rm -rf --one-file-system ./*');

@@ -9,7 +9,7 @@ const CODE = 'artifacts images unpacked unpacked-parts';
 /** Longer than the syncs in the background, without which a restart discards the code. */
 const SYNC_MS = 3_000;
 /** Only a sandbox that has started fails in these ways. */
-const STARTED = new RegExp(`${WRONG_BODY}|by the function|sandbox-crashed`);
+const STARTED = new RegExp(`${WRONG_BODY}|by the function|sandbox-crashed|bad-response`);
 
 export async function workerRole({ stage, code, victim, other }: Scene): Promise<Role> {
   const serves = (): Promise<unknown> =>

@@ -100,7 +100,15 @@ class DamagePlay {
       if (!extent.goesOn(this.#rows.length)) return;
       if (!only.some((prefix) => prefix.startsWith(name) || name.startsWith(prefix))) continue;
       stage.progress(`${name}: listing its files …`);
-      const scene = { stage, code: this.#code, other: this.#other, victim: new Victim(this.#host, unit) };
+      const onSpread = (finding: string): void =>
+        void this.#spread.push(`in step ${this.#rows.length + 1}: ${finding}`);
+      const scene = {
+        stage,
+        onSpread,
+        code: this.#code,
+        other: this.#other,
+        victim: new Victim(this.#host, unit),
+      };
       const rounds = new Rounds(scene, await create(scene));
       const all = await rounds.survey();
       const plans = this.#shortened(

@@ -8,7 +8,7 @@ import { REWOUND, type StoreFindings } from './store-watch.ts';
 const REWOUND_MS = { problem: 60_000, notice: 86_400_000 } as const;
 
 const REFILL =
-  '; if its files are damaged, stop it first, and in its store_dir run mv jetstream jetstream.damaged';
+  '; if its files are damaged, stop it first, and in its store_dir run mv jetstream damaged-$(date +%s)';
 
 function serversText(servers: readonly string[], { hostOf }: StoreFindings): string {
   const named = servers.map((server) => {
