@@ -401,6 +401,7 @@ async function packageCode(
   const finish = (plan: Plan): Promise<Plan> =>
     finishPlan(plan, {
       shown: path,
+      env,
       taskLines: own.chosen?.taskLines ?? [],
       isSite: own.chosen?.start.kind === 'site',
       release,

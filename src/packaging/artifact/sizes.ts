@@ -9,11 +9,19 @@ const MIB = 1_048_576;
 /** A directory of this size gets a notice. */
 const LARGE_BYTES = 20 * MIB;
 const MAX_NAMED = 3;
+/** The innermost one, since pnpm nests all packages in its store. */
+const PACKAGE = /^.*\/(?:node_modules|site-packages)\/((?:@[^/]+\/)?[^/]+)\//;
+const OF_CUDA = /\/site-packages\/(?:nvidia\/|torch\/lib\/libtorch_cuda)/;
+const HINT =
+  'add files that the function does not need at run time to .batonignore, or deploy an image from a registry';
+const MODEL_HINT = 'large models belong in a volume (docs/functions/models.md)';
+const TORCH_HINT =
+  'sandboxes have no GPU, so install torch without CUDA: add the line "--extra-index-url https://download.pytorch.org/whl/cpu" to requirements.txt, or that index to your package manager, and remove pins of nvidia and triton (docs/functions/models.md)';
 
 /** By absolute place. */
 type Contents = ReadonlyMap<string, Content>;
 
-/** @throws BatonError `too-large` that names the size and the largest directories */
+/** @throws BatonError `too-large` that names the size and the largest directories and packages */
 export function demandWithinLimits(shown: string, home: string, contents: Contents): void {
   // The root is no entry.
   if (contents.size > limits.unpackedFiles + 1)
@@ -24,30 +32,45 @@ export function demandWithinLimits(shown: string, home: string, contents: Conten
     );
   let bytes = 0;
   for (const content of contents.values()) bytes += bytesOf(content);
-  if (bytes > limits.unpackedBytes)
-    throw tooLarge(
-      shown,
-      `${Math.ceil(bytes / MIB)} MiB of files, over the limit of ${limits.unpackedBytes / MIB} MiB`,
-      sums(home, contents, (content) => bytesOf(content) / MIB),
-      'MiB',
-    );
+  if (bytes <= limits.unpackedBytes) return;
+  const sizes = sums(home, contents, (content) => bytesOf(content) / MIB);
+  const packages = packageSizes(contents);
+  const ofPackages = largest(packages, 'MiB');
+  const facts = [
+    `${Math.ceil(bytes / MIB)} MiB of files, over the limit of ${limits.unpackedBytes / MIB} MiB`,
+    `largest: ${largest(sizes, 'MiB')}`,
+    ...(ofPackages === '' ? [] : [`largest packages: ${ofPackages}`]),
+  ];
+  const hasCuda = packages.has('torch') && [...contents.keys()].some((place) => OF_CUDA.test(place));
+  throw tooLarge(`${shown}: ${facts.join('; ')}`, hasCuda ? TORCH_HINT : `${HINT}; ${MODEL_HINT}`);
 }
 
 /** @param counts by the first name of each path */
 export function tooManyFiles(shown: string, counts: ReadonlyMap<string, number>, max: number): BatonError {
-  return tooLarge(shown, `over the limit of ${max} files`, counts, 'files');
+  return tooLarge(`${shown}: over the limit of ${max} files; largest: ${largest(counts, 'files')}`, HINT);
 }
 
-function tooLarge(shown: string, size: string, parts: ReadonlyMap<string, number>, unit: string): BatonError {
-  const largest = [...parts]
+function tooLarge(message: string, hint: string): BatonError {
+  return new BatonError('too-large', message, { fields: { path: 'path' }, hint });
+}
+
+function largest(parts: ReadonlyMap<string, number>, unit: string): string {
+  return [...parts]
     .sort(([, one], [, other]) => other - one)
     .slice(0, MAX_NAMED)
     .filter(([, sum]) => sum >= 1)
-    .map(([name, sum]) => `${name} (${Math.round(sum)} ${unit})`);
-  return new BatonError('too-large', `${shown}: ${size}; largest: ${largest.join(', ')}`, {
-    fields: { path: 'path' },
-    hint: 'add files that the function does not need at run time to .batonignore, or deploy an image from a registry',
-  });
+    .map(([name, sum]) => `${name} (${Math.round(sum)} ${unit})`)
+    .join(', ');
+}
+
+/** In MiB, by the name of the package's directory. */
+function packageSizes(contents: Contents): ReadonlyMap<string, number> {
+  const sizes = new Map<string, number>();
+  for (const [place, content] of contents) {
+    const name = PACKAGE.exec(place)?.[1];
+    if (name !== undefined) sizes.set(name, (sizes.get(name) ?? 0) + bytesOf(content) / MIB);
+  }
+  return sizes;
 }
 
 /** @param isOptional whether .batonignore can exclude a directory of this name */

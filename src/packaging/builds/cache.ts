@@ -16,6 +16,8 @@ const LOCK_PATIENCE_MS = 1_800_000;
 export interface BuildState {
   /** The boot in which it was written. Undefined: by 0.5 or earlier, which did not sync installations. */
   readonly boot?: string;
+  /** The digests of the configuration files that the installation has seen (installer-files.ts). */
+  readonly configuration?: Readonly<Record<string, string>>;
   /** The digest of the last complete installation's steps and inputs. */
   readonly installed?: string;
   /** If that installation has compiled wheels: the digest of the function's variables, any of which they may depend on. */

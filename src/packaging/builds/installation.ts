@@ -7,6 +7,7 @@ import { takeRenewal } from './cache-use.ts';
 import { bootId } from '../../os/boot.ts';
 import type { CacheEntry } from './cache.ts';
 import { hasCompiledWheels } from './compiled-wheels.ts';
+import { changedInstallerFile, configurationDigests } from './installer-files.ts';
 import { changedInstallerVariable, variableDigests, type VariableDigests } from './installer-variables.ts';
 import {
   firstChanged,
@@ -64,6 +65,8 @@ async function reuse(work: Installation): Promise<string | undefined> {
   if (inventory === undefined) return 'the project’s install scripts may change its packages';
   const variable = changedInstallerVariable(variables, variableDigests(env), copy.root, steps.inputs);
   if (variable !== undefined) return `the variable ${variable} has changed`;
+  const file = changedConfiguration(work);
+  if (file !== undefined) return `${file} has changed`;
   if ((entry.state.compiledWith ?? ofFunction) !== ofFunction)
     return 'a package was compiled, and the function’s variables have changed';
   const { hooks = [], caches = [] } = steps;
@@ -74,6 +77,10 @@ async function reuse(work: Installation): Promise<string | undefined> {
     changed = firstChanged(mirror, inventory);
   }
   return changed && `${changed} was changed after the last installation`;
+}
+
+function changedConfiguration({ entry, mirror, copy }: Installation): string | undefined {
+  return changedInstallerFile(entry.state.configuration ?? {}, configurationDigests(mirror, copy), copy.root);
 }
 
 function readRecord({ path }: CacheEntry): InstallationRecord | undefined {
@@ -89,6 +96,7 @@ async function installAnew(work: Installation): Promise<void> {
   entry.state = { compiledWith: entry.state.compiledWith };
   remove(mirror.at(''));
   dropOwnEnvironment(copy);
+  const configuration = configurationDigests(mirror, copy);
   await mirror.write();
   let nodeEndedMs = 0;
   for (const step of steps.install) {
@@ -102,7 +110,7 @@ async function installAnew(work: Installation): Promise<void> {
   };
   writeFileSync(join(entry.path, RECORD), JSON.stringify(record));
   const compiledWith = hasCompiledWheels(copy.directory) ? work.ofFunction : undefined;
-  await entry.recordInstallation({ installed, compiledWith });
+  await entry.recordInstallation({ installed, compiledWith, configuration });
 }
 
 /** @returns undefined if the output of the hooks cannot be told from the packages */
@@ -126,8 +134,9 @@ export async function installInPlace(work: Installation): Promise<void> {
   };
   const wasSource = new Set(before.copied);
   const copied = mirror.paths;
-  const isInstalled = before.installed === installed;
-  entry.state = isInstalled ? { installed, added, copied } : { copied };
+  const isInstalled = before.installed === installed && changedConfiguration(work) === undefined;
+  const configuration = configurationDigests(mirror, copy);
+  entry.state = isInstalled ? { installed, added, copied, configuration } : { copied };
   await mirror.write();
   removeAdditions((path) => wasSource.has(path));
   const hooks = (steps.hooks ?? []).filter((hook) => !steps.build.some(({ shown }) => shown === hook.shown));
@@ -137,7 +146,7 @@ export async function installInPlace(work: Installation): Promise<void> {
   removeAdditions((path) => PACKAGES.test(path) || (isInstalled && added.includes(path)));
   dropOwnEnvironment(copy);
   for (const step of steps.install) await run(step);
-  await entry.recordInstallation({ installed, added: mirror.additions(), copied });
+  await entry.recordInstallation({ installed, added: mirror.additions(), copied, configuration });
 }
 
 /** Only an installation is synced. A power failure may have emptied the sources that were copied since, and the caches of builds. */

@@ -35,12 +35,14 @@ export function changedInstallerVariable(
   const changed = Object.keys({ ...before, ...now }).filter((name) => before[name] !== now[name]);
   const ofTool = changed.find((name) => OF_TOOLS.test(name) || isCompilerVariable(name));
   if (changed.length === 0 || ofTool !== undefined) return ofTool;
-  const scripted = installedPackages(root).filter((at) =>
-    SCRIPTS.some((name) => manifestOf(at).scripts?.[name]),
-  );
-  const code = scripted.flatMap((at) => [
-    join(at, 'package.json'),
-    ...ownFiles(at).files.filter((file) => CODE.test(file)),
-  ]);
-  return mentionedIn([...inputs, ...code], changed)[0];
+  return mentionedIn([...inputs, ...scriptedPackages(root).flatMap(codeOfPackage)], changed)[0];
+}
+
+/** The directories of the installed packages that have an install script. */
+export function scriptedPackages(root: string): readonly string[] {
+  return installedPackages(root).filter((at) => SCRIPTS.some((name) => manifestOf(at).scripts?.[name]));
+}
+
+export function codeOfPackage(directory: string): readonly string[] {
+  return [join(directory, 'package.json'), ...ownFiles(directory).files.filter((file) => CODE.test(file))];
 }

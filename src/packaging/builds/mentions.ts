@@ -1,4 +1,4 @@
-/** Searches files for the names of variables. */
+/** Searches files for the names of variables and of other files. */
 import { headOf, statOf } from '../files/source.ts';
 
 const READ_BYTES = 4_194_304;
@@ -7,6 +7,17 @@ const READ_BYTES = 4_194_304;
 export function mentionedIn(files: readonly string[], names: readonly string[]): readonly string[] {
   const open = new Set(names.filter((name) => /^\w+$/.test(name)));
   const pattern = new RegExp(`\\b(?:${[...open].join('|')})\\b`, 'g');
+  return matchesIn(files, pattern, open);
+}
+
+/** @returns the names of files that end a quoted path in one of the files */
+export function quotedIn(files: readonly string[], names: readonly string[]): readonly string[] {
+  const open = new Set(names.filter((name) => /^[\w.-]+$/.test(name)));
+  const pattern = new RegExp(`(?<=['"\`/])(?:${[...open].join('|').replaceAll('.', '\\.')})(?=['"\`])`, 'g');
+  return matchesIn(files, pattern, open);
+}
+
+function matchesIn(files: readonly string[], pattern: RegExp, open: Set<string>): readonly string[] {
   const found: string[] = [];
   for (const file of files) {
     if (open.size === 0) break;

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import type { Plan } from '../artifact/plan.ts';
 import type { Variables } from '../builds/step.ts';
+import { browserWarnings } from './browsers.ts';
 import { withBytecode, type BytecodeOptions } from './bytecode.ts';
 import { checkSecrets } from './leaked-secrets.ts';
 import { lfsWarnings } from './lfs-pointers.ts';
@@ -10,6 +11,8 @@ import { checkMachineCode, type CodeCheck } from './machine-code.ts';
 export interface Finish extends CodeCheck, BytecodeOptions {
   /** The secrets that its build got. */
   readonly secrets: Variables;
+  /** The `env` of the function's document. */
+  readonly env?: unknown;
   /** Its files are only served, so they may be programs for any machine. */
   readonly isSite: boolean;
 }
@@ -21,6 +24,7 @@ export async function finishPlan(plan: Plan, finish: Finish): Promise<Plan> {
     ...plan.notices,
     ...(isSite ? [] : await checkMachineCode(plan, finish)),
     ...(await checkSecrets(shown, plan.entries, secrets)),
+    ...(isSite ? [] : browserWarnings(plan, resolve(shown), finish.env)),
     ...lfsWarnings(plan.entries),
   ];
   return withBytecode({ ...plan, notices }, resolve(shown), finish);

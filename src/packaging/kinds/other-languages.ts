@@ -23,7 +23,7 @@ const maven = (project: Project): readonly string[] => [
   'package',
 ];
 const runsJar = (build: readonly string[], jar: string): string =>
-  `add --build-command '${build.join(' ')}' -- sh -c 'exec java -Dserver.port=$PORT -jar ${jar}'; the workers need Java`;
+  `add --build-command '${build.join(' ')}' --start-timeout 2m -- sh -c 'exec java -Dserver.port=$PORT -jar ${jar}'; the workers need Java`;
 const dockerfile = (...lines: readonly string[]): string =>
   `add a Dockerfile with the lines ${lines.map((line) => `"${line}"`).join(', ')}, and deploy with --dockerfile`;
 

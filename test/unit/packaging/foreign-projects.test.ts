@@ -101,7 +101,10 @@ it.each<[Files, string]>([
   [{ 'pom.xml': '', Procfile: 'web: java -jar target/a.jar' }, 'build    mvn -B -DskipTests package'],
   [{ 'pom.xml': '', Procfile: 'web: java -jar target/a.jar', 'target/a.jar': '' }, 'needs no installation'],
   [{ 'pom.xml': '', Procfile: 'web: java -jar target/*.jar', 'target/classes/A': '' }, 'build    mvn'],
-  [{ 'pom.xml': '', mvnw: '' }, "--build-command 'sh mvnw -B -DskipTests package' -- sh -c"],
+  [
+    { 'pom.xml': '', mvnw: '' },
+    "--build-command 'sh mvnw -B -DskipTests package' --start-timeout 2m -- sh -c",
+  ],
   [{ 'build.gradle': '', Procfile: 'web: build/install/a/bin/a' }, 'gradle --no-daemon installDist'],
   [{ 'Cargo.toml': '', Procfile: 'web: target/release/a' }, 'build    cargo build --release'],
   [{ Gemfile: '', '.ruby-version': '3.3.1', Procfile: 'web: bundle exec puma' }, '"FROM ruby:3.3.1"'],

@@ -287,6 +287,19 @@ describe('an artifact', () => {
     expect((await deploy('.', ['true'])).files).toContain(long);
   });
 
+  it.each([
+    ['lib/site-packages/nvidia', 'nvidia', /torch without CUDA: .*whl\/cpu/],
+    ['node_modules/.pnpm/a@1/node_modules/@big/a', '@big/a', /\.batonignore.* volume/],
+  ])('over the limit with %s names its largest packages', async (path, name, hint) => {
+    folder.write({ [`${path}/a`]: '', 'lib/site-packages/torch/a': '', 'main.py': '' });
+    truncateSync(folder.at(`${path}/a`), 900 * MIB);
+    truncateSync(folder.at('lib/site-packages/torch/a'), 300 * MIB);
+    await expect(packageFunction(folder.path)).rejects.toMatchObject({
+      message: expect.stringContaining(`largest packages: ${name} (900 MiB), torch (300 MiB)`) as string,
+      hint: expect.stringMatching(hint) as string,
+    });
+  });
+
   it('over the limit is refused with its size and its largest directories', async () => {
     folder.write({ 'models/a': '', 'models/b': '', 'data/a': '', 'main.py': '' });
     for (const [path, size] of [

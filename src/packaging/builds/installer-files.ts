@@ -1,0 +1,46 @@
+/** Finds a changed configuration file that a package's install script may read, such as `.puppeteerrc.cjs`. */
+import { readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { statOf } from '../files/source.ts';
+import { digestOf } from './cache.ts';
+import { codeOfPackage, scriptedPackages } from './installer-variables.ts';
+import { quotedIn } from './mentions.ts';
+import type { Mirror } from './mirror.ts';
+import type { WorkCopy } from './step.ts';
+
+const CONFIGURATION = /(?:^|\/)\.(?:config\/)?[^/]+$|config\.\w+$|\.(?:json[c5]?|ya?ml|toml|ini|cfg|conf)$/;
+/** A larger file is data. */
+const MAX_BYTES = 1_048_576;
+
+/** By the absolute path of the source. */
+export type FileDigests = Readonly<Record<string, string>>;
+
+/** Of the files at the top of the project and of its workspace, and in their `.config`. */
+export function configurationDigests(mirror: Mirror, { root, directory }: WorkCopy): FileDigests {
+  const places = new Set([root, directory].flatMap((at) => [at, join(at, '.config')]));
+  const files = mirror.sourcesLike(CONFIGURATION).filter((file) => {
+    const stat = places.has(dirname(mirror.placeOf(file))) ? statOf(file) : undefined;
+    return stat?.isFile() === true && stat.size <= MAX_BYTES;
+  });
+  return Object.fromEntries(files.map((file) => [file, digestOf([readFileSync(file, 'base64')])]));
+}
+
+/**
+ * A file counts if it is named after a package with an install script, or if the code of such a package names it.
+ * @param root has the installed packages
+ * @returns its name
+ */
+export function changedInstallerFile(
+  before: FileDigests,
+  now: FileDigests,
+  root: string,
+): string | undefined {
+  const changed = Object.keys({ ...before, ...now })
+    .filter((file) => before[file] !== now[file])
+    .map((file) => basename(file));
+  if (changed.length === 0) return undefined;
+  const scripted = scriptedPackages(root);
+  const stems = new Set(scripted.flatMap((at) => [basename(at), `${basename(at)}rc`]));
+  const namesake = changed.find((name) => stems.has(/[^.]+/.exec(name)?.[0] ?? ''));
+  return namesake ?? quotedIn(scripted.flatMap(codeOfPackage), changed)[0];
+}

@@ -1,0 +1,63 @@
+/** Warns of Puppeteer or Playwright without a browser. Their installers put it into the user's home, and the trial still passes. */
+import { dirname, relative } from 'node:path';
+import type { Plan } from '../artifact/plan.ts';
+import { factOf } from '../files/file-facts.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { packageDirectory } from '../files/project-root.ts';
+import { isForDevelopment, isPython, isScript } from '../files/references.ts';
+import { headTextOf, statOf } from '../files/source.ts';
+import { manifestOf } from '../node/installed-packages.ts';
+
+const CHROMIUM = '/usr/bin/chromium';
+const DRIVERS = [
+  {
+    name: 'Puppeteer',
+    packages: ['puppeteer'],
+    use: /['"]puppeteer(?:-extra|-cluster)?['"]/,
+    step: `add --env PUPPETEER_EXECUTABLE_PATH=${CHROMIUM}, and launch it with args: ['--no-sandbox']`,
+  },
+  {
+    name: 'Playwright',
+    packages: ['playwright', 'playwright-core', 'playwright-chromium', '@playwright/test'],
+    use: /['"]@?playwright[\w/-]*['"]/,
+    step: `and launch it with executablePath: '${CHROMIUM}'`,
+  },
+] as const;
+const IN_PYTHON = {
+  name: 'Playwright for Python',
+  use: /^\s*(?:from|import) playwright\b/m,
+  step: `and launch it with executable_path="${CHROMIUM}"`,
+} as const;
+const BROWSER =
+  /(?:^|\/)(?:chrome|chromium(?:\.br)?|chrome-headless-shell|headless_shell|firefox|pw_run\.sh)$/;
+/** One of the worker, or a remote one. */
+const NAMES_BROWSER =
+  /\bexecutable_?path\b(?!\(\)|: process\.env\.PUPPETEER_)|channel\s*[:=]\s*['"](?:chrome|msedge)|browserWSEndpoint|browserURL|connect_?over_?cdp|(?:chromium|firefox|webkit)\.connect\(/i;
+/** With an absolute path, these lead to the worker's files or to a volume. */
+const VARIABLES = new Set(['PUPPETEER_EXECUTABLE_PATH', 'PUPPETEER_CACHE_DIR', 'PLAYWRIGHT_BROWSERS_PATH']);
+const MAX_READ_FILES = 2_000;
+const READ_BYTES = 262_144;
+
+/** @param path the function's directory or file @param env its variables, which may not be checked yet */
+export function browserWarnings({ entries, sources }: Plan, path: string, env: unknown): readonly string[] {
+  const isDirectory = statOf(path)?.isDirectory() === true;
+  const home = isDirectory ? path : (packageDirectory(dirname(path)) ?? dirname(path));
+  const { dependencies = {} } = manifestOf(home);
+  const listed = entries.some((entry) => entry.path.endsWith('/site-packages/playwright'))
+    ? [IN_PYTHON]
+    : DRIVERS.filter(({ packages }) => packages.some((name) => dependencies?.[name] !== undefined));
+  if (listed.length === 0 || entries.some((entry) => entry.kind === 'file' && BROWSER.test(entry.path)))
+    return [];
+  const variables = Object.entries(env ?? {});
+  if (variables.some(([name, value]) => VARIABLES.has(name) && String(value).startsWith('/'))) return [];
+  const code = (isDirectory ? ownFiles(path).files : sources.files)
+    .filter((file) => (isScript(file) || isPython(file)) && !isForDevelopment(relative(home, file)))
+    .slice(0, MAX_READ_FILES);
+  const has = (question: string, sign: RegExp): boolean =>
+    code.some((file) => factOf(question, file, () => sign.test(headTextOf(file, READ_BYTES))));
+  const driver = listed.find(({ name, use }) => has(name, use));
+  if (driver === undefined || has('browser path', NAMES_BROWSER)) return [];
+  return [
+    `warning: ${driver.name} is deployed without a browser; install one on the workers (apt-get install chromium), ${driver.step} (docs/functions/models.md#browsers)`,
+  ];
+}
