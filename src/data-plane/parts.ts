@@ -147,6 +147,7 @@ export class Parts {
       onBeacon: (beacon) => {
         ports.clusterTime?.onBeacon(beacon.wallMs);
         this.#dispatcher.distances.learn(beacon.checks?.rows ?? []);
+        this.#dispatcher.onStarting(beacon.starting?.revisions ?? [], clock.now());
         this.#peers.onBeacon(beacon);
       },
       onCertificates: (digest) => this.publicListeners?.certificates.onDigest(digest),

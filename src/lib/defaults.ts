@@ -128,6 +128,12 @@ export const DEFAULTS = {
     text: 'a scaleDownDelay or a longer stableWindow no longer shortens the default of scaleToZeroGrace',
   },
   anyTarget: { release: '0.10', text: 'with target 100, gunicorn gets no concurrency limit' },
+  visibleLimit: {
+    release: '0.10',
+    text: 'a program in a jail sees its cgroup; JAVA_TOOL_OPTIONS and NODE_OPTIONS fit its heap into memoryLimit',
+  },
+  limitAboveMemory: { release: '0.10', text: 'the default of memoryLimit is at least 1.25 times memory' },
+  waitForStart: { release: '0.10', text: 'unless queueTimeout is set, requests wait for a slow cold start' },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

@@ -11,7 +11,7 @@ import type {
   SpecSnapshot,
 } from '../core/model/broadcast.ts';
 import { recordFromFormat1 } from '../core/model/format-1.ts';
-import { routedFunction, type RoutedFunction } from '../core/model/function.ts';
+import type { RoutedFunction } from '../core/model/function.ts';
 import type { StartTimes } from '../core/model/timing.ts';
 import { endpointFrom, fenceFrom, ownerFrom } from './common-codec.ts';
 import { recordOfFormat1 } from './format-1.ts';
@@ -22,6 +22,7 @@ import { settingsTo } from './settings-codec.ts';
 import { KEY_LINE_BYTES, keyChangesFrom, keyChangesTo, keysTo, usageFrom } from './key-codec.ts';
 import { routedFrom, routedTo } from './spec-codec.ts';
 import { encode, known, pack, required, unpack, WireError } from './wire-error.ts';
+import { routedFunction } from '../core/model/routed-function.ts';
 
 export const encodeBeacon = (beacon: Beacon): Uint8Array => pack(wire.Beacon, beacon);
 
@@ -48,6 +49,9 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       ...(Number.isFinite(beacon.wallMs) && { wallMs: beacon.wallMs }),
       ...(beacon.quotas && { quotas: { rows: reachedFrom(beacon.quotas) } }),
       ...(beacon.missingVolumes && { missingVolumes: beacon.missingVolumes }),
+      ...(beacon.starting && {
+        starting: { revisions: beacon.starting.revisions.map((id) => revisionId(id)) },
+      }),
       ...(beacon.computing && {
         computing: { revisions: beacon.computing.revisions.map((id) => revisionId(id)) },
       }),

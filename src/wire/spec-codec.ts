@@ -160,13 +160,14 @@ export function routedFrom(message: wire.RoutedFunction): RoutedFunction {
     routes: routesFrom(message.routes),
     tags: tagsFrom(message.tags),
     revisions: message.revisions.map(
-      ({ id, number, routing, isProgram, hasAffinity, repeatsWrites, compresses }) => ({
+      ({ id, number, routing, isProgram, hasAffinity, repeatsWrites, compresses, startWaitMs }) => ({
         id: revisionId(id),
         number,
         routing: { ...routingFrom(routing), ...(hasAffinity === true && { loadBalancing: 'cookie' }) },
         isProgram,
         ...(repeatsWrites !== undefined && { repeatsWrites }),
         ...(compresses !== undefined && { compresses }),
+        ...(startWaitMs !== undefined && { startWaitMs }),
       }),
     ),
     ...routedSettingsFrom(message.settings),

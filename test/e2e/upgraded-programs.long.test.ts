@@ -41,6 +41,8 @@ const NEW_DEFAULTS: Readonly<Record<string, DefaultName>> = {
   $BATON_FORWARDED: 'callerInPython',
   $PYTHONPATH: 'callerInPython',
   $PATH: 'workersNode',
+  $JAVA_TOOL_OPTIONS: 'visibleLimit',
+  $NODE_OPTIONS: 'visibleLimit',
 };
 
 /** Words of the changelog. */

@@ -13,6 +13,7 @@ import type { SimProcess } from './process.ts';
 import { SharedCpuDriver, SimCpu } from './sim-cpu.ts';
 import type { Scripted, Served } from './sim-http.ts';
 import { SizedDriver, type SimHost } from './sim-memory.ts';
+import { sleep } from '../../src/lib/waiting.ts';
 
 /** What a sandbox answers: what it has been told of itself. */
 export interface SimReply {
@@ -46,6 +47,8 @@ export class SimSandboxes {
   limitOf: (version: string) => number = () => 0;
   /** Sees each request to a sandbox of the named function, and may change the response. */
   script: (name: string, request: UpstreamRequest, revision: number) => Scripted = () => ({});
+  /** Added to each start. */
+  loadMs = 0;
   /** Rejects when the named function has failed to load on this worker. Undefined: it loads. */
   failedLoad: (name: string, worker: string) => Promise<never> | undefined = () => undefined;
   /** Called when a sandbox of the named function has been added to `served`. */
@@ -89,10 +92,15 @@ export class SimSandboxes {
           if (failure !== undefined) return failure;
           const address = addressOf(sandbox);
           const compute = cpu && ((cpuMs: number): Promise<void> => cpu.compute(sandbox, cpuMs));
-          this.served.set(address, { ...this.#serve(request, random), process, compute });
-          own.add(address);
-          this.onOpen(request.name);
-          return Promise.resolve(address);
+          const listen = (): typeof address => {
+            this.served.set(address, { ...this.#serve(request, random), process, compute });
+            own.add(address);
+            this.onOpen(request.name);
+            return address;
+          };
+          return this.loadMs === 0
+            ? Promise.resolve(listen())
+            : sleep(process.clock, this.loadMs).then(listen);
         },
         isBusy: () => false,
         setPaused: (sandbox, isPaused) => void this.paused[isPaused ? 'add' : 'delete'](addressOf(sandbox)),

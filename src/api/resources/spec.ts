@@ -7,7 +7,6 @@ import {
   EGRESS,
   FUNCTION_RUNTIMES,
   LOAD_BALANCING,
-  MEMORY_LIMIT_MIB,
   PLACEMENT_STRATEGIES,
   type EnvVar,
   type FunctionSpec,
@@ -29,6 +28,8 @@ import { commandLine, processes, processProblemOf } from './process-keys.ts';
 import { settingSchemas, settingsIn } from './settings.ts';
 import { demandTag } from './tags.ts';
 import { volumesProblemOf } from './volumes.ts';
+import { memoryLimitOf } from '../../core/model/memory.ts';
+import { LATEST_DEFAULTS } from '../../lib/defaults.ts';
 
 /** Keys of planned features. They get an error that names the feature. */
 const LATER: Readonly<Record<string, string>> = {
@@ -384,7 +385,7 @@ function partsProblemOf({ parts, artifact, image }: Parsed): Problem | undefined
 }
 
 function startProblemOf(parsed: Parsed): Problem | undefined {
-  const { runtime, port, command, args, scratchMiB = 0, memoryLimitMiB = MEMORY_LIMIT_MIB } = parsed;
+  const { runtime, port, command, args, scratchMiB = 0 } = parsed;
   if (runtime === 'javascript' && port !== undefined)
     return [
       'port',
@@ -398,6 +399,11 @@ function startProblemOf(parsed: Parsed): Problem | undefined {
   if (runtime !== 'image' && parsed.user !== undefined) return ['user', 'only an image has users', 'omit it'];
   if ([...command, ...(args ?? [])].reduce((sum, word) => sum + 3 * word.length, 0) > limits.commandLineBytes)
     return ['args', `more than ${limits.commandLineBytes} bytes`, 'put them into a file of the image'];
+  const { defaults = 'latest' } = parsed;
+  const memoryLimitMiB = memoryLimitOf({
+    ...parsed,
+    defaults: defaults === 'latest' ? LATEST_DEFAULTS : defaults,
+  });
   if (scratchMiB <= memoryLimitMiB) return undefined;
   return [
     'scratchMiB',

@@ -6,7 +6,7 @@
 import type { KeyChange, RateUsage } from '../../core/model/access.ts';
 import { splitAddress } from '../../core/model/address.ts';
 import type { Fence } from '../../core/model/fence.ts';
-import { routedFunction, type FunctionRecord, type RoutedFunction } from '../../core/model/function.ts';
+import type { FunctionRecord, RoutedFunction } from '../../core/model/function.ts';
 import type { FunctionChange, MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import {
@@ -16,6 +16,7 @@ import {
   fitsSpecBatch,
 } from '../../wire/broadcast-codec.ts';
 import { encodeLookupReply } from '../../wire/data-plane-codec.ts';
+import { routedFunction } from '../../core/model/routed-function.ts';
 
 export class FunctionFeed {
   readonly #fence: Fence;

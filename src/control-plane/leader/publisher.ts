@@ -190,6 +190,7 @@ export class Publisher implements LeaderService {
     const quotas = leader.reachedQuotas();
     const missing = leader.missingVolumes();
     const computing = leader.computingRevisions();
+    const starting = leader.slowStarts();
     const beacon = encodeBeacon({
       fence,
       endpointSeq: leader.endpointSeq,
@@ -208,6 +209,7 @@ export class Publisher implements LeaderService {
       quotas: quotas.length === 0 ? undefined : { rows: quotas },
       missingVolumes: missing.length === 0 ? undefined : { rows: missing },
       computing: computing.length === 0 ? undefined : { revisions: computing },
+      starting: starting.length === 0 ? undefined : { revisions: starting },
       complete: leader.isReconciled,
       http: self.http,
       grpc: self.grpc,

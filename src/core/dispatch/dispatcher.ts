@@ -22,6 +22,7 @@ import { ownerTarget, Peers } from './peers.ts';
 import { RetryBudgets } from './retry-budgets.ts';
 import type { RevisionDispatch } from './revision-dispatch.ts';
 import { Revisions } from './revisions.ts';
+import { waitsOn } from './start-waits.ts';
 import { BACKGROUND, Ticket } from './ticket.ts';
 import { firstThrottle } from './throttle.ts';
 import { WithdrawnEndpoints } from './withdrawn.ts';
@@ -146,6 +147,14 @@ export class Dispatcher<T> {
     this.#revisions.tidy(state, nowMs);
   }
 
+  /** WT1 */
+  onStarting(revisions: readonly RevisionId[], nowMs: number): void {
+    for (const id of revisions) {
+      const state = this.#revisions.get(id);
+      if (state !== undefined) state.startingMs = nowMs;
+    }
+  }
+
   /** DI7 */
   onVerdict({ kind, id }: ConnectionCheck, nowMs: number): void {
     const owned = kind === 'peer' ? this.#revisions.ownedBy(id) : [];
@@ -168,6 +177,10 @@ export class Dispatcher<T> {
     ticket.affinity = options.affinity;
     ticket.extendedDeadlineMs = Math.min(
       options.deadlineMs + this.peers.unreachableMs,
+      options.callerDeadlineMs ?? Infinity,
+    );
+    ticket.latestDeadlineMs = Math.min(
+      options.deadlineMs + (options.startWaitMs ?? 0),
       options.callerDeadlineMs ?? Infinity,
     );
     const state = this.#revisions.obtainKnown(revision, nowMs);
@@ -301,6 +314,10 @@ export class Dispatcher<T> {
   #rejectDue(untilMs: number, reasonOf: (ticket: Ticket<T>) => RejectReason, nowMs: number): void {
     for (const ticket of this.#deadlines.due(untilMs)) {
       const state = this.#revisions.kept(ticket.revision);
+      if (waitsOn(ticket, state, untilMs)) {
+        this.#deadlines.add(ticket);
+        continue;
+      }
       state.order?.onExpired(nowMs);
       this.#reject(ticket, reasonOf(ticket));
       this.#revisions.tidy(state, nowMs);
@@ -344,6 +361,13 @@ export class Dispatcher<T> {
   /** A request would be the first to wait for the start of a sandbox. */
   isAtZero(revision: RevisionId): boolean {
     return this.#revisions.get(revision)?.isAtZero ?? true;
+  }
+
+  /** The last moment at which the owner may give a slot to a forwarded ticket. */
+  deadlineAtOwner({ revision, deadlineMs, latestDeadlineMs }: Ticket<T>): number {
+    const endpoints = this.#revisions.get(revision)?.endpoints ?? [];
+    for (const { phase } of endpoints) if (phase === 'serving') return deadlineMs;
+    return Math.max(deadlineMs, latestDeadlineMs);
   }
 
   totals(): { readonly inFlight: number; readonly queued: number } {
@@ -408,7 +432,7 @@ export class Dispatcher<T> {
     const state = this.#revisions.obtainKnown(ticket.revision, nowMs);
     state?.extend(ticket);
     if (state?.routing === undefined) this.#reject(ticket, 'rerouted', false);
-    else if (ticket.deadlineMs <= nowMs) this.#reject(ticket, 'no-capacity', false);
+    else if (!waitsOn(ticket, state, nowMs)) this.#reject(ticket, 'no-capacity', false);
     else if (ticket.viaPeer && state.ownership.kind === 'remote') this.#reject(ticket, 'not-owner', false);
     else {
       this.#enqueue(state, ticket, nowMs);

@@ -33,6 +33,8 @@ export interface SubmitOptions {
   readonly deadlineMs: number;
   /** The caller's own deadline, which is never extended (DI7). */
   readonly callerDeadlineMs?: number;
+  /** The most that a slow cold start adds to `deadlineMs`. */
+  readonly startWaitMs?: number | undefined;
   readonly viaPeer: boolean;
   /** The peer has applied later endpoint batches than this data plane: queue the request until they arrive instead of refusing it. */
   readonly peerIsAhead: boolean;

@@ -48,6 +48,8 @@ export class RevisionDispatch<T> {
   ownerVerdict: Verdict = 'sound';
   /** Undefined: no caller has left its queue. */
   order: QueueOrder | undefined = undefined;
+  /** When the leader last listed it as starting (start-waits.ts). */
+  startingMs: number = Number.NEGATIVE_INFINITY;
   inFlight = 0;
   /** The asynchronous calls among them. */
   callsInFlight = 0;
@@ -180,7 +182,7 @@ export class RevisionDispatch<T> {
   /** DI7, for a ticket that has to wait, and is not among the deadlines. */
   extend(ticket: Ticket<T>): void {
     if (this.ownerVerdict === 'suspect' || this.#suspects.size > 0)
-      ticket.deadlineMs = ticket.extendedDeadlineMs;
+      ticket.deadlineMs = Math.max(ticket.deadlineMs, ticket.extendedDeadlineMs);
   }
 
   extendQueued(deadlines: Deadlines<T>): void {

@@ -27,6 +27,8 @@ export class Ticket<T> {
   deadlineMs: number;
   /** Its deadline once it has had to wait for a suspect peer (DI7). */
   extendedDeadlineMs: number;
+  /** The bound of its wait for a slow start (WT3). */
+  latestDeadlineMs: number;
   state: TicketState = 'queued';
   endpoint: EndpointState | undefined = undefined;
   /** The {@link EndpointState.token} that its cookie names. */
@@ -57,6 +59,7 @@ export class Ticket<T> {
     this.arrivedMs = arrivedMs;
     this.deadlineMs = deadlineMs;
     this.extendedDeadlineMs = deadlineMs;
+    this.latestDeadlineMs = deadlineMs;
   }
 
   /** 1 for an asynchronous call, otherwise 0. */

@@ -76,6 +76,7 @@ import {
   type VolumeLack,
   type VolumesView,
 } from './views/volumes.ts';
+import { slowStarts } from './views/slow-starts.ts';
 
 export class LeaderViews {
   readonly #s: LeaderState;
@@ -131,6 +132,10 @@ export class LeaderViews {
 
   computingRevisions(): RevisionId[] {
     return computingRevisions(this.#s);
+  }
+
+  slowStarts(): RevisionId[] {
+    return slowStarts(this.#s);
   }
 
   missingVolumes(): MissingVolume[] {

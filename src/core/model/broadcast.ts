@@ -15,6 +15,9 @@ export interface TableDigest {
   readonly low: number;
 }
 
+/** A beacon lists a cold start once requests have waited this long for it. */
+export const SLOW_START_MS = 3_000;
+
 /** Published every 100 ms; the first one announces the term. */
 export interface Beacon {
   readonly fence: Fence;
@@ -48,6 +51,8 @@ export interface Beacon {
   readonly missingVolumes?: { readonly rows: readonly MissingVolume[] } | undefined;
   /** Revisions without a concurrency limit that compute, and whose callers leave. Undefined: none. */
   readonly computing?: { readonly revisions: readonly RevisionId[] } | undefined;
+  /** Revisions whose requests wait for a slow cold start. Undefined: none. */
+  readonly starting?: { readonly revisions: readonly RevisionId[] } | undefined;
   /** Reconciliation has closed: snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */

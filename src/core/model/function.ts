@@ -3,7 +3,6 @@
  * parts: for data planes, for workers and for the leader. Each of their keys has a row in revision-keys.ts.
  */
 import { assert } from '../../lib/assert.ts';
-import { hasDefault } from '../../lib/defaults.ts';
 import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import { hashLane } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
@@ -12,7 +11,7 @@ import { PLACEMENT } from '../placement/placement.ts';
 import type { Author } from './audit.ts';
 import type { Canary } from './canary.ts';
 import type { Label, ResourceSpec } from './resources.ts';
-import { routedSettings, type FunctionSettings } from './settings.ts';
+import type { FunctionSettings } from './settings.ts';
 import { mountOf, needsJail } from './volume.ts';
 
 /**
@@ -90,7 +89,7 @@ export interface SandboxSpec {
   /** Sorted by name. */
   readonly env: readonly EnvVar[];
   readonly resources: ResourceSpec;
-  /** A sandbox that uses more is ended. Undefined: {@link MEMORY_LIMIT_MIB}. */
+  /** A sandbox that uses more is ended. Undefined: the default of `memoryLimitOf`. */
   readonly memoryLimitMiB?: number | undefined;
   /** A path that returns 2xx or 3xx once it can serve. Undefined: a handler can when it is loaded, and a program when it responds. */
   readonly ready?: string | undefined;
@@ -320,6 +319,8 @@ export interface RoutedRevision extends Pick<Revision, 'id' | 'number'> {
   readonly repeatsWrites?: boolean;
   /** It has the default `compression`. Undefined: the record is from a release before 0.10. */
   readonly compresses?: boolean;
+  /** The most that a slow cold start adds to `queueTimeoutMs`. Undefined: nothing. */
+  readonly startWaitMs?: number;
 }
 
 /** The revision's share of the function's traffic. */
@@ -341,39 +342,6 @@ export function isSettled(
   specIndex: number = record.specIndex,
 ): boolean {
   return record.settled === undefined || record.settled.specIndex >= specIndex;
-}
-
-/** Leaves out environment, command and artifact: they may contain secrets. */
-export function routedFunction({
-  uid,
-  name,
-  specIndex,
-  routes,
-  tags,
-  revisions,
-  settings: all,
-  settled,
-  canary,
-}: FunctionRecord): RoutedFunction {
-  const settings = routedSettings(all);
-  return {
-    uid,
-    name,
-    specIndex,
-    routes,
-    tags,
-    revisions: revisions.map(({ id, number, spec }) => ({
-      id,
-      number,
-      routing: spec.routing,
-      isProgram: spec.sandbox.runtime !== 'javascript',
-      repeatsWrites: !hasDefault(spec.sandbox.defaults, 'singleWrites'),
-      compresses: hasDefault(spec.sandbox.defaults, 'compression'),
-    })),
-    ...(settings && { settings }),
-    ...(settled && { settled }),
-    ...(canary?.state === 'running' && { canaryStepMs: canary.stepMs }),
-  };
 }
 
 /** A hash that is the same for a function's record and for the part that data planes receive. It covers no secret. */

@@ -1,4 +1,7 @@
 /** The memory that sandboxes really use, as workers and the leader count it (docs/internals/adr/0079-measured-memory.md). */
+import { hasDefault } from '../../lib/defaults.ts';
+import { limits } from '../../lib/limits.ts';
+import { MEMORY_LIMIT_MIB } from './function.ts';
 import type { ResourceSpec } from './resources.ts';
 import { isSet } from './set-keys.ts';
 
@@ -7,14 +10,32 @@ export const FULL_HOST = 'SIGKILL: its host ran out of memory';
 
 export const isFullHost = (reason: string | undefined): boolean => reason?.startsWith(FULL_HOST) === true;
 
+/**
+ * The worker ends a sandbox that is over its limit, and can say why, but looks only once a second. The kernel's limit is for those that grow
+ * faster. It is higher, since the kernel counts its own memory for the sandbox too.
+ */
+export const KERNEL_MARGIN = 1.125;
+
 /** Most applications use less. */
 const LARGE_APPLICATION_MIB = 400;
+/** `memory` is a usual size, so the default limit leaves room for peaks. */
+const LIMIT_OVER_MEMORY = 1.25;
 
 /** The keys `memory` and `memoryLimit` of a revision. */
 export interface MemoryKeys {
   readonly resources: ResourceSpec;
   readonly memoryLimitMiB?: number | undefined;
   readonly setKeys?: string | undefined;
+  readonly defaults?: string | undefined;
+}
+
+/** A sandbox that uses more is killed. */
+export function memoryLimitOf({ memoryLimitMiB, resources, defaults }: MemoryKeys): number {
+  if (memoryLimitMiB !== undefined) return memoryLimitMiB;
+  const neededMiB = Math.ceil(LIMIT_OVER_MEMORY * resources.memoryMiB);
+  return neededMiB > MEMORY_LIMIT_MIB && hasDefault(defaults, 'limitAboveMemory')
+    ? neededMiB
+    : MEMORY_LIMIT_MIB;
 }
 
 /** Undefined: the function has not set `memory`. */
@@ -27,4 +48,9 @@ export function declaredMiB(sandbox: MemoryKeys): number | undefined {
 /** The size to expect of a sandbox whose function has never been measured: its declared `memory`, or a cautious guess. */
 export function unmeasuredMiB(sandbox: MemoryKeys): number {
   return declaredMiB(sandbox) ?? Math.min(sandbox.memoryLimitMiB ?? Infinity, LARGE_APPLICATION_MIB);
+}
+
+/** The size of all that a jail may write. These files count as its memory. */
+export function scratchMiBOf(sandbox: MemoryKeys & { readonly scratchMiB?: number | undefined }): number {
+  return sandbox.scratchMiB ?? Math.max(limits.jailWritableMiB, Math.floor(memoryLimitOf(sandbox) / 2));
 }

@@ -58,6 +58,7 @@ export type FilledKey = (typeof FILLED_KEYS)[number];
 
 /** Unless the user sets these, baton detects, derives or measures them. So setting one has an effect even at its present value. */
 export const ADAPTIVE_KEYS: readonly FilledKey[] = [
+  'queueTimeoutMs',
   'concurrency',
   'bufferBodyMiB',
   'resources.cpuMillis',

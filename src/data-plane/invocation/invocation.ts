@@ -135,6 +135,7 @@ export class Invocation implements OpenRequest {
     const options = {
       deadlineMs: Math.min(nowMs + queueMs, deadlineMs),
       callerDeadlineMs: deadlineMs,
+      startWaitMs: this.isBackground ? undefined : revision.startWaitMs,
       viaPeer: viaPeer && this.options.isRerouted !== true,
       peerIsAhead,
       affinity: affinity?.token,

@@ -22,8 +22,9 @@ export class OwnerAttempt extends Attempt {
     metrics.forwarded.inc();
     if (body !== undefined) body.keepsCopy = true;
     const queueMs = ticket.deadlineMs - nowMs;
+    const waitMs = dispatcher.deadlineAtOwner(ticket) - nowMs;
     // Longer than the owner's own timeouts, so that the owner answers first.
-    const headTimeoutMs = queueMs + revision.routing.timeoutMs + dispatcher.peers.unreachableMs + 1_000;
+    const headTimeoutMs = waitMs + revision.routing.timeoutMs + dispatcher.peers.unreachableMs + 1_000;
     this.start(ownerTarget(owner), { address: `${peerScheme}:${owner.peer}`, headTimeoutMs, lingerMs: 0 }, [
       ...hopHeaders({ revision: revision.id, queueMs, position: position() }, peerToken),
       [REPORT_HEADER, '1'],

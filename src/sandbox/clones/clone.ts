@@ -119,6 +119,10 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     return this.#parts.group.mappedMiB();
   }
 
+  rereadMiB(): number {
+    return this.#parts.group.rereadMiB();
+  }
+
   usedCpuMs(): number {
     return this.#parts.group.usedCpuMs();
   }

@@ -35,6 +35,7 @@ export interface CloneGroup {
   /** As in a place. */
   usedMiB(): number;
   mappedMiB(): number;
+  rereadMiB(): number;
   usedCpuMs(): number;
   readonly oomKiller: OomKiller;
   freeze(): void;

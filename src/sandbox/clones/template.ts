@@ -7,7 +7,6 @@
  */
 import { once } from 'node:events';
 import { Socket } from 'node:net';
-import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import { KILLED_LAST, shielded } from '../../core/worker/kill-score.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
@@ -26,6 +25,7 @@ import { Clone } from './clone.ts';
 import { examineTemplate, jailedProcesses, NOT_COVERED, obstacleInDraws } from './obstacles.ts';
 import type { CloneRoots, CloneSite } from './site.ts';
 import { templateCommand } from './template-command.ts';
+import { memoryLimitOf } from '../../core/model/memory.ts';
 
 const LISTENING_POLL_MS = 100;
 
@@ -174,7 +174,7 @@ export class Template {
   }
 
   async #examine(loaded: Loaded): Promise<void> {
-    const { memoryLimitMiB = MEMORY_LIMIT_MIB } = this.#request.spec;
+    const memoryLimitMiB = memoryLimitOf(this.#request.spec);
     const all = jailedProcesses(this.#site?.members() ?? []);
     const own = all.find(({ inside }) => inside === loaded.pid);
     if (own === undefined) return this.end('its template has exited');
@@ -255,7 +255,7 @@ export class Template {
         await roots.remove(number);
         this.#release();
       };
-      const { memoryLimitMiB = MEMORY_LIMIT_MIB } = this.#request.spec;
+      const memoryLimitMiB = memoryLimitOf(this.#request.spec);
       const files = { root, reopened: this.#reopened, written: roots.written(number) };
       const { pipes } = forked;
       return new Clone({ pid: found.pid, pipes, group, address, memoryLimitMiB, onClosed, ...files });

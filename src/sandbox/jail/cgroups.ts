@@ -21,15 +21,13 @@ import { CGROUPS, CONTROLLERS, delegate, hierarchies, mountCgroups } from './cgr
 import { Freezer } from './freezer.ts';
 import { quoted, type Keeper } from './keeper.ts';
 import type { CgroupEntry } from './kernel/spawn.ts';
+import { KERNEL_MARGIN } from '../../core/model/memory.ts';
 
 const PREFIX = 'baton-jails-';
 const SHARED = [...CONTROLLERS, 'cpuacct', 'cpuset'];
 const MIB = 1_048_576;
-/**
- * The worker ends a sandbox that is over its limit, and can say why, but looks only once a second. The kernel's limit is for those that grow
- * faster. It is higher, since the kernel counts its own memory for the sandbox too.
- */
-const KERNEL_MARGIN = 1.125;
+/** With larger pages, a count of pages gives too few MiB. */
+const PAGE_BYTES = 4_096;
 /**
  * Version 1 weighs all jails together against each process beside them, which has 1,024. With more, a data plane of this host waits behind a
  * busy sandbox. With much less, sandboxes starve on a busy host, and dying ones hold their callers' requests.
@@ -159,6 +157,12 @@ export class JailCgroups {
     const mappedBytes = Number(/^(?:file_mapped|mapped_file) (\d+)$/m.exec(statistics)?.[1] ?? 0);
     const sharedBytes = Number(/^shmem (\d+)$/m.exec(statistics)?.[1] ?? 0);
     return Math.max(0, mappedBytes - sharedBytes) / MIB;
+  }
+
+  /** The files that it has read again after the kernel had dropped them. Before Linux 5.9 the key has no suffix. */
+  rereadMiB(jail: string): number {
+    const pages = /^workingset_refault(?:_file)? (\d+)$/m.exec(textOf(this.#file(jail, 'memory.stat')))?.[1];
+    return (Number(pages ?? 0) * PAGE_BYTES) / MIB;
   }
 
   /**

@@ -3,7 +3,7 @@ import { closeSync, openSync } from 'node:fs';
 import { rmdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '../../adapters/system/clock.ts';
-import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
+import type { SandboxSpec } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import type { CloneAddress, CloneGroup, CloneRoots, CloneSite } from '../clones/site.ts';
@@ -11,11 +11,11 @@ import { cgroupMembers, moveToCgroup } from '../process/cgroup.ts';
 import { send } from '../process/proc.ts';
 import type { CpuShare, JailCgroups } from './cgroups.ts';
 import { openCloneRoots } from './clone-roots.ts';
-import { scratchMiBOf } from './jail-folder.ts';
 import type { Keeper } from './keeper.ts';
 import { jailAccepts } from './kernel/probe.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 import { CgroupOomKiller } from './oom-killer.ts';
+import { memoryLimitOf, scratchMiBOf } from '../../core/model/memory.ts';
 
 /** A clone's page tables, and the pages that the template has changed since its fork. */
 const TEMPLATE_MIB_PER_CLONE = 4;
@@ -45,11 +45,10 @@ export class JailCloneSite implements CloneSite {
   #room = 0;
 
   constructor(jail: TemplateJail, spec: SandboxSpec) {
-    const { runtime, memoryLimitMiB = MEMORY_LIMIT_MIB } = spec;
     this.#scratchMiB = scratchMiBOf(spec);
     this.#jail = jail;
-    this.#isModule = runtime === 'javascript';
-    this.#memoryLimitMiB = memoryLimitMiB;
+    this.#isModule = spec.runtime === 'javascript';
+    this.#memoryLimitMiB = memoryLimitOf(spec);
   }
 
   members(): readonly number[] {
@@ -92,6 +91,7 @@ export class JailCloneSite implements CloneSite {
       add: async (pid) => void (await Promise.all(folders.map((folder) => moveToCgroup(pid, folder)))),
       usedMiB: () => cgroups.usedMiB(name),
       mappedMiB: () => cgroups.mappedMiB(name),
+      rereadMiB: () => cgroups.rereadMiB(name),
       usedCpuMs: () => cgroups.usedCpuMs(name),
       oomKiller: new CgroupOomKiller(folders[0] ?? ''),
       freeze: () => freezer.freeze(undefined),

@@ -7,7 +7,7 @@ import { hasDefault } from '../../lib/defaults.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import { isSet } from '../../core/model/set-keys.ts';
-import { FULL_HOST } from '../../core/model/memory.ts';
+import { FULL_HOST, scratchMiBOf, memoryLimitOf } from '../../core/model/memory.ts';
 import { KILLED_FIRST } from '../../core/worker/kill-score.ts';
 import type { TerminalSize } from '../../core/model/task.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
@@ -25,7 +25,7 @@ import { bundleOf, type Surroundings } from './bundle.ts';
 import type { CpuShare, JailCgroups } from './cgroups.ts';
 import { JailCloneSite } from './clone-site.ts';
 import type { Freezer } from './freezer.ts';
-import { JailFolder, scratchMiBOf, sharedOf } from './jail-folder.ts';
+import { JailFolder, sharedOf } from './jail-folder.ts';
 import type { Keeper } from './keeper.ts';
 import { FILES } from './kernel/mounts.ts';
 import { jailAccepts } from './kernel/probe.ts';
@@ -41,6 +41,7 @@ import { stopBelowInit, stopImage, stopInGvisor, type JailStop } from './stop-ja
 import { WrittenFiles } from '../process/written-files.ts';
 import type { ChildSignals } from '../process/child-signals.ts';
 import { bringVolumes, type JailVolumes } from './jail-volumes.ts';
+import { seesLimit } from '../process/heap-sizes.ts';
 
 /** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
 export const SECRETS = '/run/secrets';
@@ -87,6 +88,7 @@ export class Jail implements Place {
   #hasSecretFiles = false;
   #volumes: JailVolumes | undefined;
   #memoryLimitMiB = MEMORY_LIMIT_MIB;
+  #seesLimit = false;
   #ports: PortChoice | undefined;
   #freezer: Freezer | undefined;
   /** The port on which it listens instead of its network's own. */
@@ -151,7 +153,8 @@ export class Jail implements Place {
   }
 
   #limit(name: string, sandbox: StartRequest['spec']): void {
-    const { memoryLimitMiB = MEMORY_LIMIT_MIB, resources } = sandbox;
+    const { resources } = sandbox;
+    const memoryLimitMiB = memoryLimitOf(sandbox);
     const { cgroups } = this.#site;
     this.#cpu = {
       name,
@@ -159,6 +162,7 @@ export class Jail implements Place {
     };
     if (this.#runtime !== undefined) cgroups.weigh(this.#id, this.#cpu);
     this.#memoryLimitMiB = memoryLimitMiB;
+    this.#seesLimit = seesLimit(sandbox);
     try {
       cgroups.limit(this.#id, memoryLimitMiB);
     } catch (error) {
@@ -264,6 +268,8 @@ export class Jail implements Place {
       volumes: this.#volumes?.binds,
     };
     const memory = { '/dev/shm': join(this.#folder, 'shm') };
+    // gVisor gives the limit as the size of its memory.
+    const limits = this.#seesLimit && !runtime.isGvisor && cgroups.share(this.#id);
     if (image === undefined) {
       const shared = sharedOf(this.#folder, runtime);
       const node = IS_NODE_HIDDEN && { [process.execPath]: join(root, process.execPath) };
@@ -271,12 +277,10 @@ export class Jail implements Place {
         ...common,
         root: this.#volumes?.root ?? root,
         isRootWritable: false,
-        shared: { ...shared, ...node },
+        shared: { ...shared, ...limits, ...node },
       };
     }
     const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, this.#copyOfEtc(name)]);
-    // gVisor gives the limit as the size of its memory.
-    const limits = !runtime.isGvisor && cgroups.share(this.#id);
     const secrets = this.#hasSecretFiles && { [SECRETS]: join(this.#folder, SECRETS) };
     const shared = { ...memory, ...limits, ...secrets, ...Object.fromEntries(names) };
     return { ...common, root: this.#files, isRootWritable: true, shared };
@@ -397,6 +401,10 @@ export class Jail implements Place {
 
   mappedMiB(): number {
     return this.#site.cgroups.mappedMiB(this.#id);
+  }
+
+  rereadMiB(): number {
+    return this.#site.cgroups.rereadMiB(this.#id);
   }
 
   usedCpuMs(): number {

@@ -1,7 +1,7 @@
 /** Starts the processes of one sandbox, within its start timeout: a module in a shim, a program, a task or a clone. */
 import { BatonError } from '../../lib/errors.ts';
-import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
-import { FULL_HOST } from '../../core/model/memory.ts';
+import type { SandboxSpec } from '../../core/model/function.ts';
+import { FULL_HOST, memoryLimitOf } from '../../core/model/memory.ts';
 import type { SandboxAddress, StartStage } from '../../core/model/sandbox.ts';
 import type { Task } from '../../core/model/task.ts';
 import { limits } from '../../lib/limits.ts';
@@ -11,6 +11,7 @@ import { looksClonable } from '../clones/obstacles.ts';
 import type { Templates } from '../clones/templates.ts';
 import type { CompileCaches } from './compile-caches.ts';
 import { needsFreshProcess } from './environment.ts';
+import { LimitHints } from './limit-hints.ts';
 import { MappedFiles } from './mapped-files.ts';
 import type { MemoryWatch, Watched } from './memory-watch.ts';
 import type { Enclosure, Place, PlaceOptions, Places, SandboxProcess } from './place.ts';
@@ -246,7 +247,7 @@ export class Launcher {
   #limitMemory(running: Running, { pid }: SandboxProcess, spec: SandboxSpec): void {
     const { lifecycle, place } = running;
     if (pid === undefined) return;
-    const limitMiB = spec.memoryLimitMiB ?? MEMORY_LIMIT_MIB;
+    const limitMiB = memoryLimitOf(spec);
     const onOver = (usedMiB: number): void => {
       if (place?.oomKiller?.hasKilledForHost() === true) return lifecycle.punish(FULL_HOST);
       const amount = Number.isFinite(usedMiB) ? `${Math.ceil(usedMiB)} MiB of` : 'too much';
@@ -259,6 +260,15 @@ export class Launcher {
     const onCpu = (usedMs: number): void => this.#options.onCpu(running, usedMs);
     const isHandler = running.shim !== undefined;
     const mapped = place?.mappedMiB && new MappedFiles(place.mappedMiB.bind(place));
+    lifecycle.limitHints =
+      place &&
+      new LimitHints({
+        spec,
+        place,
+        mappedMiB: () => mapped?.mebibytes ?? 0,
+        isServing: () => running.server !== undefined,
+        log: (line) => lifecycle.log('stderr', line),
+      });
     running.watched = {
       pid,
       limitMiB,

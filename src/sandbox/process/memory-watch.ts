@@ -132,8 +132,8 @@ export class MemoryWatch {
       const found = usage?.get(pid);
       this.#note(watched, count?.() ?? (found === undefined ? 0 : this.#uncountedMiB(watched, found)));
       const usedCpuMs = countCpuMs?.() ?? cpuMsOf(found?.pids ?? []);
-      onCpu?.(usedCpuMs);
       watched.mapped?.look(usedCpuMs);
+      onCpu?.(usedCpuMs);
       if (++looked % SLICE === 0) await new Promise<void>((next) => setImmediate(next));
     }
     this.#isPlanned = false;

@@ -165,6 +165,8 @@ export interface Enclosure {
   usedMiB?(): number;
   /** The files that its processes have mapped, as far as they are in memory. */
   mappedMiB?(): number;
+  /** Counts the files that it has read again, after the kernel had dropped them. */
+  rereadMiB?(): number;
   /** Its CPU time so far, if the kernel counts it. */
   usedCpuMs?(): number;
   readonly oomKiller?: OomKiller;

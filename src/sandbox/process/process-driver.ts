@@ -123,7 +123,9 @@ export class ProcessDriver implements SandboxDriver {
     const onCpu = ({ lifecycle }: Running, usedMs: number): void => {
       this.#onReading({ sandbox: { id: lifecycle.id, usedCpuMs: usedMs } });
       // Unlike memory, CPU time is read only once a second, so no start waits for the list of files.
-      if (!lifecycle.isEnding) lifecycle.reportWritten();
+      if (lifecycle.isEnding) return;
+      lifecycle.reportWritten();
+      lifecycle.limitHints?.look();
     };
     this.#templates = new Templates({ places, onExit: (exit) => this.#onExit(exit), onMemory, ...shared });
     this.#launcher = new Launcher(

@@ -11,6 +11,7 @@ import { choosePorts } from './port-choice.ts';
 import { foreignBuild, obstacleTo, type ProgramFile } from './program-file.ts';
 import { withForwarding } from './python-command.ts';
 import type { OwnStart } from './stem-cells.ts';
+import { withHeapSizes } from './heap-sizes.ts';
 
 export interface Program {
   readonly command: Command;
@@ -71,13 +72,14 @@ export function environmentOf(
   defaults: Command['env'] = {},
 ): Command['env'] {
   const inside = { ...request, artifactDir: places.home ?? places.directoryOf(request.artifactDir) };
-  return fullEnvironment(inside, {
+  const env = fullEnvironment(inside, {
     ...callerVariable(request),
     ...tmpVariable(places),
     ...pathVariable(request, places),
     ...defaults,
     ...places.mark,
   });
+  return places.isolates ? withHeapSizes(env, request.spec) : env;
 }
 
 function callerVariable({ callerUrl }: StartRequest): Command['env'] {

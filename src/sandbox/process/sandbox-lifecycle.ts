@@ -8,6 +8,7 @@ import { until, within } from '../../lib/waiting.ts';
 import type { LogLine, SandboxExit, WrittenHandler } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
+import type { LimitHints } from './limit-hints.ts';
 import type { Mask } from './masking.ts';
 import type { Enclosure, Hints, SandboxProcess } from './place.ts';
 import { DISCARDED } from '../../core/model/task.ts';
@@ -37,6 +38,8 @@ export class SandboxLifecycle {
   readonly firstId: SandboxId;
   /** Resolves once, when nothing of the sandbox is left. */
   readonly over: Promise<SandboxExit>;
+  /** Undefined: it has no process yet. */
+  limitHints: LimitHints | undefined;
   readonly #options: LifecycleOptions;
   readonly #tail = new Tail();
   #report: (exit: SandboxExit) => void = () => undefined;
@@ -168,6 +171,7 @@ export class SandboxLifecycle {
       callId,
       traceparent,
     });
+    this.limitHints?.onOutput(text);
   }
 
   #collect(child: SandboxProcess, isShim: boolean): Promise<void> {
@@ -197,6 +201,16 @@ export class SandboxLifecycle {
     this.log('stderr', `${DISCARDED}: ${list}; keep data in a volume, a database server or an object store`);
   }
 
+  /** Also brings the hints back into the end of its output, if a stack trace has displaced them. */
+  #withRemedies(reason: string): string {
+    const hints = this.limitHints;
+    if (hints === undefined) return reason;
+    hints.onOutput(reason);
+    hints.look();
+    for (const line of hints.logged) if (!this.#tail.toString().includes(line)) this.#tail.add(line);
+    return hints.withRemedy(reason);
+  }
+
   async #finish(how: string, drained: Promise<void>): Promise<void> {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -211,7 +225,7 @@ export class SandboxLifecycle {
     }
     // A refused connection may be the cause.
     if (child !== undefined && (this.#why === '' || this.#hasFailed)) await this.#hints?.flush();
-    const reason = this.#why === '' ? how : this.#why;
+    const reason = this.#withRemedies(this.#why === '' ? how : this.#why);
     // The end of the output explains a failure, so only an attached run, which has no output here, keeps this line.
     const output = this.#tail.toString();
     if (!this.#hasFailed) this.#logDiscarded();

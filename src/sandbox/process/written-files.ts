@@ -36,6 +36,8 @@ interface Entry {
 export class WrittenFiles {
   /** After {@link end}: a few paths, without temporary files and caches. */
   readonly discarded: string[] = [];
+  /** Of its scratch space, from 0 to 1, at the last call of {@link changedData} or {@link end}. */
+  usedShare = 0;
   readonly #upper: string;
   readonly #prefix: string;
   #freeSpace = '';
@@ -52,17 +54,23 @@ export class WrittenFiles {
   changedData(): readonly WrittenFile[] | undefined {
     if (this.#hasEnded) return this.#lastData;
     const before = this.#freeSpace;
+    this.#readSpace();
+    return this.#freeSpace === before ? undefined : dataFiles(this.#upper, this.#prefix);
+  }
+
+  #readSpace(): void {
     try {
-      const { ffree, bfree } = statfsSync(this.#upper);
+      const { ffree, bfree, blocks } = statfsSync(this.#upper);
+      this.usedShare = 1 - bfree / blocks;
       this.#freeSpace = `${ffree} inodes, ${bfree} blocks`;
     } catch {
       // The files are gone, or the worker is ending.
     }
-    return this.#freeSpace === before ? undefined : dataFiles(this.#upper, this.#prefix);
   }
 
   /** Lists the files for the last time, after the sandbox's processes have ended. */
   end(): void {
+    this.#readSpace();
     for (const { path, size } of entriesBelow(this.#upper))
       if (size !== undefined && this.discarded.push(path) === MAX_FILES) break;
     this.#hasEnded = true;

@@ -26,7 +26,9 @@ test('it ends, with the reason, and its neighbour does not', async () => {
   const [greedy, modest] = [await bench.start(GREEDY, spec), await bench.start(GREEDY, spec)];
   await call(greedy.address, { method: 'POST' });
   await vi.waitFor(() => expect(bench.exitsOf(greedy.id)).toHaveLength(1), WAIT);
-  expect(bench.exitsOf(greedy.id)[0]?.reason).toMatch(/^it used .* memory.* memoryLimitMiB is 300$/);
+  expect(bench.exitsOf(greedy.id)[0]?.reason).toMatch(
+    /^it used .* memory.* memoryLimitMiB is 300; raise it .*=600Mi, .* --concurrency$/,
+  );
   expect(isAlive(greedy.pid)).toBe(false);
   expect((await call(modest.address)).body).toBe('served');
 });

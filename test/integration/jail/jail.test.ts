@@ -195,7 +195,9 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
   test('that uses too much memory ends, with the reason', async () => {
     const greedy = await bench.start(MODULE, { memoryLimitMiB: 200 });
     await expect(attempt(greedy, 'Buffer.alloc(600 << 20, 1)')).rejects.toThrow('socket hang up');
-    expect((await exitOf(greedy)).reason).toMatch(/memory.* memoryLimitMiB is 200$/);
+    expect((await exitOf(greedy)).reason).toMatch(
+      /memory.* memoryLimitMiB is 200; raise it .*=400Mi, .* --concurrency$/,
+    );
   });
 
   test('whose files take it just over its limit ends, with the reason', async () => {
@@ -203,7 +205,9 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     const write = `const block = Buffer.alloc(1 << 20, 1);
       for (let i = 0; i < 400; i++) fs.appendFileSync('/tmp/kept', block)`;
     await attempt(hoarder, write).catch(() => 'it has ended already');
-    expect((await exitOf(hoarder)).reason).toMatch(/memory.* memoryLimitMiB is 400$/);
+    expect((await exitOf(hoarder)).reason).toMatch(
+      /memory.* memoryLimitMiB is 400; raise it .*=800Mi, .* --concurrency$/,
+    );
   });
 
   test('that ignores SIGTERM is killed after the grace', async () => {
@@ -234,6 +238,29 @@ describe.runIf(canIsolate)('a jail', () => {
       expect(await attempt(await bench.start(MODULE), `return 'here'`)).toBe('here');
     },
   );
+
+  test.each([
+    ['0.10', true],
+    ['0.9', false],
+  ])('with the defaults of %s, a program sees its limit: %s', async (defaults, isSeen) => {
+    const code = `const { heap_size_limit } = (await import('node:v8')).getHeapStatistics();
+      Object.assign(process.env, { LIMIT: process.constrainedMemory() / 2 ** 20, HEAP: heap_size_limit / 2 ** 20 });`;
+    const { address } = await bench.start(nodeProgram(code), { ...RUN_NODE_PROGRAM, defaults });
+    const env = JSON.parse((await call(address)).body) as Record<string, string>;
+    expect([env['LIMIT'] === '1152', 'JAVA_TOOL_OPTIONS' in env]).toEqual([isSeen, isSeen]);
+    expect(Number(env['HEAP'])).toBeGreaterThan(800);
+  });
+
+  test.each([
+    ['in silence', 'head -c 9M /dev/zero >/tmp/a 2>/dev/null'],
+    ['and cleans up', 'exec 2>&1; head -c 9M /dev/zero >/tmp/a; rm /tmp/a; seq 500'],
+  ])('names --scratch if a start fills its space %s', async (_, script) => {
+    await expect(
+      bench.start(nodeProgram(), { ...program('sh', '-c', script), scratchMiB: 8 }),
+    ).rejects.toMatchObject({
+      fields: { log: expect.stringMatching(/its 8 MiB of scratch .* --scratch 32Mi .* volume$/) as string },
+    });
+  });
 
   test('does not lead data planes to another socket by a link in the place of its own', async () => {
     const path = join(bench.directory, 'service');

@@ -10,7 +10,7 @@ import type { LookupReply } from '../../../src/core/model/data-plane-report.ts';
 import type { Fence } from '../../../src/core/model/fence.ts';
 import type { TrialPlan } from '../../../src/core/leader/nodes.ts';
 import { splitAddress } from '../../../src/core/model/address.ts';
-import { routedFunction, type RoutedFunction } from '../../../src/core/model/function.ts';
+import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import type { MetadataOutcome, ProposedCommand } from '../../../src/core/model/metadata.ts';
 import type { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type {
@@ -26,6 +26,7 @@ import type { DataPlaneMember, LeaderHost, LeaderMember, World } from './cast.ts
 import type { Stream } from './network.ts';
 import { LEASE_MS, SUSPICION_MS } from './timing.ts';
 import { leaderOptions } from '../../unit/leader/options.ts';
+import { routedFunction } from '../../../src/core/model/routed-function.ts';
 
 const TICK_MS = 20;
 const BEACON_MS = 100;

@@ -4,9 +4,10 @@
  */
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { revisionAt, splitAddress } from '../../../src/core/model/address.ts';
-import { routedFunction, type FunctionRecord, type Revision } from '../../../src/core/model/function.ts';
+import type { FunctionRecord, Revision } from '../../../src/core/model/function.ts';
 import type { MetadataCommand, MetadataOutcome, RequestId } from '../../../src/core/model/metadata.ts';
 import type { FunctionName, FunctionUid, RevisionId } from '../../../src/lib/ids.ts';
+import { routedFunction } from '../../../src/core/model/routed-function.ts';
 
 interface Version {
   /** From which on it was in force. */

@@ -3,13 +3,12 @@ import { type DispatchEffect } from '../../../src/core/dispatch/effects.ts';
 import { Dispatcher } from '../../../src/core/dispatch/dispatcher.ts';
 import { DISPATCHER_DEFAULTS } from '../../../src/core/dispatch/options.ts';
 import type { Ticket } from '../../../src/core/dispatch/ticket.ts';
-import {
-  routedFunction,
-  type FunctionRecord,
-  type FunctionSpec,
-  type LoadBalancing,
-  type RoutedFunction,
-  type RoutedRevision,
+import type {
+  FunctionRecord,
+  FunctionSpec,
+  LoadBalancing,
+  RoutedFunction,
+  RoutedRevision,
 } from '../../../src/core/model/function.ts';
 import type { Endpoint, RevisionOwner, SandboxOwner } from '../../../src/core/model/sandbox.ts';
 import type { Self } from '../../../src/core/dispatch/ownership.ts';
@@ -24,6 +23,7 @@ import {
 } from '../../../src/lib/ids.ts';
 import { assert, unreachable } from '../../../src/lib/assert.ts';
 import { prng } from '../../../src/lib/prng.ts';
+import { routedFunction } from '../../../src/core/model/routed-function.ts';
 
 export const SELF: Self = {
   dataPlane: dataPlaneId('dp-1'),

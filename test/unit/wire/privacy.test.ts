@@ -2,11 +2,11 @@
 import { fileURLToPath } from 'node:url';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
-import { routedFunction } from '../../../src/core/model/function.ts';
 import { encodeSpecBatch, encodeSpecSnapshot } from '../../../src/wire/broadcast-codec.ts';
 import { encodeLookupReply } from '../../../src/wire/data-plane-codec.ts';
 import { encodeCommand } from '../../../src/wire/worker-codec.ts';
 import { createSandbox, functionRecord } from '../../fixtures/functions.ts';
+import { routedFunction } from '../../../src/core/model/routed-function.ts';
 
 interface Field {
   readonly name: string;

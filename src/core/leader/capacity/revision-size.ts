@@ -7,8 +7,7 @@
  *        sandbox. The first kill of a revision that has started before proves nothing, because the kernel kills starts first;
  *   RS4  a peak that no sandbox has any more is only a guess. A lasting queue ends it, unless the kernel has lately killed a sandbox.
  */
-import { MEMORY_LIMIT_MIB } from '../../model/function.ts';
-import { declaredMiB, unmeasuredMiB, type MemoryKeys } from '../../model/memory.ts';
+import { declaredMiB, unmeasuredMiB, type MemoryKeys, memoryLimitOf } from '../../model/memory.ts';
 
 const HALF_LIFE_MS = 600_000;
 /** RS1: a longer time between two reports means that no sandbox ran. */
@@ -52,7 +51,7 @@ export class RevisionSize {
   /** The room that placement looks for. @param isFirst a first clone also loads its template, which the least size includes */
   expectedMiB(isFirst: boolean): number {
     const sizeMiB = Math.max(this.usualMiB ?? unmeasuredMiB(this.#keys), isFirst ? this.#least.mebibytes : 0);
-    return Math.min(sizeMiB, this.#keys.memoryLimitMiB ?? MEMORY_LIMIT_MIB);
+    return Math.min(sizeMiB, memoryLimitOf(this.#keys));
   }
 
   /** The part of the expected size that is measured or declared, and no guess (RS4). */
@@ -110,7 +109,7 @@ export class RevisionSize {
   onKilledStart(roomMiB: number, nowMs: number): void {
     if (this.noteKill(nowMs) === undefined && this.#least.mebibytes > 0) return;
     const triedMiB = Math.max(this.leastMiB(nowMs), Math.min(2 * this.expectedMiB(true), roomMiB), 1);
-    const mebibytes = Math.min(GROWTH_AFTER_KILL * triedMiB, this.#keys.memoryLimitMiB ?? MEMORY_LIMIT_MIB);
+    const mebibytes = Math.min(GROWTH_AFTER_KILL * triedMiB, memoryLimitOf(this.#keys));
     this.#afterKill = { mebibytes, atMs: nowMs };
     if (mebibytes > this.expectedMiB(false)) this.#usualMiB = mebibytes;
   }

@@ -847,7 +847,16 @@ export interface Beacon {
     | MissingVolumes
     | undefined;
   /** Revisions without a concurrency limit that compute, and whose callers leave. */
-  readonly computing?: ComputingRevisions | undefined;
+  readonly computing?:
+    | ComputingRevisions
+    | undefined;
+  /** Revisions whose requests wait for a slow cold start. */
+  readonly starting?: StartingRevisions | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface StartingRevisions {
+  readonly revisions: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -8391,6 +8400,7 @@ function createBaseBeacon(): Beacon {
     wallMs: undefined,
     missingVolumes: undefined,
     computing: undefined,
+    starting: undefined,
     _unknownFields: {},
   };
 }
@@ -8456,6 +8466,9 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.computing !== undefined) {
       ComputingRevisions.encode(message.computing, writer.uint32(9762).fork()).join();
+    }
+    if (message.starting !== undefined) {
+      StartingRevisions.encode(message.starting, writer.uint32(11282).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -8640,6 +8653,90 @@ export const Beacon: MessageFns<Beacon> = {
 
             message.computing = ComputingRevisions.decode(reader, reader.uint32());
             continue;
+          }
+          case 1410: {
+            if (tag !== 11282) {
+              break;
+            }
+
+            message.starting = StartingRevisions.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStartingRevisions(): StartingRevisions {
+  return { revisions: [], _unknownFields: {} };
+}
+
+export const StartingRevisions: MessageFns<StartingRevisions> = {
+  encode(message: StartingRevisions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revisions.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.revisions) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartingRevisions {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartingRevisions() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.revisions.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.revisions.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {

@@ -295,7 +295,11 @@ export interface RoutedRevision {
     | boolean
     | undefined;
   /** Text is compressed, unless the function has the setting compress. Present since release 0.10. */
-  readonly compresses?: boolean | undefined;
+  readonly compresses?:
+    | boolean
+    | undefined;
+  /** The most that a slow cold start adds to the queue's timeout. */
+  readonly startWaitMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2554,6 +2558,7 @@ function createBaseRoutedRevision(): RoutedRevision {
     hasAffinity: undefined,
     repeatsWrites: undefined,
     compresses: undefined,
+    startWaitMs: undefined,
     _unknownFields: {},
   };
 }
@@ -2580,6 +2585,9 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
     }
     if (message.compresses !== undefined) {
       writer.uint32(56).bool(message.compresses);
+    }
+    if (message.startWaitMs !== undefined) {
+      writer.uint32(64).uint32(message.startWaitMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2659,6 +2667,14 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
             }
 
             message.compresses = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.startWaitMs = reader.uint32();
             continue;
           }
         }

@@ -1,0 +1,51 @@
+/** Derives the part of a function's record that data planes receive. */
+import { hasDefault } from '../../lib/defaults.ts';
+import { limits } from '../../lib/limits.ts';
+import type { FunctionRecord, FunctionSpec, Revision, RoutedFunction, RoutedRevision } from './function.ts';
+import { isSet } from './set-keys.ts';
+import { routedSettings } from './settings.ts';
+
+/** Leaves out environment, command and artifact: they may contain secrets. */
+export function routedFunction({
+  uid,
+  name,
+  specIndex,
+  routes,
+  tags,
+  revisions,
+  settings: all,
+  settled,
+  canary,
+}: FunctionRecord): RoutedFunction {
+  const settings = routedSettings(all);
+  return {
+    uid,
+    name,
+    specIndex,
+    routes,
+    tags,
+    revisions: revisions.map(routedRevision),
+    ...(settings && { settings }),
+    ...(settled && { settled }),
+    ...(canary?.state === 'running' && { canaryStepMs: canary.stepMs }),
+  };
+}
+
+function routedRevision({ id, number, spec }: Revision): RoutedRevision {
+  const startWaitMs = startWaitOf(spec);
+  return {
+    id,
+    number,
+    routing: spec.routing,
+    isProgram: spec.sandbox.runtime !== 'javascript',
+    repeatsWrites: !hasDefault(spec.sandbox.defaults, 'singleWrites'),
+    compresses: hasDefault(spec.sandbox.defaults, 'compression'),
+    ...(startWaitMs !== undefined && { startWaitMs }),
+  };
+}
+
+/** See {@link RoutedRevision.startWaitMs}. Without `startTimeoutMs`, a program may load behind its open port. */
+export function startWaitOf(spec: FunctionSpec): number | undefined {
+  if (!hasDefault(spec.sandbox.defaults, 'waitForStart') || isSet(spec, 'queueTimeoutMs')) return undefined;
+  return spec.sandbox.startTimeoutMs ?? limits.loadMs;
+}

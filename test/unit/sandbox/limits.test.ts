@@ -1,0 +1,93 @@
+/** The default memory limit, the heaps that follow from it, and the hints of a sandbox that meets a limit. */
+import { expect, it } from 'vitest';
+import type { SandboxSpec } from '../../../src/core/model/function.ts';
+import { memoryLimitOf } from '../../../src/core/model/memory.ts';
+import { withHeapSizes } from '../../../src/sandbox/process/heap-sizes.ts';
+import { LimitHints } from '../../../src/sandbox/process/limit-hints.ts';
+import { startRequest } from './fixtures.ts';
+
+type Keys = Partial<SandboxSpec>;
+
+const specOf = (keys: Keys = {}): SandboxSpec => ({
+  ...startRequest('a').spec,
+  runtime: 'program',
+  defaults: '0.10',
+  ...keys,
+});
+const declaring = (memoryMiB: number): Keys => ({ resources: { cpuMillis: 50, memoryMiB } });
+
+function watched(keys: Keys = {}) {
+  const lines: string[] = [];
+  const now = { mappedMiB: 0, rereadMiB: 0, usedShare: 0, isServing: true };
+  const hints = new LimitHints({
+    spec: specOf(keys),
+    place: { usedMiB: () => 300, rereadMiB: () => now.rereadMiB, written: now },
+    mappedMiB: () => now.mappedMiB,
+    isServing: () => now.isServing,
+    log: (line) => lines.push(line),
+  });
+  return { hints, lines, now };
+}
+
+it.each<[Keys, number]>([
+  [declaring(512), 1_024],
+  [declaring(2_048), 2_560],
+  [{ ...declaring(2_048), memoryLimitMiB: 1_024 }, 1_024],
+  [{ ...declaring(2_048), defaults: '0.9' }, 1_024],
+])('with %j the limit is %i MiB', (keys, limitMiB) => {
+  expect(memoryLimitOf(specOf(keys))).toBe(limitMiB);
+});
+
+it('the function’s own options come last, and so take precedence', () => {
+  const own = { JAVA_TOOL_OPTIONS: '-Xmx1g', NODE_OPTIONS: '--max-old-space-size=99' };
+  expect(withHeapSizes(own, specOf({ memoryLimitMiB: 2_000 }))).toEqual({
+    JAVA_TOOL_OPTIONS: '-XX:MaxRAMPercentage=66.7 -Xmx1g',
+    NODE_OPTIONS: '--max-old-space-size=1700 --max-old-space-size=99',
+  });
+});
+
+it.each<Keys>([{ runtime: 'image' }, { runtime: 'javascript' }, { defaults: '0.9' }])(
+  '%j gets no heap sizes',
+  (keys) => {
+    expect(withHeapSizes({}, specOf(keys))).toEqual({});
+  },
+);
+
+it.each([
+  ['that fill the limit and are read again', 800, 500, 1],
+  ['that fill the limit and stay in memory', 800, 0, 0],
+  ['that the host drops', 400, 500, 0],
+])('mapped files %s', (_, mappedMiB, rereadMiB, count) => {
+  const { hints, lines, now } = watched();
+  now.mappedMiB = mappedMiB;
+  for (let second = 0; second < 10; second++) {
+    now.rereadMiB += rereadMiB;
+    hints.look();
+  }
+  expect(lines.filter((line) => /mapped files.*raise memoryLimit/.test(line))).toHaveLength(count);
+});
+
+it.each<[string, Keys, RegExp]>([
+  [
+    'No space left on device',
+    {},
+    /^baton: its 512 MiB .* --scratch 2048Mi --set memoryLimit=2560Mi, or .* volume$/,
+  ],
+  ['No space left on device', { volumes: ['data:data'] }, /^baton: unless a volume is full, .*$/],
+  ['ENOSPC: System limit for number of file watchers reached', {}, /^$/],
+  ['java.lang.OutOfMemoryError: Java heap space', {}, /^baton: its heap is full.*memoryLimit=2048Mi.*$/],
+  ['JavaScript heap out of memory', { defaults: '0.9' }, /^$/],
+])('the repeated line "%s" with %j gives at most one hint', (line, keys, hint) => {
+  const { hints, lines } = watched(keys);
+  hints.onOutput(line);
+  hints.onOutput(line);
+  expect(lines.join('\n')).toMatch(hint);
+});
+
+it('a kill names concurrency only if the sandbox had requests', () => {
+  const { hints, now } = watched();
+  expect(hints.withRemedy('exit 1')).toBe('exit 1');
+  expect(hints.withRemedy('memoryLimitMiB is 1024')).toMatch(/memoryLimit=2048Mi, .*--concurrency$/);
+  now.isServing = false;
+  expect(hints.withRemedy('memoryLimitMiB is 1024')).toMatch(/memoryLimit=2048Mi$/);
+});
