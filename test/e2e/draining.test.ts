@@ -1,5 +1,5 @@
 /** Workers that take nothing new, and workers that are emptied. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -84,6 +84,14 @@ describe('a worker', () => {
     ]);
     await cluster.json('uncordon', 'w1');
     expect((await cluster.status()).workers.find(({ id }) => id === 'w1')?.cordoned).toBe(false);
+  });
+
+  it('names the command that restores its cordon when its state file is missing', async () => {
+    const log = (): string => readFileSync(join(cluster.dir, 'w1', 'log'), 'utf8');
+    expect(log()).not.toContain('worker.state is missing');
+    rmSync(join(cluster.dir, 'w1', 'state', 'worker.state'));
+    await restartW1();
+    await expect.poll(log).toMatch(/worker\.state is missing: .* baton cordon w1/);
   });
 
   it('drain moves what serves, whoever leads, without a failed request, and is remembered', async () => {

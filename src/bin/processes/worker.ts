@@ -1,4 +1,5 @@
 /** Runs one worker as a process; with the simulated driver, several workers. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ArtifactCache } from '../../sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
@@ -211,13 +212,17 @@ async function aloneIn(
   jails: Jails,
 ): Promise<Self> {
   const { worker: id, stateDir: directory } = file;
+  const statePath = join(directory, 'worker.state');
+  // A worker creates that folder after it has saved its state.
+  if (!existsSync(statePath) && existsSync(join(directory, 'output')))
+    logger.warn({}, `${statePath} is missing: if this worker was cordoned, run baton cordon ${id}`);
   return {
     id,
     directory,
     ...(identity === undefined
       ? await driverWithoutTls(file, logger, reload, jails)
       : await driverWithTls(file, identity, logger, reload, jails)),
-    state: workerStateFile(join(directory, 'worker.state')),
+    state: workerStateFile(statePath),
     output: new OutputFiles(directory, file.logs),
   };
 }
