@@ -83,7 +83,7 @@ export async function writeBundles(root: string): Promise<void> {
     build({
       ...COMMON,
       absWorkingDir: root,
-      entryPoints: [...ENTRIES, ...ON_DEMAND],
+      entryPoints: [...ENTRIES, ...ON_DEMAND, { in: 'undici', out: 'undici' }],
       define: { 'import.meta.url': 'ownUrl' },
       // Their default builds hide their imports from bundlers, and so from the list of bundled packages.
       alias: {
@@ -146,6 +146,10 @@ const onDemand: Plugin = {
       ON_DEMAND.includes(join(resolveDir, path))
         ? { path: `./${basename(path, '.js')}.cjs`, external: true }
         : undefined,
+    );
+    // Several bundles need it now and then, and share one copy.
+    bundler.onResolve({ filter: /^undici$/ }, ({ kind }) =>
+      kind === 'entry-point' ? undefined : { path: './undici.cjs', external: true },
     );
   },
 };
