@@ -24,8 +24,11 @@ const SMALL_FLEET = 500;
 
 const NONE: readonly DataPlaneId[] = [];
 
-const listenerOf = ({ state, view }: WorkerNode): string =>
-  state === 'alive' ? (view.info?.condition?.listener ?? '') : '';
+/** A worker that was lost with the previous leader has reported none. A data plane names it as soon as a request waits there. */
+function listenerOf({ state, heard, view, reachability }: WorkerNode): string {
+  if (state === 'dead') return '';
+  return heard ? (view.info?.condition?.listener ?? '') : reachability.suspectedAddress;
+}
 
 const peerOf = ({ info, peer }: DataPlaneNode): string =>
   info?.condition === undefined || peer === '' ? '' : `tcp:${peer}`;
@@ -53,7 +56,7 @@ export function takeChecks(s: LeaderState): ConnectionCheck[] {
   }
   return taken.map(({ check }) => {
     const worker = check.kind === 'worker' ? s.cluster.workers.get(check.id as WorkerId) : undefined;
-    return worker === undefined ? check : { host: worker.host, zone: worker.zone, ...check };
+    return worker?.heard !== true ? check : { host: worker.host, zone: worker.zone, ...check };
   });
 }
 
@@ -61,6 +64,11 @@ export function takeChecks(s: LeaderState): ConnectionCheck[] {
 export function checkAllSoon(s: LeaderState): void {
   for (const { reachability } of [...s.cluster.workers.values(), ...s.cluster.dataPlanes.values()])
     edit(reachability).checkedMs -= CHECK_MS;
+}
+
+/** Makes the worker's check due, unless it has had one since that time. */
+export function checkSince({ reachability }: WorkerNode, sinceMs: number): void {
+  if (reachability.checkedMs < sinceMs) edit(reachability).checkedAddress = '';
 }
 
 function judge(s: LeaderState, dataPlanes: readonly DataPlaneNode[]): void {
@@ -91,6 +99,12 @@ function judge(s: LeaderState, dataPlanes: readonly DataPlaneNode[]): void {
       s.event('worker-joined', node.id, 'reachable again');
     edit(reachability).failedFrom = failed;
     edit(reachability).isUnreachable = isUnreachable;
+    edit(reachability).isLostToMost =
+      isUnreachable &&
+      !areHalf(
+        dataPlanes.filter(({ id }) => !failed.includes(id)),
+        dataPlanes,
+      );
     edit(reachability).isExcluded = false;
     const hasFault = view.info?.condition?.faults.some(({ kind }) => kind !== 'disk-low') === true;
     if (failed.length > 0 || hasFault || isDoubted(s, node)) edit(s.cluster).impaired.add(node);

@@ -67,6 +67,7 @@ export function noteSuspicions(s: LeaderState, node: DataPlaneNode, suspicions: 
     if (worker === undefined || worker.state === 'dead' || !concerns(suspicion, worker)) continue;
     if (!isDoubted(s, worker)) s.event('worker-suspect', worker.id, `it does not respond to ${node.id}`);
     edit(worker.reachability).suspectedMs = s.nowMs;
+    edit(worker.reachability).suspectedAddress = suspicion.address;
     edit(s.cluster).impaired.add(worker);
     if (before.some((one) => concerns(one, worker))) continue;
     for (const placed of worker.placed.values())

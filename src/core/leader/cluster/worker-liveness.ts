@@ -6,7 +6,8 @@
  *        that is back announces its subscriptions before it forwards anything. While the worker's server is not known, a message must have
  *        come through each known server. The leader's own server needs none. Any other silence is judged by timer;
  *   WL3  silence counts only while the leader's own bus is up. If more than a third of a fleet of four or more is silent at once, the
- *        network is the likelier cause, and nothing is withdrawn for twenty suspicion intervals. After that they count as dead;
+ *        network is the likelier cause, and nothing is withdrawn for twenty suspicion intervals. A worker that most live data planes cannot
+ *        reach is dead without that wait, unless the leader has reports from only one host: its own link may be down;
  *   WL4  in a great fleet, a worker known by name alone does not count as silent while first reports and first inventories of others still
  *        arrive; nor does any other worker until reconstruction closes: the leader itself is slow with thousands of reports. This holds for
  *        ten suspicion intervals at most;
@@ -24,6 +25,7 @@ import type { LeaderState } from '../state.ts';
 import { noteDraining } from './drains.ts';
 import { edit } from './edit.ts';
 import { forgetLeft, isListed } from './forgetting.ts';
+import { checkSince } from './reachability.ts';
 import { updateClaims } from './roster.ts';
 import { forgetAll } from './statuses.ts';
 
@@ -72,8 +74,11 @@ export function checkWorkers(s: LeaderState): void {
     if (quietMs >= dueMs) overdue.push(node);
   }
   probeOverdue(s, overdue, limits.workerProbes - probing);
-  if (silent === 0) return;
   const isMassSilence = fleet >= 4 && absent * 3 > fleet;
+  // The data planes need a suspicion interval too, so theirs begins now.
+  if (isMassSilence)
+    for (const node of overdue) if (node.heard) checkSince(node, node.heardMs + workerHeartbeatMs);
+  if (silent === 0) return;
   for (const node of s.cluster.workers.values()) {
     if (node.state !== 'alive' || !isSilent(s, node)) continue;
     edit(node).state = 'silent';
@@ -84,13 +89,32 @@ export function checkWorkers(s: LeaderState): void {
     );
   }
   const deadAfterMs = isMassSilence ? MASS_SILENCE_INTERVALS * s.options.suspicionMs : 0;
+  const trustsVerdicts = isMassSilence && hasLink(s);
   let dead = 0;
   for (const node of s.cluster.workers.values()) {
-    if (node.state !== 'silent' || quietMsOf(s, node) < deadAfterMs) continue;
+    if (node.state !== 'silent') continue;
+    const isLost = trustsVerdicts && node.reachability.isLostToMost;
+    if (!isLost && quietMsOf(s, node) < deadAfterMs) continue;
     if (dead >= limits.deadSandboxes) break;
     dead += node.placed.size;
-    markDead(s, node, 'still no heartbeat after the timeout');
+    markDead(
+      s,
+      node,
+      isLost ? 'no heartbeat, and data planes cannot reach it' : 'still no heartbeat after the timeout',
+    );
   }
+}
+
+/** WL3: reports still arrive from two hosts. Workers and data planes name a host differently, so they count apart. */
+function hasLink(s: LeaderState): boolean {
+  const isFresh = ({ heardMs }: { readonly heardMs: number }): boolean =>
+    s.nowMs - heardMs < s.options.workerHeartbeatMs;
+  const ofWorkers = s.cluster.roster.filter(isFresh).map(({ host }) => host);
+  const ofDataPlanes = s
+    .liveDataPlanes()
+    .filter(isFresh)
+    .flatMap(({ info }) => info?.condition?.host ?? []);
+  return new Set(ofWorkers).size > 1 || new Set(ofDataPlanes).size > 1;
 }
 
 function probeOverdue(s: LeaderState, overdue: readonly WorkerNode[], most: number): void {
