@@ -206,6 +206,7 @@ export class Parts {
       logger,
       isReady: () => this.isReady,
       hasJoined: () => this.confirmation.isConfirmed || ports.joinRecord?.hasJoined === true,
+      firstPull: () => this.publicListeners?.certificates.firstPull ?? 'done',
       figures: () => this.figures(),
       processMetrics: ports.processMetrics,
       facts: ports.facts,

@@ -18,7 +18,12 @@ const SAVE_REST = 5;
 const SLICE_MS = 2;
 const SLICE_PAUSE_MS = 4;
 
+/** `unknown`: before the first beacon. `missing`: it has started without any. `outdated`: with those of its file. */
+export type FirstPull = 'unknown' | 'missing' | 'outdated' | 'done';
+
 export class CertificateCopy {
+  /** It stays `done`: a later certificate must not take all data planes out of their balancer at once. */
+  firstPull: FirstPull = 'unknown';
   /** Of the ACME account. Empty: there is none. */
   thumbprint = '';
   readonly #front: PublicFront;
@@ -60,9 +65,12 @@ export class CertificateCopy {
     }
   }
 
-  /** Called with the digest of each beacon. */
-  onDigest(digest: number): void {
-    const isCurrent = digest === this.#digest && !this.#isUnsaved;
+  /** Called with the digest of each beacon. Undefined: the leader's release has no certificates. */
+  onDigest(digest: number | undefined): void {
+    const isCurrent = digest === undefined || (digest === this.#digest && !this.#isUnsaved);
+    if (isCurrent) this.firstPull = 'done';
+    else if (this.firstPull === 'unknown')
+      this.firstPull = this.#front.certificates.all().length === 0 ? 'missing' : 'outdated';
     if (isCurrent || this.#isStopped || this.#clock.now() < this.#nextPullMs) return;
     this.#pulling ??= this.#pull().finally(() => (this.#pulling = undefined));
   }
@@ -87,6 +95,7 @@ export class CertificateCopy {
         this.#apply(page);
         if (page.added.length + page.removed.length === 0) break;
       }
+      this.firstPull = 'done';
     } catch (error) {
       this.#logger.debug({ error: explain(error) }, 'cannot pull the certificates');
       this.#wasLate = isBatonError(error, 'timeout');

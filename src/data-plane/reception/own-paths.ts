@@ -8,6 +8,7 @@ import { respondText } from '../http/answers.ts';
 import type { DataPlaneConfig, DataPlanePorts } from '../config.ts';
 import { functionSeries } from '../monitoring/function-series.ts';
 import type { InvocationContext } from '../invocation/context.ts';
+import type { FirstPull } from '../https/certificate-copy.ts';
 import type { LeaderLink } from '../leader/leader-link.ts';
 import type { DataPlaneFigures, DataPlaneMetrics } from '../monitoring/metrics.ts';
 import type { OwnPath } from './routing.ts';
@@ -21,12 +22,17 @@ export interface OwnPathSources {
   readonly metrics: DataPlaneMetrics;
   readonly isReady: () => boolean;
   readonly hasJoined: () => boolean;
+  /** Of the certificates for domains. */
+  readonly firstPull: () => FirstPull;
   readonly figures: () => DataPlaneFigures;
   readonly processMetrics: DataPlanePorts['processMetrics'];
   readonly facts?: ProcessFacts | undefined;
 }
 
-function whyNotReady(target: string, { link, tables, facts, hasJoined }: OwnPathSources): string | undefined {
+function whyNotReady(
+  target: string,
+  { link, tables, facts, hasJoined, firstPull }: OwnPathSources,
+): string | undefined {
   if (link.rejectsLeader) return LOWER_FENCE_MESSAGE;
   const query = new URLSearchParams(target.split('?')[1]);
   if (query.has('joined') && !hasJoined()) return 'it has not reached a leader with this configuration';
@@ -34,6 +40,8 @@ function whyNotReady(target: string, { link, tables, facts, hasJoined }: OwnPath
   if (needsLeader && !link.heardLately) return 'it has no contact with a leader';
   if (needsLeader && tables.endpoints.awaitsFirstReply)
     return 'it lacks endpoints, and the leader has not replied';
+  if (needsLeader ? firstPull() !== 'done' : firstPull() === 'missing')
+    return 'it has not received all certificates yet';
   return facts?.expiryProblem();
 }
 

@@ -71,7 +71,7 @@ export interface TablesOptions {
   readonly onEffects: () => void;
   readonly onBeacon: (beacon: Beacon) => void;
   /** Called with the digest of the certificates in each beacon. */
-  readonly onCertificates?: (digest: number) => void;
+  readonly onCertificates?: (digest: number | undefined) => void;
   readonly onUsage: (usage: NonNullable<SpecBatch['usage']>) => void;
 }
 
@@ -190,7 +190,7 @@ export class Tables {
       this.missingVolumes = beacon.missingVolumes?.rows;
       this.computing = beacon.computing?.revisions ?? [];
       this.#options.onBeacon(beacon);
-      if (beacon.certificateDigest !== undefined) this.#options.onCertificates?.(beacon.certificateDigest);
+      this.#options.onCertificates?.(beacon.certificateDigest);
       const update = this.endpoints.onBeacon(beacon, this.#options.clock.now());
       // No pull is needed, so the table is complete, even if it is empty.
       if (!update.pull && !update.fenced) this.#endpointSource = 'leader';

@@ -27,9 +27,12 @@ it('gets its certificates from a leader that needs three seconds for each reply'
   const copy = new CertificateCopy(front as unknown as PublicFront, link, clock, quiet);
   while (copy.thumbprint === '' && clock.nowMs < 10_000) {
     copy.onDigest(7);
+    expect(copy.firstPull).toBe('missing');
     clock.settle();
     clock.advance(100);
     await Promise.resolve();
   }
   expect(copy.thumbprint).toBe('account');
+  copy.onDigest(8);
+  expect(copy.firstPull, 'a later certificate does not make it unready').toBe('done');
 });
