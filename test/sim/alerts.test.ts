@@ -1,5 +1,7 @@
 /** Alerts of the production roles, in virtual time. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { ROOT } from '../../src/core/model/token.ts';
+import { limits } from '../../src/lib/limits.ts';
 import { withUpkeepStowed } from '../../src/api/resources/backup-keys.ts';
 import { ApiService } from '../../src/api/server/service.ts';
 import type { EditUpkeep } from '../../src/core/model/metadata.ts';
@@ -146,6 +148,21 @@ it('a process that crashes every 40 s is one alert, also under a new leader, unt
     expect(gists).toEqual(['firing crashes/job']);
     cluster.world.sandboxes.commandOf = () => ({ takesMs: undefined });
     await cluster.until('the end', () => gists.includes('resolved crashes/job'), 180_000);
+  });
+});
+
+it('a slow loop of crashes is found although other events displace its exits', async () => {
+  const cluster = new CallCluster(4);
+  const gists = receive(cluster);
+  cluster.world.sandboxes.commandOf = () => ({ takesMs: 40_000, exitStatus: 1 });
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await cluster.deploy('job', { web: false, processes: { work: { command: 'work', count: 1 } } });
+    await cluster.sleep(100_000);
+    for (let i = 0; i < 2 * limits.events; i++)
+      cluster.world.leader()?.controlPlane?.addEvent('placed', 'other', '', ROOT);
+    await cluster.sleep(45_000);
+    expect(gists).toEqual(['firing crashes/job']);
   });
 });
 

@@ -5,6 +5,7 @@ import type { Observation } from '../../core/alerts/tracker.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { dataPlanesOf, workerOf } from '../../core/model/host.ts';
 import type { Finding } from '../../core/model/upkeep.ts';
+import type { FunctionName } from '../../lib/ids.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { LeaderCalls } from '../calls/leader-calls.ts';
 import { hostView } from '../hosts/views.ts';
@@ -31,6 +32,8 @@ const MAX_UNREPORTED = 10;
 export class Observer {
   readonly #term: Leadership;
   readonly #forgotten = new Set<string>();
+  /** Of the last observation. A busy cluster overwrites its events before a slow loop has had its third crash. */
+  #crashes: ReturnType<typeof lastCrashes> = new Map();
 
   constructor(term: Leadership) {
     this.#term = term;
@@ -77,7 +80,11 @@ export class Observer {
     const term = this.#term;
     const { clock } = term.ports;
     const usage = term.service(LeaderCalls).index?.scheduler.usage;
-    const crashes = lastCrashes(term.events.list(EXITS).rows);
+    const earlier = [...this.#crashes].flatMap(([name, exits]) =>
+      term.raft.state.get(name as FunctionName) === undefined ? [] : exits,
+    );
+    const crashes = lastCrashes([...earlier, ...term.events.list(EXITS).rows]);
+    this.#crashes = crashes;
     const functions: api.FunctionScale[] = [];
     const others: Finding[] = [];
     const visit = (record: FunctionRecord): void => {
