@@ -1,7 +1,7 @@
 /** The cluster as a live diagram, with the steps of the last election. */
 import type { ComponentChildren, VNode } from 'preact';
 import type { api } from '../lib/api.ts';
-import { count, counted, dateTime, duration, memory, relative, sentence } from '../lib/format.ts';
+import { count, counted, dateTime, duration, memory, relative } from '../lib/format.ts';
 import { hrefWith, usePlace } from '../lib/router.ts';
 import { healthOf, isLive, problemsOf, type Status } from '../lib/status.ts';
 import { Certificates } from '../parts/certificates.tsx';
@@ -9,7 +9,8 @@ import { Audit } from '../parts/audit.tsx';
 import { Events } from '../parts/events.tsx';
 import { Badge, Card, PageHead, type Tone } from '../parts/layout.tsx';
 import { Meter } from '../parts/meter.tsx';
-import { Await, Notice } from '../parts/states.tsx';
+import { Problems } from '../parts/problems.tsx';
+import { Await } from '../parts/states.tsx';
 import { Quotas } from './quotas.tsx';
 
 const CAUSES: Readonly<Record<string, string>> = {
@@ -46,12 +47,7 @@ export function ClusterPage({ status }: { status: Status }): VNode {
         {earliestCertificate && <Expiry of={earliestCertificate} />}
         {backups && <LastBackup of={backups} />}
       </PageHead>
-      {status.data &&
-        [...problemsOf(status.data), ...further].map(({ severity, message, hint }) => (
-          <Notice key={message} tone={severity === 'critical' ? 'bad' : 'warn'}>
-            {sentence(message)}. {sentence(hint)}
-          </Notice>
-        ))}
+      {status.data && <Problems of={[...problemsOf(status.data), ...further]} />}
       <Card title="Processes">
         <Await of={status}>{(data) => <Diagram status={data} />}</Await>
       </Card>

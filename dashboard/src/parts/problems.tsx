@@ -1,0 +1,39 @@
+/** The cluster's problems, with one banner for equal ones. */
+import type { VNode } from 'preact';
+import type { api } from '../lib/api.ts';
+import { sentence } from '../lib/format.ts';
+import { groupsOf } from '../lib/problem-groups.ts';
+import { Notice } from './states.tsx';
+
+const textOf = ({ message, hint }: api.Problem): string => `${sentence(message)}. ${sentence(hint)}`;
+
+export function Problems({ of }: { of: readonly api.Problem[] }): VNode {
+  return (
+    <>
+      {groupsOf(of).map((group) => {
+        const [first] = group;
+        const tone = first.severity === 'critical' ? 'bad' : 'warn';
+        return group.length === 1 ? (
+          <Notice key={first.message} tone={tone}>
+            {textOf(first)}
+          </Notice>
+        ) : (
+          <div
+            key={`${first.kind} ${first.subject}`}
+            class={`notice ${tone}`}
+            role={tone === 'bad' ? 'alert' : 'status'}
+          >
+            <details>
+              <summary>
+                {sentence(first.message)}. <b>And {group.length - 1} more of this kind</b>
+              </summary>
+              {group.map((one) => (
+                <p key={one.message}>{textOf(one)}</p>
+              ))}
+            </details>
+          </div>
+        );
+      })}
+    </>
+  );
+}
