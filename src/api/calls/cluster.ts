@@ -85,7 +85,6 @@ export const getStatus: Call<'getStatus'> = {
       mayShow,
     });
     const upkeep = leads ? upkeepOf(context) : {};
-    // Last: on a slow machine, a pass over all functions can outlast the time for which the leader may act.
     const { brief = false, allProblems = false } = request;
     const scales = leads && (!brief || allProblems) ? await functionScales(context) : [];
     const { rows, nextPageToken } = pageOf(
@@ -114,6 +113,7 @@ export const getStatus: Call<'getStatus'> = {
       storedVersion: leads ? releaseOfVersion(backend.clusterVersion()) : undefined,
       reconstruction: term && reconstructionOf(term),
       failingTriggers,
+      uneven: leads && request.quick !== true ? backend.leading().uneven(mayShow) : undefined,
     };
     if (!allProblems) return status;
     const whole = { ...status, workers: others?.workers.map(workerView) ?? [], functions: scales };

@@ -82,3 +82,10 @@ export function pausedAlertsText({ pausedReceivers }: ClusterStatus): string | u
     ? `${counted(pausedReceivers, 'receiver')} paused until baton alerts resume`
     : undefined;
 }
+
+/** Advice, not a problem: the cluster stays healthy. */
+export function unevenText({ uneven }: Pick<ClusterStatus, 'uneven'>): string | undefined {
+  if (uneven === undefined) return undefined;
+  const commands = uneven.functions.map((name) => `baton restart ${name}`).join(' && ');
+  return `worker ${uneven.emptyWorker} is much emptier than ${uneven.fullWorker}; to move sandboxes there, run ${commands}`;
+}

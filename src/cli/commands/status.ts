@@ -29,6 +29,7 @@ import {
   queueNotice,
   renewalHint,
   storedVersionText,
+  unevenText,
   type ExpiryState,
   type Recent,
 } from '../../api/client/health.ts';
@@ -115,6 +116,8 @@ export interface StatusView {
   /** Undefined without a leader. */
   readonly backups: ClusterStatus['backups'];
   readonly pausedReceivers: ClusterStatus['pausedReceivers'];
+  /** Undefined unless the hosts are very uneven. */
+  readonly uneven: (ClusterStatus['uneven'] & { message: string | undefined }) | undefined;
   readonly disks: ClusterStatus['disks'];
   /** Absent if there are none. */
   readonly volumes?: ClusterStatus['volumes'];
@@ -168,6 +171,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
     ...(status.earliestCertificate && { earliestCertificate: shownCertificate(status.earliestCertificate) }),
     backups: status.backups,
     pausedReceivers: status.pausedReceivers,
+    uneven: status.uneven && { ...status.uneven, message: unevenText(status) },
     disks: status.disks,
     ...(status.volumes.length > 0 && { volumes: status.volumes }),
     queue: status.queue,
@@ -260,6 +264,7 @@ function upkeepLines(status: ClusterStatus, isLocal: boolean): string {
     'last backup': backupText(status.backups, Date.now()),
     alerts: pausedAlertsText(status),
     notice: queueNotice(status),
+    'uneven hosts': unevenText(status),
   };
   for (const [label, text] of Object.entries(labelled))
     if (text !== undefined) lines.push(`${label}: ${text}`);

@@ -13,6 +13,7 @@ import {
   problemsOf,
   queueNotice,
   storedVersionText,
+  unevenText,
   type LocalProcesses,
   type Problem,
   type Recent,
@@ -61,6 +62,7 @@ export function statusSummary(
       ['Alerts', [pausedAlertsText(status)]],
       ['Queue', [queueSizeText(status)]],
       ['Notice', [queueNotice(status)]],
+      ['Uneven hosts', [unevenText(status)]],
     ]),
     layout.table(status.replicas, [
       { title: 'REPLICA', value: ({ id }) => id },

@@ -66,6 +66,7 @@ import {
   workerLink,
   workerRows,
 } from './views/rows.ts';
+import { unevenView, type UnevenView } from './views/uneven.ts';
 import { unspreadRows } from './views/unspread.ts';
 import { unmountedVolumes, volumeRisks } from './views/volume-warnings.ts';
 import {
@@ -189,6 +190,12 @@ export class LeaderViews {
     return node?.heard === true && node.state === 'alive';
   }
 
+  /** Undefined: the worker has no current report. */
+  offersVolumes(worker: WorkerId): boolean | undefined {
+    const info = this.#s.cluster.workers.get(worker)?.view.info;
+    return info && (info.volumes?.rows.length ?? 0) > 0;
+  }
+
   /** As the worker reported last. Undefined: there is no such worker, or no current report, as of a dead one. */
   cordonOf(worker: WorkerId): Cordon | undefined {
     const view = this.#s.cluster.workers.get(worker)?.view;
@@ -275,6 +282,10 @@ export class LeaderViews {
 
   unspread(isShown: (name: FunctionName) => boolean, most: number): UnspreadRow[] {
     return unspreadRows(this.#s, isShown, most);
+  }
+
+  uneven(isShown: (name: FunctionName) => boolean): UnevenView | undefined {
+    return unevenView(this.#s, isShown);
   }
 
   memory(isShown: (name: FunctionName) => boolean): MemoryView {

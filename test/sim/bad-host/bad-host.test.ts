@@ -120,7 +120,21 @@ it('cold starts leave the emptiest host after three failures, but use it if no o
   });
 });
 
-it('a new revision and its release command prefer the host of the last one to the emptiest', async () => {
+it('a new revision and its release command prefer the host of the last one to a somewhat emptier one', async () => {
+  const site = new Site();
+  const home = site.workers.slice(2);
+  await site.run({}, async () => {
+    await site.deployOn(site.workers.slice(1), 'filler', { min: 2 });
+    await site.deployOn(home, 'shop', { min: 1 });
+    site.database.faults.set(site.victim, 'refused');
+    await site.deploy('shop', { min: 1, release: 'migrate' });
+    await site.cluster.sleep(1_000);
+    expect(await site.workersOf('shop')).toEqual(home);
+    expect(site.database.commands).toEqual([{ kind: 'release', worker: home[0] }]);
+  });
+});
+
+it('a revision that moves to a much emptier host leaves it if its requests fail there, and its release command stays', async () => {
   const site = new Site();
   const home = site.workers.slice(2);
   await site.run({}, async () => {
@@ -129,8 +143,10 @@ it('a new revision and its release command prefer the host of the last one to th
     site.database.faults.set(site.victim, 'refused');
     await site.deploy('shop', { min: 1, release: 'migrate' });
     await site.cluster.sleep(1_000);
-    expect(await site.workersOf('shop')).toEqual(home);
+    expect(await site.workersOf('shop')).toEqual([site.victim]);
     expect(site.database.commands).toEqual([{ kind: 'release', worker: home[0] }]);
+    await site.call('shop', 20_000);
+    expect(await site.call('shop', 5_000)).toBe(0);
   });
 });
 

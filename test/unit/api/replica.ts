@@ -127,6 +127,7 @@ export async function startReplica(
       volumeRisks: () => [],
       blamedHosts: () => [],
       unspread: () => [],
+      uneven: () => undefined,
       memory: () => ({ waiting: [], hostLoss: undefined }),
       volumes: () => ({ rows: [], lacks: [] }),
       reconstruction: () => ({ ageMs: 0 }),

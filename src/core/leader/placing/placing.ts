@@ -1,5 +1,6 @@
 /** Chooses the worker for a sandbox, a trial or a task. core/placement has the strategies. */
 import { isSlowToFetch, type FunctionRecord } from '../../model/function.ts';
+import { isWorthMoving } from '../../placement/evenness.ts';
 import { explainNoRoom, fits, type FitRequest } from '../../placement/filter.ts';
 import type { PlacementRequest, Turn } from '../../placement/placement.ts';
 import type { Spread } from '../../placement/spread.ts';
@@ -12,6 +13,7 @@ import {
   type RevisionNode,
   type WorkerNode,
 } from '../nodes.ts';
+import { movesFor } from '../sandboxes/move-reasons.ts';
 import { clonersOf, workerToResume } from '../sandboxes/pausing.ts';
 import type { LeaderState } from '../state.ts';
 import { volumeLack } from '../views/volumes.ts';
@@ -26,6 +28,8 @@ interface Preferences {
   readonly troubles: readonly Trouble[];
   /** The hosts where the function works. They are preferred unless that costs spread. */
   readonly proven?: ReadonlySet<string> | undefined;
+  /** No request waits for it, and a failed start is repeated. A much emptier host then comes before `proven` and the holders of its code. */
+  readonly mayMove?: boolean;
   /** The workers that hold a template of the revision. */
   readonly cloners?: readonly WorkerNode[];
   /** The lowest that the worker must have, whatever the specification needs. */
@@ -42,7 +46,17 @@ export function place(
   s: LeaderState,
   named: NamedSpec,
   turn: Turn,
-  { avoided, troubles, proven, cloners = [], version = 0, spread, first, record }: Preferences,
+  {
+    avoided,
+    troubles,
+    proven,
+    mayMove = false,
+    cloners = [],
+    version = 0,
+    spread,
+    first,
+    record,
+  }: Preferences,
 ): WorkerNode | string {
   const { spec } = named;
   const { placement } = spec.scaling;
@@ -57,12 +71,12 @@ export function place(
   };
   const complete = cloners.length > 0 ? cloners : s.cluster.holders.of(spec.sandbox.artifact);
   const holders = complete.length > 0 ? complete : holdersOfParts(s, record, spec.sandbox);
-  const without = (doubts: readonly Doubt[]): WorkerNode | undefined => {
+  const without = (doubts: readonly Doubt[], favoured = holders): WorkerNode | undefined => {
     const has: Doubt = (worker) => doubts.some((doubt) => doubt(worker));
     const wanted = doubts.length === 0 ? request : { avoided: { has }, ...request };
     return (
-      (first && s.placer.place(first, wanted, turn, holders)) ??
-      s.placer.place(s.cluster.roster, wanted, turn, holders)
+      (first && s.placer.place(first, wanted, turn, favoured)) ??
+      s.placer.place(s.cluster.roster, wanted, turn, favoured)
     );
   };
   const doubts = doubtsOf(s, troubles, proven);
@@ -71,11 +85,16 @@ export function place(
   while (best === undefined && doubts.shift() !== undefined) best = without(doubts);
   if (best === undefined)
     return volumeLack(s, named)?.message ?? explainNoRoom([...s.cluster.workers.values()], request);
-  if (proven === undefined || proven.has(best.host) || !isSpread(s, spec)) return best;
-  const known = without([...doubts, ({ host = '' }) => !proven.has(host)]);
-  return known !== undefined && (spread?.crowding(known) ?? 0) <= (spread?.crowding(best) ?? 0)
-    ? known
-    : best;
+  if (!isSpread(s, spec) || (proven === undefined && !mayMove)) return best;
+  const crowding = (worker: WorkerNode): number => spread?.crowding(worker) ?? 0;
+  const isUnproven: Doubt = ({ host = '' }) => proven?.has(host) === false;
+  const known = isUnproven(best) ? without([...doubts, isUnproven]) : undefined;
+  const usual = known !== undefined && crowding(known) <= crowding(best) ? known : best;
+  // A function that has failed on some host lately stays where it works.
+  if (!mayMove || s.placing.troubled.has(named.name)) return usual;
+  const emptiest = request.isSlowToFetch ? (without(doubts, []) ?? best) : best;
+  const isOption = emptiest.host !== usual.host && crowding(emptiest) <= crowding(usual);
+  return isOption && isWorthMoving(request.resources, usual, emptiest) ? emptiest : usual;
 }
 
 /** The worker for a revision's next sandbox. A waiting request comes before the spread: it gets a paused sandbox, or a worker with the code. */
@@ -85,9 +104,15 @@ export function placeNext(s: LeaderState, node: RevisionNode): WorkerNode | stri
   const resuming = workerToResume(s, node, avoided, spread);
   if (resuming !== undefined && (spread?.isShared(resuming) !== true || isAwaited(s, node))) return resuming;
   const first = holdersToPrefer(s, node);
+  const troubles = troublesFor(s, node.name, node.spec);
+  const restarted = restartedHosts(s, node);
+  const isDeployed = node.rolloutFloor > 0;
+  const fallback = troubles.length > 0 ? restarted : undefined;
   const booting = place(s, node, node.turn, {
-    troubles: troublesFor(s, node.name, node.spec),
-    proven: node.rolloutFloor > 0 ? provenHosts(s, node.record, node.revision.number) : undefined,
+    troubles,
+    proven: isDeployed ? provenHosts(s, node.record, node.revision.number) : fallback,
+    mayMove:
+      (isDeployed || restarted !== undefined) && node.spec.routing.stopFirst !== true && !isAwaited(s, node),
     spread,
     first,
     cloners: clonersOf(s, node),
@@ -96,6 +121,13 @@ export function placeNext(s: LeaderState, node: RevisionNode): WorkerNode | stri
   if (resuming === undefined) return booting;
   // Only a further host is worth a boot.
   return typeof booting !== 'string' && spread?.isShared(booting) === false ? booting : resuming;
+}
+
+/** The hosts of the sandboxes that a restart or new secrets replace. Undefined: there are none. */
+function restartedHosts(s: LeaderState, { placed }: RevisionNode): ReadonlySet<string> | undefined {
+  if (s.sandboxes.moving.size === 0) return undefined;
+  const outdated = [...placed].filter((one) => movesFor(s, one, 'outdated'));
+  return outdated.length === 0 ? undefined : new Set(outdated.map(({ worker }) => worker.host));
 }
 
 /** The same for an essential start that has found no room beyond the reserve (MM2). */

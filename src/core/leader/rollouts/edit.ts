@@ -7,7 +7,9 @@ export function edit(owned: RolloutTables): Editable<RolloutTables>;
 export function edit(owned: RevisionNode): Editable<RevisionNode, 'rollout' | 'restarted' | 'awaitedSinceMs'>;
 export function edit(owned: Trial): Editable<Trial, 'deadlineMs' | 'failure' | 'failedOn' | 'done'>;
 export function edit(owned: CanaryWatch): Editable<CanaryWatch, 'nextMs' | 'own' | 'baseline' | 'visitors'>;
-export function edit(owned: SoleTrial): Editable<SoleTrial, 'prefetchedMs' | 'isStopping' | 'placed'>;
+export function edit(
+  owned: SoleTrial,
+): Editable<SoleTrial, 'prefetchedMs' | 'isStopping' | 'proven' | 'placed'>;
 export function edit(owned: object): unknown {
   return owned;
 }

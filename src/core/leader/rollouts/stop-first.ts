@@ -29,6 +29,7 @@ import {
   type TrialPlan,
   type WorkerNode,
 } from '../nodes.ts';
+import { provenHosts } from '../placing/avoidance.ts';
 import { isNamedAfter } from '../sandboxes/creation.ts';
 import { whyMoved } from '../sandboxes/move-reasons.ts';
 import { evictAll } from '../sandboxes/pausing.ts';
@@ -136,6 +137,8 @@ export function clearForTrial(s: LeaderState, trial: SoleTrial): Clearance {
   if (worker === undefined) return lackOfRoom(s, trial.plan);
   if (!trial.isStopping && rivals.length > 0 && awaitsCode(s, trial, worker)) return 'wait';
   edit(trial).isStopping = true;
+  const proven = provenHosts(s, record, number);
+  edit(trial).proven ??= proven && new Set(proven);
   for (const rival of rivals) stop(s, rival, number);
   return rivals.length > 0 || hasStray(s, name) ? 'wait' : 'clear';
 }

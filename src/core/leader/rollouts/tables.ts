@@ -17,6 +17,8 @@ export interface SoleTrial {
   readonly prefetchedMs?: number;
   /** It has begun to stop the function's sandboxes, and no other may start. */
   readonly isStopping?: true;
+  /** Where they ran. The trial is not repeated, so it prefers these hosts. */
+  readonly proven?: ReadonlySet<string> | undefined;
   readonly placed?: Placed;
   /** The attempt before, which the kernel has killed on a full host. */
   readonly first?: Trial;

@@ -54,10 +54,12 @@ export function roomForTrial(
 ): TrialRoom {
   const { uid, name, number, spec } = plan;
   const record = s.revisions.function(uid);
+  const sole = s.rollouts.soleTrials.get(trial);
   const placeAs = (named: NamedSpec): WorkerNode | string =>
     place(s, named, s.placer.newTurn(), {
       troubles: troublesFor(s, name, spec),
-      proven: provenHosts(s, record, number),
+      proven: sole?.proven ?? provenHosts(s, record, number),
+      mayMove: first === undefined && sole === undefined,
       record,
     });
   const need = needOf(s, plan, first);

@@ -89,6 +89,7 @@ function placeTask(s: LeaderState, { task, spec }: TaskPlan, named: NamedSpec): 
   return place(s, named, turn, {
     troubles,
     proven,
+    mayMove: task.kind === 'process',
     version: CAPABILITIES.tasks.worker,
     spread,
     record,

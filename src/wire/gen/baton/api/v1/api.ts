@@ -37,7 +37,7 @@ export interface GetStatusRequest {
   readonly brief?:
     | boolean
     | undefined;
-  /** For a client that needs only versions: leave out the queue. */
+  /** For a client that needs only versions: leave out the queue and `uneven`. */
   readonly quick?:
     | boolean
     | undefined;
@@ -231,6 +231,16 @@ export interface ClusterStatus {
   /** Receivers of alerts that came from a backup, and are not resumed yet. Absent if there are none. */
   readonly pausedReceivers?: number | undefined;
   readonly volumes: readonly Volume[];
+  /** Present if one host is more than twice as full as another, and restarts would change that. */
+  readonly uneven?: UnevenHosts | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface UnevenHosts {
+  readonly fullWorker: string;
+  readonly emptyWorker: string;
+  /** Up to five functions to restart. */
+  readonly functions: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1081,7 +1091,19 @@ export interface InvokeFunctionReply_HeadersEntry {
 
 export interface ListFunctionsRequest {
   readonly pageSize?: number | undefined;
-  readonly pageToken?: string | undefined;
+  readonly pageToken?:
+    | string
+    | undefined;
+  /** Leave out the variables, and all URLs but one. A leader before 0.10 ignores this field and the next two. */
+  readonly brief?:
+    | boolean
+    | undefined;
+  /** Only the functions with this origin, or one in a directory below it. */
+  readonly origin?:
+    | string
+    | undefined;
+  /** Only those of this Lambda project. */
+  readonly project?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1123,7 +1145,18 @@ export interface FireTriggerReply {
 
 export interface ListRoutesRequest {
   readonly pageSize?: number | undefined;
-  readonly pageToken?: string | undefined;
+  readonly pageToken?:
+    | string
+    | undefined;
+  /** A leader before 0.10 ignores it. */
+  readonly only?: RouteFilter | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Selects the routes of a preview's functions, and those of some hosts. */
+export interface RouteFilter {
+  readonly preview: string;
+  readonly hosts: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2881,6 +2914,8 @@ export interface CreateJoinTokenRequest {
   readonly lifetimeMs: number;
   /** 0: one. */
   readonly uses: number;
+  /** Its hosts are removed after they have been dead for this long, or when their address joins again. */
+  readonly ephemeralMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2891,6 +2926,8 @@ export interface CreateJoinTokenReply {
   readonly uses: number;
   /** The address of a replica host to join at. */
   readonly address: string;
+  /** As requested. A leader before 0.10 omits it. */
+  readonly ephemeralMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2922,7 +2959,11 @@ export interface Host {
     | boolean
     | undefined;
   /** The name or address at which callers and operators reach it, if that is not `address`. */
-  readonly publicAddress?: string | undefined;
+  readonly publicAddress?:
+    | string
+    | undefined;
+  /** It is removed after it has been dead for this long. Absent while it has volumes. */
+  readonly ephemeralMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4662,6 +4703,7 @@ function createBaseClusterStatus(): ClusterStatus {
     backups: undefined,
     pausedReceivers: undefined,
     volumes: [],
+    uneven: undefined,
     _unknownFields: {},
   };
 }
@@ -4730,6 +4772,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     for (const v of message.volumes) {
       Volume.encode(v!, writer.uint32(9282).fork()).join();
+    }
+    if (message.uneven !== undefined) {
+      UnevenHosts.encode(message.uneven, writer.uint32(11522).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4921,6 +4966,98 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.volumes.push(Volume.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 1440: {
+            if (tag !== 11522) {
+              break;
+            }
+
+            message.uneven = UnevenHosts.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseUnevenHosts(): UnevenHosts {
+  return { fullWorker: "", emptyWorker: "", functions: [], _unknownFields: {} };
+}
+
+export const UnevenHosts: MessageFns<UnevenHosts> = {
+  encode(message: UnevenHosts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.fullWorker !== "") {
+      writer.uint32(10).string(message.fullWorker);
+    }
+    if (message.emptyWorker !== "") {
+      writer.uint32(18).string(message.emptyWorker);
+    }
+    for (const v of message.functions) {
+      writer.uint32(26).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnevenHosts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnevenHosts() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.fullWorker = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.emptyWorker = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.functions.push(reader.string());
             continue;
           }
         }
@@ -11509,7 +11646,14 @@ export const InvokeFunctionReply_HeadersEntry: MessageFns<InvokeFunctionReply_He
 };
 
 function createBaseListFunctionsRequest(): ListFunctionsRequest {
-  return { pageSize: undefined, pageToken: undefined, _unknownFields: {} };
+  return {
+    pageSize: undefined,
+    pageToken: undefined,
+    brief: undefined,
+    origin: undefined,
+    project: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const ListFunctionsRequest: MessageFns<ListFunctionsRequest> = {
@@ -11519,6 +11663,15 @@ export const ListFunctionsRequest: MessageFns<ListFunctionsRequest> = {
     }
     if (message.pageToken !== undefined) {
       writer.uint32(18).string(message.pageToken);
+    }
+    if (message.brief !== undefined) {
+      writer.uint32(11520).bool(message.brief);
+    }
+    if (message.origin !== undefined) {
+      writer.uint32(11530).string(message.origin);
+    }
+    if (message.project !== undefined) {
+      writer.uint32(11538).string(message.project);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -11558,6 +11711,30 @@ export const ListFunctionsRequest: MessageFns<ListFunctionsRequest> = {
             }
 
             message.pageToken = reader.string();
+            continue;
+          }
+          case 1440: {
+            if (tag !== 11520) {
+              break;
+            }
+
+            message.brief = reader.bool();
+            continue;
+          }
+          case 1441: {
+            if (tag !== 11530) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 1442: {
+            if (tag !== 11538) {
+              break;
+            }
+
+            message.project = reader.string();
             continue;
           }
         }
@@ -11929,7 +12106,7 @@ export const FireTriggerReply: MessageFns<FireTriggerReply> = {
 };
 
 function createBaseListRoutesRequest(): ListRoutesRequest {
-  return { pageSize: undefined, pageToken: undefined, _unknownFields: {} };
+  return { pageSize: undefined, pageToken: undefined, only: undefined, _unknownFields: {} };
 }
 
 export const ListRoutesRequest: MessageFns<ListRoutesRequest> = {
@@ -11939,6 +12116,9 @@ export const ListRoutesRequest: MessageFns<ListRoutesRequest> = {
     }
     if (message.pageToken !== undefined) {
       writer.uint32(18).string(message.pageToken);
+    }
+    if (message.only !== undefined) {
+      RouteFilter.encode(message.only, writer.uint32(11522).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -11978,6 +12158,87 @@ export const ListRoutesRequest: MessageFns<ListRoutesRequest> = {
             }
 
             message.pageToken = reader.string();
+            continue;
+          }
+          case 1440: {
+            if (tag !== 11522) {
+              break;
+            }
+
+            message.only = RouteFilter.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRouteFilter(): RouteFilter {
+  return { preview: "", hosts: [], _unknownFields: {} };
+}
+
+export const RouteFilter: MessageFns<RouteFilter> = {
+  encode(message: RouteFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.preview !== "") {
+      writer.uint32(10).string(message.preview);
+    }
+    for (const v of message.hosts) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RouteFilter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRouteFilter() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.preview = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.hosts.push(reader.string());
             continue;
           }
         }
@@ -27759,7 +28020,7 @@ export const InitHostsReply: MessageFns<InitHostsReply> = {
 };
 
 function createBaseCreateJoinTokenRequest(): CreateJoinTokenRequest {
-  return { replica: false, lifetimeMs: 0, uses: 0, _unknownFields: {} };
+  return { replica: false, lifetimeMs: 0, uses: 0, ephemeralMs: undefined, _unknownFields: {} };
 }
 
 export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
@@ -27772,6 +28033,9 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
     }
     if (message.uses !== 0) {
       writer.uint32(24).uint32(message.uses);
+    }
+    if (message.ephemeralMs !== undefined) {
+      writer.uint32(11520).uint64(message.ephemeralMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -27821,6 +28085,14 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
             message.uses = reader.uint32();
             continue;
           }
+          case 1440: {
+            if (tag !== 11520) {
+              break;
+            }
+
+            message.ephemeralMs = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -27843,7 +28115,7 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
 };
 
 function createBaseCreateJoinTokenReply(): CreateJoinTokenReply {
-  return { token: "", expiresMs: 0, uses: 0, address: "", _unknownFields: {} };
+  return { token: "", expiresMs: 0, uses: 0, address: "", ephemeralMs: undefined, _unknownFields: {} };
 }
 
 export const CreateJoinTokenReply: MessageFns<CreateJoinTokenReply> = {
@@ -27859,6 +28131,9 @@ export const CreateJoinTokenReply: MessageFns<CreateJoinTokenReply> = {
     }
     if (message.address !== "") {
       writer.uint32(34).string(message.address);
+    }
+    if (message.ephemeralMs !== undefined) {
+      writer.uint32(11520).uint64(message.ephemeralMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -27916,6 +28191,14 @@ export const CreateJoinTokenReply: MessageFns<CreateJoinTokenReply> = {
             message.address = reader.string();
             continue;
           }
+          case 1440: {
+            if (tag !== 11520) {
+              break;
+            }
+
+            message.ephemeralMs = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -27950,6 +28233,7 @@ function createBaseHost(): Host {
     waitsFor: "",
     duplicated: undefined,
     publicAddress: undefined,
+    ephemeralMs: undefined,
     _unknownFields: {},
   };
 }
@@ -27988,6 +28272,9 @@ export const Host: MessageFns<Host> = {
     }
     if (message.publicAddress !== undefined) {
       writer.uint32(90).string(message.publicAddress);
+    }
+    if (message.ephemeralMs !== undefined) {
+      writer.uint32(11520).uint64(message.ephemeralMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -28099,6 +28386,14 @@ export const Host: MessageFns<Host> = {
             }
 
             message.publicAddress = reader.string();
+            continue;
+          }
+          case 1440: {
+            if (tag !== 11520) {
+              break;
+            }
+
+            message.ephemeralMs = longToNumber(reader.uint64());
             continue;
           }
         }
