@@ -1,9 +1,11 @@
 /** `baton host join`: adds this host to a cluster. */
+import { systemClock } from '../../src/adapters/system/clock.ts';
 import { fetchAuthority } from '../../src/api/client/authority.ts';
 import type { JoinHostReply, JoinHostRequest } from '../../src/api/client/client.ts';
 import { parseJoinToken } from '../../src/api/client/credentials.ts';
 import { isLoopback } from '../../src/config/common.ts';
-import { BatonError } from '../../src/lib/errors.ts';
+import { BatonError, isBatonError } from '../../src/lib/errors.ts';
+import { Obstacle, until } from '../../src/lib/waiting.ts';
 import { OWN_PLATFORM } from '../../src/os/machine.ts';
 import { fingerprintOf } from '../../src/tls/certificate.ts';
 import { certificatesIn } from '../../src/tls/files.ts';
@@ -15,6 +17,9 @@ import type { Surroundings } from './machine.ts';
 import { demandReachedByCluster, demandReachingCluster } from './reachability.ts';
 import { receivedFile, updateRecord, type HostRecord } from './record.ts';
 import { alreadySetUp, setUp, type Enrolment } from './setup.ts';
+
+/** The leader needs up to 25 s to find that a host is dead. */
+const VACANCY_MS = 40_000;
 
 export interface JoinOptions extends Pick<HostRecord, 'usesSystemd' | 'isolation' | 'isReplica'> {
   /** The address of a replica host. */
@@ -33,7 +38,7 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
   const isAdopted = isAdoptable(paths);
   const request = (record: HostRecord, dryRun: boolean): Promise<JoinHostReply> => {
     const publicKeys = dryRun && !isAdopted ? undefined : publicKeysOf(paths, record);
-    return callJoin(options, record, { publicKeys, dryRun });
+    return onceVacant(at, () => callJoin(options, record, { publicKeys, dryRun }));
   };
   let seen: string | undefined;
   const joining = (given: string | undefined): Enrolment => ({
@@ -73,6 +78,20 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
   if (!trusted.includes(fingerprint))
     throw alreadySetUp(paths, `for another cluster${config === undefined ? '' : `, ${config.cluster}`}`);
   return record;
+}
+
+/** The replacement of an ephemeral host may boot before the leader knows that its predecessor is dead. */
+function onceVacant(
+  { progress, signal }: Surroundings,
+  join: () => Promise<JoinHostReply>,
+): Promise<JoinHostReply> {
+  const endMs = systemClock.now() + VACANCY_MS;
+  const wait = (error: unknown): Obstacle => {
+    if (!isBatonError(error) || error.fields['reason'] !== 'ephemeral' || systemClock.now() >= endMs)
+      throw error;
+    return new Obstacle('an ephemeral host has this address; waiting until it counts as dead …');
+  };
+  return until(systemClock, () => join().catch(wait), { everyMs: 1_000, progress, signal });
 }
 
 function callJoin(

@@ -439,6 +439,7 @@ export const limits = {
   removedHosts: 1_000,
   initialHostNumber: 1_000_000,
   joinTokens: 1_000,
+  joinTokenUses: 1_000_000,
   joinTokenMs: 31_536_000_000,
   minCertificateMs: 60_000,
   maxCertificateMs: 31_536_000_000,

@@ -31,14 +31,29 @@ export const createJoinToken: Call<'createJoinToken'> = {
   action: 'create join tokens',
   needsAllNames: true,
   http: [],
-  handle({ replica, lifetimeMs, uses }, { backend, by }) {
+  handle({ replica, lifetimeMs, uses, ephemeralMs }, { backend, by }) {
     if (lifetimeMs > limits.joinTokenMs)
       throw invalidField('lifetimeMs', 'too long', `use at most ${limits.joinTokenMs / 86_400_000} days`);
-    if (uses > limits.hosts) throw invalidField('uses', 'too many', `use at most ${limits.hosts}`);
-    const token = { isReplica: replica, lifetimeMs: lifetimeMs || DEFAULT_TOKEN_MS, uses: uses || 1 };
+    if (uses > limits.joinTokenUses)
+      throw invalidField('uses', 'too many', `use at most ${limits.joinTokenUses}`);
+    if (ephemeralMs !== undefined) demandValidEphemeral(ephemeralMs, replica);
+    const token = {
+      isReplica: replica,
+      lifetimeMs: lifetimeMs || DEFAULT_TOKEN_MS,
+      uses: uses || 1,
+      ephemeralMs,
+    };
     return backend.hosts.createToken(token, by);
   },
 };
+
+function demandValidEphemeral(ephemeralMs: number, isReplica: boolean): void {
+  if (isReplica)
+    throw invalidField('ephemeralMs', 'only an operator removes a replica host', 'use it for worker hosts');
+  if (ephemeralMs >= limits.agentReconnectMs && ephemeralMs <= limits.joinTokenMs) return;
+  const range = `${limits.agentReconnectMs / 1_000}s to ${limits.joinTokenMs / 86_400_000}d`;
+  throw invalidField('ephemeralMs', 'out of range', `use a time from ${range}`);
+}
 
 export const listHosts: Call<'listHosts'> = {
   role: 'view',

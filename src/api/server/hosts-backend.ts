@@ -49,7 +49,12 @@ export interface HostsBackend {
   // Leader only.
   init(initial: InitialHosts, by: ApiToken): Promise<api.InitHostsReply>;
   createToken(
-    token: { readonly isReplica: boolean; readonly lifetimeMs: number; readonly uses: number },
+    token: {
+      readonly isReplica: boolean;
+      readonly lifetimeMs: number;
+      readonly uses: number;
+      readonly ephemeralMs?: number | undefined;
+    },
     by: ApiToken,
   ): Promise<api.CreateJoinTokenReply>;
   join(request: JoinRequest): Promise<api.JoinHostReply>;

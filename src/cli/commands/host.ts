@@ -6,9 +6,11 @@ import { DEFAULT_PORTS } from '../../config/jail-network.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
+import { durationText } from '../../lib/quantities.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import { Trust } from '../../tls/trust.ts';
 import type { Context } from '../context.ts';
+import { withFlagNames } from '../field-names.ts';
 import { duration, usage, wholeNumber } from '../flags.ts';
 import { ageText, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
@@ -24,6 +26,7 @@ interface TokenFlags {
   readonly replica?: boolean;
   readonly expires: number;
   readonly uses: number;
+  readonly ephemeral?: number;
 }
 
 function expiryText(expiresMs: number | undefined): string | undefined {
@@ -47,7 +50,11 @@ const columns: readonly Column<Host & { readonly unreachable: true | undefined }
   { title: 'PROCESSES', value: ({ processes }) => processes.join(',') },
 ];
 
-const PUBLIC_COLUMN: Column<Host> = { title: 'PUBLIC ADDRESS', value: ({ publicAddress }) => publicAddress };
+/** Each is shown if a host has a value. */
+const RARE_COLUMNS: readonly Column<Host>[] = [
+  { title: 'PUBLIC ADDRESS', value: ({ publicAddress }) => publicAddress },
+  { title: 'EPHEMERAL', value: ({ ephemeralMs }) => ephemeralMs && durationText(ephemeralMs) },
+];
 
 export function joinCommand(address: string, token: string, isReplica: boolean): string {
   return `baton host join ${address}${isReplica ? ' --replica' : ''} --token ${token}`;
@@ -72,6 +79,14 @@ export function addHostCommands(program: UserCommand): void {
         .argParser(wholeNumber('--uses'))
         .default(1),
     )
+    .addOption(
+      new Option(
+        '--ephemeral [time]',
+        'for an autoscaling group: remove a host that has been dead for this long, or whose address joins again',
+      )
+        .preset('10m')
+        .argParser(duration('--ephemeral')),
+    )
     .runs(createToken);
   host.command('list').alias('ls').description('list the hosts of the cluster').runs(list);
   host
@@ -88,17 +103,32 @@ export function addHostCommands(program: UserCommand): void {
     .runs(rotateAuthority);
 }
 
-async function createToken(context: Context, { replica = false, expires, uses }: TokenFlags): Promise<void> {
+async function createToken(
+  context: Context,
+  { replica = false, expires, uses, ephemeral }: TokenFlags,
+): Promise<void> {
   if (expires < 1 || expires > limits.joinTokenMs)
     throw usage('--expires', 'out of range', `use a time from 1ms to ${limits.joinTokenMs / DAY_MS}d`);
-  if (uses < 1 || uses > limits.hosts) throw usage('--uses', 'out of range', `use 1 to ${limits.hosts}`);
-  const request = { replica, lifetimeMs: Math.round(expires), uses };
-  const reply = await context.call('createJoinToken', request);
+  if (uses < 1 || uses > limits.joinTokenUses)
+    throw usage('--uses', 'out of range', `use 1 to ${limits.joinTokenUses}`);
+  const ephemeralMs = ephemeral && Math.round(ephemeral);
+  const request = { replica, lifetimeMs: Math.round(expires), uses, ephemeralMs };
+  const reply = await withFlagNames({ ephemeralMs: '--ephemeral' }, () =>
+    context.call('createJoinToken', request),
+  );
+  if (reply.ephemeralMs !== ephemeralMs)
+    throw new BatonError('unsupported', '--ephemeral: the leader runs a release before 0.10', {
+      hint: 'upgrade the replica hosts first',
+    });
   const command = joinCommand(reply.address, reply.token, replica);
   context.value({ command, ...reply }, () => `${command}\n`);
   context.progress(
     `the token admits ${counted(uses, 'host')} until ${new Date(reply.expiresMs).toISOString().slice(0, 19)}Z`,
   );
+  if (ephemeralMs !== undefined)
+    context.progress(
+      `a host without volumes is removed after it has been dead for ${durationText(ephemeralMs)}`,
+    );
 }
 
 async function list(context: Context): Promise<void> {
@@ -112,8 +142,8 @@ async function list(context: Context): Promise<void> {
     return { ...hosts, rows };
   });
   if (context.isStructured) return context.value(reply, () => '');
-  const hasPublic = reply.rows.some(({ publicAddress }) => publicAddress !== undefined);
-  context.rows(reply.rows, hasPublic ? [...columns, PUBLIC_COLUMN] : columns, 'no hosts');
+  const rare = RARE_COLUMNS.filter((column) => reply.rows.some((row) => column.value(row) !== undefined));
+  context.rows(reply.rows, [...columns, ...rare], 'no hosts');
   for (const { address, waitsFor, duplicated, unreachable } of reply.rows) {
     if (unreachable === true)
       context.progress(`${address}: data planes cannot connect to its worker; baton status has the cause`);

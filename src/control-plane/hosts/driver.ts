@@ -29,6 +29,7 @@ import { explain, isBatonError, withoutHint } from '../../lib/errors.ts';
 import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
 import type { Timer } from '../../ports/system.ts';
 import type { LeaderService } from '../leader/service.ts';
+import { reviewEphemeralHosts } from './ephemeral.ts';
 import { endRestart } from './restarts.ts';
 import { clusterOf, type HostsTerm } from './term.ts';
 
@@ -129,6 +130,7 @@ export class HostsDriver implements LeaderService {
       for (const host of changing) await this.#advance(facts, host, laggards);
     }
     await this.#advanceAuthority(clusterOf(term.table));
+    await reviewEphemeralHosts(term, facts);
     if (changing.length === 0) this.#dropAttempts();
     return changing.length > 0 || table.cluster.authorities.phase !== 'stable';
   }

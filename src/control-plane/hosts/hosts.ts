@@ -15,8 +15,10 @@ import {
   unknownHost,
   validToken,
 } from '../../core/hosts/admission.ts';
+import { decideReplacement } from '../../core/hosts/ephemeral.ts';
+import type { Decision } from '../../core/hosts/facts.ts';
 import { decideRemoval, laggardsOf } from '../../core/hosts/steps.ts';
-import { isServingReplica, replicaOf, type Host } from '../../core/model/host.ts';
+import { isLeaving, isServingReplica, replicaOf, type Host } from '../../core/model/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -27,12 +29,16 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { ProcessNames } from '../monitoring/process-names.ts';
 import { HostsDriver } from './driver.ts';
+import { observeDeadHosts } from './ephemeral.ts';
 import { endRestart, prepareRestart } from './restarts.ts';
 import { addSecretsKey, initHosts } from './setup.ts';
 import { HostSync } from './sync.ts';
 import { clusterOf, HostsTerm, type HostsParts } from './term.ts';
 import { Vault } from './vault.ts';
 import { authorityView, hostProblems, hostView, platformsOf, replicaAddresses, stateOf } from './views.ts';
+
+/** The removal of a dead host takes two commits. */
+const REPLACEMENT_MS = 5_000;
 
 function knownHost({ table }: HostsTerm, secretHash: string): Host {
   const host = hostWithSecret(table, secretHash);
@@ -90,7 +96,7 @@ export class Hosts implements HostsBackend {
   }
 
   async createToken(
-    { isReplica, lifetimeMs, uses }: Parameters<HostsBackend['createToken']>[0],
+    { isReplica, lifetimeMs, uses, ephemeralMs }: Parameters<HostsBackend['createToken']>[0],
     by: ApiToken,
   ): Promise<api.CreateJoinTokenReply> {
     const term = this.#term();
@@ -98,30 +104,48 @@ export class Hosts implements HostsBackend {
     const token = newJoinToken(clusterOf(term.table).authorities.issuer.fingerprint);
     const expiresMs = wallMs + lifetimeMs;
     demandNoLaterExpiry(by, 'a join token', expiresMs);
-    const row = { hash: hashOfSecret(token), isReplica, expiresMs, uses, used: 0 };
+    const row = {
+      hash: hashOfSecret(token),
+      isReplica,
+      expiresMs,
+      uses,
+      used: 0,
+      ...(ephemeralMs !== undefined && { ephemeralMs }),
+    };
     await term.edit(by, () => decideToken(term.table, row, wallMs));
     const serving = term.table.list().filter(isServingReplica);
     const at = serving.find((host) => replicaOf(host) === this.#parts.self.id) ?? serving[0];
-    return { token, expiresMs, uses, address: at?.address ?? '' };
+    return { token, expiresMs, uses, ephemeralMs, address: at?.address ?? '' };
   }
 
   async join(request: JoinRequest): Promise<api.JoinHostReply> {
     const term = this.#term();
     const { clock, cluster } = this.#parts;
     const { keys, isDryRun, isReplica } = request;
-    await term.edit(ROOT, () => {
+    const occupant = (): Host | undefined =>
+      term.table.list().find(({ address }) => address === request.address);
+    const decide = (): Decision | undefined => {
       const { table, vault } = term;
       if (joinedBefore(table, request, keys) !== undefined) return undefined;
       const shown = { hash: hashOfSecret(request.token), ...parseJoinToken(request.token) };
       const token = validToken(table, shown, request, clock.wall());
-      if (keys === undefined || isDryRun) return void placeFor(table, request, keys);
+      const present = occupant();
+      if (present !== undefined) observeDeadHosts(term);
+      const replaced = present !== undefined && term.dead.isReplaceable(present) ? present : undefined;
+      placeFor(table, request, keys, replaced);
+      if (keys === undefined || isDryRun) return undefined;
+      if (replaced !== undefined) return decideReplacement(term.facts(), replaced);
       return decideJoin(table, { ...request, keys }, token, (number) =>
         vault.newPasswords(number, isReplica),
       );
-    });
-    const host = isDryRun
-      ? term.table.list().find(({ address }) => address === request.address)
-      : hostWithSecret(term.table, request.secretHash);
+    };
+    await term.edit(ROOT, decide);
+    // The edit has only begun the removal of a dead host at this address.
+    if (!isDryRun && term.table.numberOf(request.secretHash) === undefined) {
+      await this.#untilVacant(term, request.address);
+      await term.edit(ROOT, decide);
+    }
+    const host = isDryRun ? occupant() : hostWithSecret(term.table, request.secretHash);
     if (!isDryRun) term.leadership.service(HostsDriver).tickNow();
     const nowMs = clock.wall();
     return {
@@ -133,6 +157,16 @@ export class Hosts implements HostsBackend {
       closedPorts: [],
       platforms: platformsOf(term),
     };
+  }
+
+  async #untilVacant(term: HostsTerm, address: string): Promise<void> {
+    term.leadership.service(HostsDriver).tickNow();
+    const isVacant = (): boolean =>
+      !term.table.list().some((host) => host.address === address && isLeaving(host));
+    if (await this.#parts.replica.until(REPLACEMENT_MS, isVacant)) return;
+    throw new BatonError('timeout', `the dead host at ${address} is still being removed`, {
+      hint: 'repeat the command',
+    });
   }
 
   publicAddresses(): ReadonlyMap<string, string> {

@@ -1,6 +1,7 @@
 /** The state about hosts that one leader holds: the agents' reports and open calls. It also commits the edits of the table, one at a time. */
 import type { ReplicasBackend } from '../../api/server/backend.ts';
 import { Agents } from '../../core/hosts/agents.ts';
+import { DeadHosts } from '../../core/hosts/ephemeral.ts';
 import type { Decision, Facts } from '../../core/hosts/facts.ts';
 import { queueServersOf } from '../../core/hosts/steps.ts';
 import type { Leader } from '../../core/leader/leader.ts';
@@ -42,6 +43,7 @@ export class HostsTerm {
   readonly leadership: Leadership;
   readonly agents: Agents;
   readonly polls: Polls;
+  readonly dead: DeadHosts = new DeadHosts();
   /** By host: the condition for the next step of its join or removal. */
   readonly waits: Map<number, string> = new Map();
   /** The last result of moving the queue, and the servers that it is for. */

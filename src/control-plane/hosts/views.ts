@@ -5,12 +5,14 @@ import { isRestarting } from '../../core/hosts/restart.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
 import {
   dataPlanesOf,
+  isEphemeral,
   isServingReplica,
   natsServerOf,
   replicaOf,
   workerOf,
   type Host,
 } from '../../core/model/host.ts';
+import { durationText } from '../../lib/quantities.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { clusterOf, type HostsTerm } from './term.ts';
 
@@ -28,6 +30,7 @@ export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined
   return {
     address,
     publicAddress: host.publicAddress,
+    ephemeralMs: isEphemeral(host) ? host.ephemeralMs : undefined,
     number,
     role: roleOf(host),
     state: stateOf(host, wallMs),
@@ -62,7 +65,10 @@ export function hostProblems(host: Host, { agents, parts: { clock } }: HostsTerm
   if (stateOf(host, clock.wall()) !== 'active' || agents.factsOf(number, true, clock.now()).isAwaited)
     return [];
   const message = `the agent of the host ${address} does not report, so its certificates are not renewed`;
-  const hint = `on that host, run systemctl restart baton-host; if the host is lost, run baton host remove ${address}`;
+  const ifLost = isEphemeral(host)
+    ? `it is removed after ${durationText(host.ephemeralMs ?? 0)}, or by`
+    : 'run';
+  const hint = `on that host, run systemctl restart baton-host; if the host is lost, ${ifLost} baton host remove ${address}`;
   return [{ kind: 'host', subject: address, severity: 'warning', message, hint }];
 }
 

@@ -2,7 +2,14 @@
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { HostsView } from '../metadata/host-table.ts';
-import { isLeaving, keyHashesOf, type Host, type HostKeys, type JoinToken } from '../model/host.ts';
+import {
+  isEphemeral,
+  isLeaving,
+  keyHashesOf,
+  type Host,
+  type HostKeys,
+  type JoinToken,
+} from '../model/host.ts';
 import { addressesOf, type Decision } from './facts.ts';
 
 export interface Applicant {
@@ -128,19 +135,24 @@ export function demandClaimedReplicas(table: HostsView, action: string): void {
   });
 }
 
-/** @param keys undefined in a dry run @returns the row that the applicant claims; undefined: it gets a new one */
+/**
+ * @param keys undefined in a dry run
+ * @param replaced a host that counts as removed
+ * @returns the row that the applicant claims; undefined: it gets a new one
+ */
 export function placeFor(
   table: HostsView,
   applicant: Applicant,
   keys: HostKeys | undefined,
+  replaced?: Host,
 ): Host | undefined {
   const { address } = applicant;
-  const hosts = table.list();
+  const hosts = table.list().filter((host) => host !== replaced);
   const present = hosts.find((host) => host.address === address);
   if (present?.secretHash === '' && !isLeaving(present) && isSame(present, applicant, keys)) return present;
   if (present !== undefined)
     throw new BatonError('already-exists', `${address} is already a member, as a ${roleOf(present)} host`, {
-      fields: { path: 'address' },
+      fields: { path: 'address', ...(isEphemeral(present) && { reason: 'ephemeral' }) },
       hint: `to replace it, first run baton host remove ${address}; otherwise pass another --address`,
     });
   demandClaimedReplicas(table, `add ${address}`);
@@ -249,6 +261,7 @@ export function decideJoin(
     keys,
     secretHash,
     passwords: passwordsOf(number),
+    ...(token.ephemeralMs !== undefined && { ephemeralMs: token.ephemeralMs }),
   } as const;
   return {
     edit: { isShared: !isReplica, tokens, hosts: [host] },

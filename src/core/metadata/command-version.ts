@@ -81,6 +81,7 @@ function usedBy(command: ProposedCommand): Used {
         'hosts',
         command.edit.hosts?.some(({ dataPlanes }) => dataPlanes !== undefined) && 'hostDataPlanes',
         command.edit.hosts?.some(({ publicAddress }) => publicAddress !== undefined) && 'publicAddresses',
+        command.edit.tokens?.some(({ ephemeralMs }) => ephemeralMs !== undefined) && 'ephemeralHosts',
       ];
     default:
       return unreachable(command, 'metadata command');

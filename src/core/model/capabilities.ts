@@ -79,6 +79,7 @@ export const CAPABILITIES = {
   compression: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // the setting compress
   setKeys: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // a revision stores which keys the user set
   divergence: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // replicas compare their histories
+  ephemeralHosts: { release: '0.10', replica: 14, worker: 14, dataPlane: 14 }, // a leader removes dead ephemeral hosts
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

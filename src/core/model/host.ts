@@ -45,6 +45,10 @@ export interface Host {
   readonly passwords: Sealed;
   /** Absent: one. They share a key and a password. */
   readonly dataPlanes?: number;
+  /** It is removed after it has been dead for this long (hosts/ephemeral.ts). Absent: only an operator removes it. */
+  readonly ephemeralMs?: number;
+  /** Of an ephemeral host: its worker last reported volumes. */
+  readonly hasVolumes?: boolean;
   readonly restart?: HostRestart;
   /** While `stopping` or `retired`: when the removal continues without the agent's confirmation. */
   readonly stopByMs?: number;
@@ -64,6 +68,8 @@ export interface JoinToken {
   readonly expiresMs: number;
   readonly uses: number;
   readonly used: number;
+  /** For the hosts that it admits. */
+  readonly ephemeralMs?: number;
 }
 
 export interface Authority {
@@ -125,6 +131,10 @@ export const isWaiting = ({ state }: Host): boolean => state === 'queued' || sta
 
 export const isLeaving = ({ state }: Host): boolean =>
   state === 'draining' || state === 'stopping' || state === 'retiring' || state === 'retired';
+
+/** The leader may remove it without an operator. */
+export const isEphemeral = ({ ephemeralMs, hasVolumes, isReplica }: Host): boolean =>
+  ephemeralMs !== undefined && hasVolumes !== true && !isReplica;
 
 /** Other hosts connect to its replica and its NATS server. */
 export const isServingReplica = ({ isReplica, state }: Host): boolean =>

@@ -29,7 +29,7 @@ const NEXT_TICK = 'The rest wait for the next tick.';
 const CLOSED = 'New connections are closed.';
 
 export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = {
-  functions: [FUNCTIONS, 'Functions per cluster', NO_CAPACITY],
+  functions: [FUNCTIONS, 'Functions per cluster (not tried on real hosts)', NO_CAPACITY],
   tags: [FUNCTIONS, 'Tags per function', NO_CAPACITY],
   canarySteps: [FUNCTIONS, 'Steps of a canary', INVALID],
   canaryStepMs: [FUNCTIONS, 'Longest `--step` of a canary', INVALID],
@@ -725,10 +725,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   chunkBytes: [INTERNAL, 'Size of one chunk of a snapshot or table', 'The rest goes into the next chunk.'],
   commandBytes: [INTERNAL, 'Size of one Raft log entry', 'The limits on functions keep entries smaller.'],
   raftAppendBytes: [INTERNAL, 'Size of one Raft append', 'The rest goes into the next append.'],
-  hosts: [CLUSTER, 'Hosts of `baton host`', NO_CAPACITY],
+  hosts: [CLUSTER, 'Hosts of `baton host` (not tried)', NO_CAPACITY],
   removedHosts: [CLUSTER, 'Removed hosts that are remembered', 'The oldest are refused as unknown hosts.'],
   initialHostNumber: [CLUSTER, 'Number of an adopted host', INVALID],
   joinTokens: [CLUSTER, 'Join tokens', 'Spent ones are dropped; if all are valid, `no-capacity`.'],
+  joinTokenUses: [CLUSTER, 'Uses of a join token', INVALID],
   joinTokenMs: [CLUSTER, 'Lifetime of a join token', INVALID],
   minCertificateMs: [CLUSTER, 'Shortest lifetime of the certificates of hosts', INVALID],
   maxCertificateMs: [CLUSTER, 'Longest lifetime of the certificates of hosts', INVALID],

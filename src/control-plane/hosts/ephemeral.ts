@@ -1,0 +1,35 @@
+/** Gives core/hosts/ephemeral.ts its observations, and commits its decisions. */
+import { decideVolumes } from '../../core/hosts/ephemeral.ts';
+import type { Decision, Facts } from '../../core/hosts/facts.ts';
+import { dataPlanesOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
+import { ROOT } from '../../core/model/token.ts';
+import type { HostsTerm } from './term.ts';
+
+export function observeDeadHosts({ table, agents, leader, leadership, parts, dead }: HostsTerm): void {
+  const nowMs = parts.clock.now();
+  const { up: isBusUp } = leadership.ports.bus.status();
+  const livePlanes = new Set(leader.dataPlanes().flatMap(({ id, live }) => (live ? id : [])));
+  const isDead = (host: Host): boolean =>
+    isBusUp &&
+    !agents.isLive(host.number, nowMs) &&
+    !leader.isWorkerAlive(workerOf(host)) &&
+    !dataPlanesOf(host).some((id) => livePlanes.has(id));
+  const others = table.list().filter((host) => replicaOf(host) !== parts.self.id);
+  dead.observe(others, isDead, nowMs);
+}
+
+/** Call this in each tick in which the leader may act. */
+export async function reviewEphemeralHosts(term: HostsTerm, facts: Facts): Promise<void> {
+  const hosts = term.table.list().filter(({ ephemeralMs }) => ephemeralMs !== undefined);
+  if (hosts.length > 0) observeDeadHosts(term);
+  for (const { number } of hosts) {
+    const decide = (): Decision | undefined => {
+      const host = term.table.get(number);
+      if (host === undefined) return undefined;
+      return (
+        decideVolumes(host, term.leader.offersVolumes(workerOf(host))) ?? term.dead.decideExpiry(facts, host)
+      );
+    };
+    if (decide() !== undefined) await term.edit(ROOT, decide);
+  }
+}
