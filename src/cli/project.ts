@@ -109,7 +109,8 @@ export async function undescribed(
 ): Promise<readonly string[]> {
   const names = new Set(described.map(({ document }) => document.name));
   const home = originOf(dirname(file));
-  const { rows } = await client.call('listFunctions', {});
+  const { rows } = await client.call('listFunctions', { origin: home, brief: true });
+  // A leader before 0.10 returns all functions.
   return rows
     .filter(({ spec }) => spec?.settings?.['preview'] === undefined)
     .filter(({ name, origin }) => !names.has(name) && `${origin}/`.startsWith(`${home}/`))

@@ -162,6 +162,8 @@ export class ControlPlane implements ControlPlaneBackend {
       artifacts: this.#artifacts,
       driver: () => replica.driver(),
       leading: () => replica.leading(),
+      term: () => replica.term(),
+      renewed: () => replica.renewed(),
       until: (timeoutMs, condition) => replica.until(timeoutMs, condition),
       commit: (command, by) => replica.commit(command, by),
     });
@@ -280,7 +282,7 @@ export class ControlPlane implements ControlPlaneBackend {
   }
 
   leading(): LeaderState {
-    return this.#replica.leading().leader;
+    return this.#replica.term().leader;
   }
 
   /** For the simulator. @throws AssertionError if this replica leads, and its soft state breaks a rule */
@@ -296,15 +298,15 @@ export class ControlPlane implements ControlPlaneBackend {
   }
 
   triggers(): TriggerBackend {
-    return this.#replica.leading().service(Triggers);
+    return this.#replica.term().service(Triggers);
   }
 
   alerts(): Alerts {
-    return this.#replica.leading().service(Alerts);
+    return this.#replica.term().service(Alerts);
   }
 
   schedule(): ScheduledBackups {
-    return this.#replica.leading().service(ScheduledBackups);
+    return this.#replica.term().service(ScheduledBackups);
   }
 
   backlogs(): ReturnType<ControlPlaneBackend['backlogs']> {
@@ -333,7 +335,7 @@ export class ControlPlane implements ControlPlaneBackend {
   term(): TermView {
     const { electionMs, summary } = this.#replica.timeline;
     const { cause } = summary;
-    return { cause, electionMs, ...this.#replica.leading().leader.reconstruction() };
+    return { cause, electionMs, ...this.#replica.term().leader.reconstruction() };
   }
 
   cordon(worker: WorkerId, on: boolean): Promise<void> {

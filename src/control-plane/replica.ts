@@ -102,9 +102,23 @@ export class Replica {
   }
 
   leading(): Leadership {
+    const term = this.term();
+    term.demandLeading();
+    return term;
+  }
+
+  /** For reads by an API call that began under the lease. A busy leader's lease may lapse during the call, although its term goes on. */
+  term(): Leadership {
     if (this.#leadership === undefined) throw notLeader();
-    this.#leadership.demandLeading();
     return this.#leadership;
+  }
+
+  /** As {@link leading}, but waits for the heartbeats that renew a lapsed lease. */
+  async renewed(): Promise<Leadership> {
+    const term = this.term();
+    if (!this.leads()) await this.until(this.#config.commitTimeoutMs, () => term.isOver || this.leads());
+    term.demandLeading();
+    return term;
   }
 
   /** The voters that this replica has not heard lately, for an error without a quorum. */

@@ -135,3 +135,14 @@ export interface ProcfileFacts {
   /** The names of the processes to which the user has given no count. */
   readonly uncounted?: readonly string[] | undefined;
 }
+
+/** @param value of {@link PROJECT_VARIABLE}. A user's own variable of that name counts as none */
+export function projectFactsIn(value: string | undefined): ProjectFacts | undefined {
+  if (value === undefined) return undefined;
+  try {
+    const facts = JSON.parse(value) as ProjectFacts;
+    return typeof facts.name === 'string' && Array.isArray(facts.declared) ? facts : undefined;
+  } catch {
+    return undefined;
+  }
+}

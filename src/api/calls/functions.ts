@@ -1,24 +1,20 @@
 /** API calls for functions, their revisions and their traffic. */
 import { z } from 'zod';
-import type { DataPlaneRow } from '../../core/leader/types.ts';
-import { mainRevision, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
-import { hasRole, reaches, type ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/token.ts';
 import { holdWarnings } from '../../core/triggers/changes.ts';
 import { functionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
-import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
 import { applicationUrls } from '../resources/application-urls.ts';
 import { commitText } from '../resources/audit.ts';
 import { canaryView, parseSteps } from '../resources/canary.ts';
 import { documentFromWire, writtenToWire } from '../resources/document.ts';
 import {
-  allScales,
   callersOf,
   changesOf,
   differencesToServed,
-  functionView,
   revisionViews,
   scaleReportOf,
   tagsOf,
@@ -30,13 +26,13 @@ import {
 import { certificateRowView, urlOfRoute, visibleRows } from '../resources/https-views.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseWrittenJson } from '../resources/json.ts';
-import { bytesOf, pageOf } from '../resources/pages.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { reachedName } from '../resources/rights.ts';
-import { runView, unknownRun, withoutLogs } from '../resources/runs.ts';
+import { runView, unknownRun } from '../resources/runs.ts';
 import { demandTag } from '../resources/tags.ts';
 import type { RouteRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
+import { functionPage, servingPlanes, viewOf } from './function-rows.ts';
 import { flag, jsonBody, text, wholeNumber } from './http-input.ts';
 import { putRequestOf } from './put-request.ts';
 
@@ -54,26 +50,11 @@ export const listFunctions: Call<'listFunctions'> = {
     {
       route: 'GET /v1/functions',
       summary: 'Lists the functions',
+      query: { brief: flag('leave out the variables, and all URLs but one', false) },
       toJson: (reply) => ({ ...reply, rows: reply.rows.map(withWrittenSpec) }),
     },
   ],
-  async handle(request, context) {
-    const { backend, by } = context;
-    const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
-    const scaleOf = allScales(backend.leading());
-    const dataPlanes = backend.leading().dataPlanes();
-    const rowOf = (record: FunctionRecord): api.FunctionMessage => ({
-      ...viewOf(record, scaleOf, dataPlanes, context),
-      processes: withoutLogs(backend.leading().processes(record.name)),
-    });
-    const page = pageOf(
-      records,
-      request,
-      ({ name }) => name,
-      (record) => bytesOf(api.FunctionMessage, rowOf(record)),
-    );
-    return { ...page, rows: page.rows.map(rowOf) };
-  },
+  handle: functionPage,
 };
 
 export const getFunction: Call<'getFunction'> = {
@@ -347,37 +328,8 @@ function namedDocument(body: unknown, name: string): unknown {
   return { ...body, name };
 }
 
-/** A function without a web process has no URL. */
-function servingPlanes(
-  { routing }: FunctionSpec,
-  dataPlanes: readonly DataPlaneRow[],
-): readonly DataPlaneRow[] {
-  return routing.web === false ? [] : dataPlanes;
-}
-
-function viewOf(
-  record: FunctionRecord,
-  scaleOf: ScaleOf,
-  all: readonly DataPlaneRow[],
-  { backend, by }: CallContext,
-): api.FunctionMessage {
-  const { spec } = mainRevision(record);
-  const dataPlanes = servingPlanes(spec, all);
-  return {
-    ...shownTo(by, functionView(record, scaleOf, callersOf(dataPlanes))),
-    ...applicationUrls(record, spec.sandbox, backend.https.table(), dataPlanes),
-  };
-}
-
 function withWrittenSpec(row: api.FunctionMessage): unknown {
   return { ...row, spec: row.spec && documentFromWire(row.spec) };
-}
-
-/** Variables hold passwords. Who may deploy could read them anyway, and needs them to change one setting. */
-function shownTo(by: ApiToken, view: api.FunctionMessage): api.FunctionMessage {
-  if (hasRole(by, 'deploy') || view.spec === undefined) return view;
-  const env = Object.fromEntries(Object.keys(view.spec.env).map((name) => [name, '(hidden)']));
-  return { ...view, spec: { ...view.spec, env } };
 }
 
 function mutationOf(request: Mutation, by: ApiToken): Pick<RouteRequest, 'requestId' | 'ifGeneration'> {

@@ -1,5 +1,5 @@
 /** API calls for host routes. A deployment sets them, with the key `routes`. */
-import { patternOf, splitRoute } from '../../core/model/host-route.ts';
+import { patternOf, splitRoute, type HostRoute } from '../../core/model/host-route.ts';
 import { reaches } from '../../core/model/token.ts';
 import { urlOfRoute } from '../resources/https-views.ts';
 import { pageOf } from '../resources/pages.ts';
@@ -14,11 +14,17 @@ export const listRoutes: Call<'listRoutes'> = {
   http: [{ route: 'GET /v1/routes', summary: 'Lists the routes of all functions' }],
   async handle(request, { backend, by }) {
     const state = await backend.read();
+    const { only } = request;
+    const hosts = new Set(only?.hosts);
+    const isWanted = (name: string, route: HostRoute): boolean =>
+      only === undefined || name.endsWith(`--${only.preview}`) || hosts.has(splitRoute(route).host);
     const all = state
       .records()
       .filter(({ name }) => reaches(by, name))
       .flatMap(({ name, settings }) =>
-        (settings?.routes ?? []).map((route) => ({ name, route, key: patternOf(route) })),
+        (settings?.routes ?? [])
+          .filter((route) => isWanted(name, route))
+          .map((route) => ({ name, route, key: patternOf(route) })),
       )
       .sort((a, b) => (a.key < b.key ? -1 : 1));
     const page = pageOf(

@@ -32,7 +32,7 @@ export async function restoreBackup(
 ): Promise<Restored> {
   const { tokens, functions, artifacts, keys, dataKeys, secrets, quotas } = contents;
   const oldTokens = (await client.call('listTokens', {})).rows.map(({ name }) => name);
-  const old = new Set((await client.call('listFunctions', {})).rows.map(({ name }) => name));
+  const old = new Set((await client.call('listFunctions', { brief: true })).rows.map(({ name }) => name));
   const foreign = [...old].find((name) => !functions.has(name));
   if (foreign !== undefined)
     throw new BatonError(

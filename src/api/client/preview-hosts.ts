@@ -10,7 +10,7 @@ export interface HostFacts {
   readonly functions: readonly string[];
   /** The routes of production that have a copy in the preview. */
   readonly routes: readonly HostRoute[];
-  /** The routes that the cluster has for production. */
+  /** The routes that the cluster has for production, at least those of {@link hostsIn} the texts. */
   readonly deployed: readonly HostRoute[];
   readonly dataPlanes: readonly {
     readonly url: string;
@@ -40,6 +40,14 @@ interface Mention {
 /** `shop.example.com/api` becomes `pr-12.shop.example.com/api`, and `*.example.com` becomes `*.pr-12.example.com`. */
 export const inPreview = (pattern: string, preview: string): string =>
   pattern.replace(/^(\*\.)?/, `$1${preview}.`);
+
+/** Every host whose routes can matter for the texts in this value. Most of them are ordinary words. */
+export function hostsIn(value: unknown): string[] {
+  if (typeof value === 'object') return Object.values(value ?? {}).flatMap(hostsIn);
+  if (typeof value !== 'string') return [];
+  const hosts = Array.from(value.matchAll(MENTION), ({ groups }) => normalized(groups?.['host'] ?? ''));
+  return hosts.flatMap((host) => [host, wildcardOf(host) ?? host]);
+}
 
 export class PreviewHosts {
   readonly #facts: HostFacts;

@@ -23,23 +23,30 @@ export function bytesOf<Row>(type: MessageType<Row>, row: Row): number {
   return type.encode(row).finish().length + FRAME_BYTES;
 }
 
-/**
- * A client that does not ask for pages would not notice a page token, so it gets all rows. Pages follow the order of keys; within one, rows
- * keep their order.
- */
+/** A client that does not ask for pages would not notice a page token, so it gets all rows. */
+export const wantsPages = ({ pageSize, pageToken }: PageRequest): boolean =>
+  (pageSize ?? pageToken) !== undefined;
+
+/** @param count of the rows that it has @param bytes including the next row */
+export const isPageFull = ({ pageSize }: PageRequest, count: number, bytes: number): boolean =>
+  count > 0 && (count === pageSize || bytes > limits.pageBytes);
+
+/** Pages follow the order of keys; within one, rows keep their order. */
 export function pageOf<Row>(
   all: readonly Row[],
-  { pageSize, pageToken }: PageRequest,
+  request: PageRequest,
   keyOf: (row: Row) => string,
   sizeOf: (row: Row) => number,
 ): Page<Row> {
-  if (pageSize === undefined && pageToken === undefined) return { rows: all };
-  const left = all.map((row) => ({ row, key: keyOf(row) })).filter(({ key }) => key > (pageToken ?? ''));
+  if (!wantsPages(request)) return { rows: all };
+  const left = all
+    .map((row) => ({ row, key: keyOf(row) }))
+    .filter(({ key }) => key > (request.pageToken ?? ''));
   let bytes = 0;
   let last = '';
   for (const [count, { row, key }] of left.toSorted((a, b) => (a.key < b.key ? -1 : 1)).entries()) {
     bytes += sizeOf(row);
-    if (count > 0 && (count === pageSize || bytes > limits.pageBytes)) break;
+    if (isPageFull(request, count, bytes)) break;
     last = key;
   }
   const rows = left.filter(({ key }) => key <= last).map(({ row }) => row);

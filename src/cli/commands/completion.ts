@@ -48,7 +48,7 @@ async function namesOf(context: Context, kind: NameKind): Promise<readonly strin
   const ids = (rows: readonly { readonly id: string }[]): readonly string[] => rows.map(({ id }) => id);
   const ask = <M extends 'getStatus' | 'listFunctions' | 'listWorkers' | 'listSandboxes' | 'listDataPlanes'>(
     method: M,
-  ) => context.withClient((client) => client.call(method, {}, ASK_TIMEOUT_MS));
+  ) => context.withClient((client) => client.call(method, { brief: true }, ASK_TIMEOUT_MS));
   switch (kind) {
     case 'processes':
     case 'replicas': {

@@ -44,7 +44,7 @@ export async function printPlans(
     }
     const { plan, detected } = await planned(context, described, described.path, flags, changes);
     const layered = withLayers(described, { detected });
-    const one = preview?.separated(layered) ?? layered;
+    const one = (await preview?.separated(layered)) ?? layered;
     tellNotices(context, name, accessNotices(one));
     const lambda = described.imported && importedPlan(described.document, described.imported.facts);
     rows.push({ name, ...plan, ...(lambda && { lambda }), sources: shownSources(one) });

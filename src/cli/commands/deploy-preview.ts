@@ -7,6 +7,7 @@ import {
   withMovedHosts,
   type Preview,
 } from '../../api/client/preview-document.ts';
+import type { PreviewHosts } from '../../api/client/preview-hosts.ts';
 import { assert } from '../../lib/assert.ts';
 import type { BuildKeys } from '../../packaging/kinds/project.ts';
 import { taskLabel } from '../../packaging/tasks/commands.ts';
@@ -52,10 +53,9 @@ export async function deployPreview(
     replica: flags.replica,
   });
   const expiresMs = expiry();
-  const members = prepared.map((one): Member => ({
-    ...separated(one, expiresMs),
-    original: String(one.document.name),
-  }));
+  const members: Member[] = [];
+  for (const one of prepared)
+    members.push({ ...(await separated(one, expiresMs)), original: String(one.document.name) });
   return context.withClient(async (client) => {
     for (const member of members) await demandPreview(context, client, member);
     const secrets = { values, inherited: flags.inheritSecret ?? [] };
@@ -77,7 +77,7 @@ interface DescribedPreview {
   /** For a deployment at this moment. */
   readonly expiry: () => number;
   /** Completes the preview's layer, once the function has that of its code. */
-  readonly separated: <One extends Layered>(one: One, expiresMs?: number) => One;
+  readonly separated: <One extends Layered>(one: One, expiresMs?: number) => Promise<One>;
 }
 
 export async function describePreview(
@@ -89,17 +89,22 @@ export async function describePreview(
 ): Promise<DescribedPreview> {
   const { functions: given, all, values } = await describe(context, path, overrides, flags);
   for (const { document } of given) nameInPreview(String(document.name), name);
-  return context.withClient(async (client) => {
-    const hosts = await previewHostsOf(client, name, [...all, ...given], flags.keepHost ?? []);
-    // Beside a project file, flags are meant for the preview. Without one, they repeat production's settings.
-    const literal = new Set(all.length === 0 ? [] : overrides.changes.map(pathOf));
-    const move: Move = (original, document) =>
+  const hostsFor = (client: ApiClient, texts: unknown): Promise<PreviewHosts> =>
+    previewHostsOf(client, name, [...all, ...given], flags.keepHost ?? [], texts);
+  // Beside a project file, flags are meant for the preview. Without one, they repeat production's settings.
+  const literal = new Set(all.length === 0 ? [] : overrides.changes.map(pathOf));
+  const moverOf =
+    (hosts: PreviewHosts): Move =>
+    (original, document) =>
       moveHosts(context, nameInPreview(original, name), document, hosts, literal);
+  return context.withClient(async (client) => {
     const functions: Layered[] = [];
     for (const one of given) {
       const original = String(one.document.name);
       const production = storedOf(await currentFunction(client, original));
       const stored = storedOf(await currentFunction(client, nameInPreview(original, name)));
+      const hosts = await hostsFor(client, [one.document, one.buildKeys, production, stored]);
+      const move = moverOf(hosts);
       const buildKeys = move(original, { ...one.buildKeys }) as BuildKeys;
       // Only the first merge prints the keys that move.
       const told = withLayers(one, {
@@ -114,8 +119,11 @@ export async function describePreview(
     }
     const expiry = (): number => expiryOf(functions, flags);
     const allowed = flags.allowCall && { allowCalls: flags.allowCall };
-    const separated: DescribedPreview['separated'] = (one, expiresMs = expiry()) =>
-      withSeparation(context, one, { name, expiresMs, ...allowed }, move, flags);
+    const separated: DescribedPreview['separated'] = async (one, expiresMs = expiry()) => {
+      const variables = one.layers.detected?.implied?.variables;
+      const hosts = await context.withClient((later) => hostsFor(later, variables), flags.replica);
+      return withSeparation(context, one, { name, expiresMs, ...allowed }, moverOf(hosts), flags);
+    };
     return { functions, values, expiry, separated };
   }, flags.replica);
 }

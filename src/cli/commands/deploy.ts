@@ -1,6 +1,7 @@
 /** `baton deploy` packages code as the next revision of a function, or the functions of a project file. */
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
+import { isBatonError } from '../../lib/errors.ts';
 import { buildKeysOf } from '../build-keys.ts';
 import type { Context } from '../context.ts';
 import { deployedNames } from '../lambda-project/existing.ts';
@@ -107,9 +108,15 @@ async function deployProject(
   return context.withClient(async (client) => {
     const deployed = await putFunctions(context, client, prepared, flags, overrides.changes);
     let left: readonly string[] = [];
-    if (imported !== undefined)
-      left = (await deployedNames(client, imported.name)).filter((name) => !imported.names.includes(name));
-    else if (overrides.name === undefined) left = await undescribed(client, file, prepared);
+    try {
+      if (imported !== undefined)
+        left = (await deployedNames(client, imported.name)).filter((name) => !imported.names.includes(name));
+      else if (overrides.name === undefined) left = await undescribed(client, file, prepared);
+    } catch (error) {
+      // The deployment has taken effect.
+      if (!isBatonError(error)) throw error;
+      context.progress(`warning: cannot look for functions that are no longer in ${file}: ${error.message}`);
+    }
     for (const name of left)
       context.progress(
         `${name} was deployed from here, but is not in ${file}: baton delete ${name} removes it`,

@@ -65,7 +65,7 @@ async function get(context: Context, client: ApiClient, kind: Kind, name: string
     case 'functions': {
       const rows =
         name === undefined
-          ? (await client.call('listFunctions', {})).rows
+          ? (await client.call('listFunctions', { brief: !context.isStructured })).rows
           : [await client.call('getFunction', { name: functionName(name) })];
       return context.rows(
         rows.map(functionRow),

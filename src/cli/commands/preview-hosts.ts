@@ -1,7 +1,7 @@
 /** Finds the hosts of production that move with a preview, and reports the keys that name them. */
 import type { ApiClient } from '../../api/client/client.ts';
 import { routesIn, withMovedHosts } from '../../api/client/preview-document.ts';
-import { PreviewHosts } from '../../api/client/preview-hosts.ts';
+import { hostsIn, PreviewHosts } from '../../api/client/preview-hosts.ts';
 import type { Context } from '../context.ts';
 import type { Described } from '../functions-file.ts';
 import { printable } from '../terminal.ts';
@@ -9,15 +9,19 @@ import { keysText } from './answers.ts';
 
 type Document = Described['document'];
 
-/** @param project all functions of the project, also those that are not deployed now */
+/**
+ * @param project all functions of the project, also those that are not deployed now
+ * @param texts has all values that the result is used for. Only the routes of their hosts are read
+ */
 export async function previewHostsOf(
   client: ApiClient,
   preview: string,
   project: readonly Described[],
   kept: readonly string[],
+  texts: unknown,
 ): Promise<PreviewHosts> {
   const [routes, dataPlanes] = await Promise.all([
-    client.call('listRoutes', {}),
+    client.call('listRoutes', { only: { preview, hosts: [...new Set(hostsIn(texts))] } }),
     client.call('listDataPlanes', {}),
   ]);
   const isCopy = (row: { function: string }): boolean => row.function.endsWith(`--${preview}`);

@@ -55,7 +55,7 @@ export function addPreviewCommands(program: UserCommand): void {
 
 async function previewsOf(client: ApiClient): Promise<readonly Row[]> {
   const rows = new Map<string, Row>();
-  for (const fn of (await client.call('listFunctions', {})).rows) {
+  for (const fn of (await client.call('listFunctions', { brief: true })).rows) {
     const preview = fn.spec?.settings?.['preview'] as Preview | undefined;
     if (preview === undefined) continue;
     const { name } = preview;

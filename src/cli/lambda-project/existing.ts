@@ -6,7 +6,7 @@ import {
   type FunctionMessage,
 } from '../../api/client/client.ts';
 import { isBatonError } from '../../lib/errors.ts';
-import { PROJECT_VARIABLE, type ProjectFacts } from '../../lib/formats.ts';
+import { PROJECT_VARIABLE, projectFactsIn, type ProjectFacts } from '../../lib/formats.ts';
 import { currentFunction } from '../commands/current.ts';
 import type { Context } from '../context.ts';
 import { storedOf, type Stored } from '../layers/stored.ts';
@@ -70,16 +70,11 @@ export function projectOf({ spec }: Pick<FunctionMessage, 'spec'>): string | und
 
 /** The deployed functions of a project, without their previews. */
 export async function deployedNames(client: ApiClient, project: string): Promise<readonly string[]> {
-  const { rows } = await client.call('listFunctions', {});
+  const { rows } = await client.call('listFunctions', { project });
+  // A leader before 0.10 returns all functions.
   return rows.filter((row) => projectOf(row) === project).map(({ name }) => name);
 }
 
-/** A user's own variable of that name counts as none. */
 function factsOf(env: Readonly<Record<string, string>> = {}): ProjectFacts | undefined {
-  try {
-    const facts = JSON.parse(env[PROJECT_VARIABLE] ?? '') as ProjectFacts;
-    return typeof facts.name === 'string' && Array.isArray(facts.declared) ? facts : undefined;
-  } catch {
-    return undefined;
-  }
+  return projectFactsIn(env[PROJECT_VARIABLE]);
 }

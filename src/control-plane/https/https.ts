@@ -55,7 +55,7 @@ export class Https implements HttpsBackend {
   }
 
   get #orders(): CertificateOrders {
-    return this.#replica.leading().service(CertificateOrders);
+    return this.#replica.term().service(CertificateOrders);
   }
 
   async enable({ binding: given, ...options }: EnableRequest, change: HttpsChange): Promise<AcmeAccount> {
@@ -212,7 +212,7 @@ export class Https implements HttpsBackend {
   }
 
   deliveryProblem(): string {
-    return this.#replica.leading().service(CertificateFeed).problem;
+    return this.#replica.term().service(CertificateFeed).problem;
   }
 
   async #prepare({ ensureKey }: HttpsChange): Promise<void> {
