@@ -7,6 +7,7 @@ const BENCHMARKS: Readonly<Record<string, string>> = {
   cold: 'cold starts a second over the whole path, with simulated sandboxes',
   deploy: 'a first deployment, one changed line, and no change',
   failover: 'the time from a killed leader to the next cold start',
+  fleet: 'how costs grow with the numbers of real hosts and of functions',
   idle: 'the CPU and memory of a cluster without functions',
   logs: 'searches in large logs, and a flood of lines',
   metadata: 'durable registrations a second, beside fdatasync',

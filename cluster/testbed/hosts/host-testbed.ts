@@ -38,12 +38,16 @@ export interface HostTestbedOptions {
   readonly settings?: object;
   /** This process has a new network namespace, which becomes the switch, so it can connect to the hosts itself. */
   readonly isAtSwitch?: boolean;
+  /** Only the first host starts. */
+  readonly isSingle?: boolean;
   readonly progress?: (line: string) => void;
 }
 
 export class HostTestbed {
   readonly directory: string;
   readonly hosts: readonly [HostMachine, HostMachine, HostMachine];
+  /** Further hosts, without a replica. Each is off until {@link joinWorker}. */
+  readonly workerHosts: readonly HostMachine[];
   /** The cluster's authority, as PEM. */
   readonly authorityFile: string;
   operatorToken = '';
@@ -53,24 +57,31 @@ export class HostTestbed {
    * @param directory exists; it has the hosts' logs afterwards
    * @param layout `flat`: each host has one address. `rented`: see rented.ts
    */
-  constructor(directory: string, layout: 'flat' | 'rented' = 'flat') {
+  constructor(directory: string, layout: 'flat' | 'rented' = 'flat', workerHosts = 0) {
     const host = (number: number): HostMachine =>
       new HostMachine(directory, number, this.#switch, layout === 'rented');
     this.directory = directory;
     this.hosts = [host(1), host(2), host(3)];
+    this.workerHosts = Array.from({ length: workerHosts }, (_, i) => host(this.hosts.length + 1 + i));
     this.authorityFile = join(directory, 'authority.crt');
   }
 
   /** Resolves when all hosts serve, and the operator is logged in. Call {@link close} also if it fails. */
-  async start({ settings = {}, isAtSwitch = false, progress }: HostTestbedOptions = {}): Promise<void> {
+  async start({
+    settings = {},
+    isAtSwitch = false,
+    isSingle = false,
+    progress,
+  }: HostTestbedOptions = {}): Promise<void> {
     // The users of jails pass through it.
     chmodSync(this.directory, 0o711);
-    const tearDown = this.hosts.map((host) => host.removeScript).join('\n');
+    const tearDown = [...this.hosts, ...this.workerHosts].map((host) => host.removeScript).join('\n');
     await this.#switch.open({ isHere: isAtSwitch, address: SWITCH_ADDRESS, tearDown });
     const rented = this.hosts.flatMap((host) => host.rented ?? []);
     if (rented.length > 0) await this.shell(rentedSwitchScript(this.directory, rented));
-    for (const host of this.hosts) await host.create(settings);
-    const [first, ...others] = this.hosts;
+    const [first] = this.hosts;
+    const others = isSingle ? [] : this.othersThan(first);
+    for (const host of [first, ...others]) await host.create(settings);
     progress?.(`host ${first.name} founds the cluster …`);
     const { replicaToken, operatorToken, fingerprint } = await first.installation.init();
     for (const host of others) {
@@ -88,6 +99,13 @@ export class HostTestbed {
       '--fingerprint',
       fingerprint,
     ]);
+  }
+
+  /** With the default settings. Resolves when the host serves. */
+  async joinWorker(host: HostMachine): Promise<void> {
+    const { token } = JSON.parse(await this.baton(['host', 'token', '--json'])) as { token: string };
+    await host.create({});
+    await host.installation.join(this.hosts[0].installation, token);
   }
 
   /** Runs a command at the switch. */

@@ -14,8 +14,11 @@ import { hold, shell } from './shell.ts';
 import { NETWORK, type Switch } from './switch.ts';
 import { TestHost } from './test-host.ts';
 
+const NAMES = 'abcdefghijklmnopqrstuvwxyz';
+export const MAX_HOSTS: number = NAMES.length;
+
 export class HostMachine {
-  /** a, b or c. */
+  /** a, b, c and so on. */
   readonly name: string;
   readonly address: string;
   /** Undefined: it has only `address`. */
@@ -33,7 +36,7 @@ export class HostMachine {
 
   /** @param number from 1, in the order of joining */
   constructor(directory: string, number: number, at: Switch, isRented = false) {
-    this.name = 'abc'.charAt(number - 1);
+    this.name = NAMES.charAt(number - 1);
     this.address = `${NETWORK}.${number}`;
     this.rented = isRented ? rentedPlace(this.name, number) : undefined;
     this.replica = `r${number}`;

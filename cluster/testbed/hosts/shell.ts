@@ -2,11 +2,14 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { BatonError } from '../../../src/lib/errors.ts';
 
+/** For a list of thousands of functions. */
+const MAX_OUTPUT_BYTES = 2 ** 28;
+
 /** @returns the standard output @throws BatonError `io` with the standard error */
 export function execute(argv: readonly string[], what: string, signal?: AbortSignal): Promise<string> {
   const [file = '', ...args] = argv;
   return new Promise((resolve, reject) => {
-    execFile(file, args, { signal }, (error, stdout, stderr) => {
+    execFile(file, args, { signal, maxBuffer: MAX_OUTPUT_BYTES }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else reject(new BatonError('io', `${what} failed: ${stderr.trim() || error.message}`));
     });
