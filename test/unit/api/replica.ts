@@ -20,6 +20,8 @@ import { LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { digest, replicaId, type Digest } from '../../../src/lib/ids.ts';
 import type { Logger } from '../../../src/ports/system.ts';
+import { systemClock } from '../../../src/adapters/system/clock.ts';
+import type { Clock } from '../../../src/ports/system.ts';
 import { SimProcess } from '../../sim/process.ts';
 import { Scheduler } from '../../sim/scheduler.ts';
 
@@ -147,7 +149,7 @@ export async function startReplica(
   const service = new ApiService(
     backend,
     () => Promise.reject(new Error('nobody else is there')),
-    new SimProcess('r1', new Scheduler()).clock,
+    stoppedClock(),
     {
       pid: 1,
       version,
@@ -189,4 +191,10 @@ export async function startCompletingReplica(): Promise<TestReplica> {
     return put({ ...request, spec: withSetKeys({ ...request, spec }, current) }, by);
   };
   return replica;
+}
+
+/** No time passes, but the pause between two slices of a list ends. */
+function stoppedClock(): Clock {
+  const { clock } = new SimProcess('r1', new Scheduler());
+  return { ...clock, after: (delayMs, run) => (delayMs === 0 ? systemClock : clock).after(delayMs, run) };
 }
