@@ -31,6 +31,13 @@ async function call(plan: Plan = []): Promise<string> {
   return `${status} after ${10 * Math.round((cluster.world.nowMs - beganMs) / 10_000)} s`;
 }
 
+/** Unlike `cluster.deploy`, it waits for a slow trial. */
+async function deployNext(keys: Keys): Promise<void> {
+  const next = { name: 'app', artifact: ARTIFACT, entry: 'next.mjs', ...SLOW, ...keys };
+  const put = { function: writtenToWire(next), trial: true, requestId: '0-next', ifGeneration: undefined };
+  await cluster.world.leader()?.service?.call('putFunction', put, false);
+}
+
 it.each<[Keys, string]>([
   [{}, '200 after 50 s'],
   [{ concurrency: 1, max: 1, timeoutMs: 1_000 }, '200 after 50 s'],
@@ -59,13 +66,22 @@ it('the wait outlasts a change of leader', () =>
     expect(await result).toBe('200 after 50 s');
   }));
 
-it('with stopFirst, a request waits for the trial of the next revision', () =>
-  play({ stopFirst: true }, async () => {
-    await call();
-    const next = { name: 'app', artifact: ARTIFACT, entry: 'next.mjs', stopFirst: true, ...SLOW };
-    const put = { function: writtenToWire(next), trial: true, requestId: '0-next', ifGeneration: undefined };
-    const deployed = cluster.world.leader()?.service?.call('putFunction', put, false);
-    await cluster.sleep(2_000);
-    expect(await call()).toBe('200 after 50 s');
+it.each<Keys>([{ stopFirst: true }, { stopFirst: true, concurrency: 1 }])(
+  'with %j, requests wait for the trial of the next revision',
+  (keys) =>
+    play(keys, async () => {
+      await call();
+      const deployed = deployNext(keys);
+      await cluster.sleep(2_000);
+      expect(await Promise.all([call(), call()])).toEqual(['200 after 50 s', '200 after 50 s']);
+      await deployed;
+    }),
+);
+
+it('a deployment does not end the start for which a forwarded request waits', () =>
+  play({ concurrency: 1 }, async () => {
+    const deployed = deployNext({ concurrency: 1 });
+    await cluster.sleep(47_000);
+    expect((await Promise.all([call(), call()])).sort()).toEqual(['200 after 0 s', '200 after 50 s']);
     await deployed;
   }));

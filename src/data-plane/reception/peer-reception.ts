@@ -59,7 +59,9 @@ export class PeerReception {
     if (isRerouted && hop.queueMs <= 0) return refuse(metrics, request, callId, 'no-capacity');
     // The pause keeps two data planes with different routes from passing it back and forth in a tight loop.
     if (isRerouted && !hasWaited) return this.#retry(request, callId, hop);
-    const untilMs = clock.now() + hop.queueMs;
+    // The wait for the next revision's slow start does not use up the time in the queue.
+    const untilMs = clock.now() + hop.queueMs + (revision.startWaitMs ?? 0);
+    const leftMs = (): number => Math.min(hop.queueMs, untilMs - clock.now());
     const options = {
       request,
       observed: request,
@@ -71,7 +73,7 @@ export class PeerReception {
       deadlineMs: deadlineOfRequest(request, clock),
       viaPeer: true,
       affinity: affinityOfHop(request.headers),
-      onRerouted: () => this.#onHop(request, callId, { ...hop, queueMs: untilMs - clock.now() }),
+      onRerouted: () => this.#onHop(request, callId, { ...hop, queueMs: leftMs() }),
     };
     beginInvocation(context, options, hop.queueMs, isAhead(hop.position, context.position()));
   }

@@ -12,6 +12,7 @@
  */
 import type { FunctionUid } from '../../../lib/ids.ts';
 import { isInUse, isSettled, type FunctionRecord } from '../../model/function.ts';
+import { startWaitOf } from '../../model/routed-function.ts';
 import { decideNextTick, wake, watchScale } from '../agenda/agenda.ts';
 import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import type { RevisionNode } from '../nodes.ts';
@@ -127,7 +128,8 @@ function isWaitedFor(s: LeaderState, node: RevisionNode, live: readonly DataPlan
   if (node.placed.size === 0 || !live.some(({ loads }) => (loads.get(node.id)?.queued ?? 0) > 0))
     return false;
   const knownMs = node.rollout.phase === 'replaced' ? node.rollout.queueUntilMs : undefined;
-  const queueUntilMs = knownMs ?? s.nowMs + node.spec.routing.queueTimeoutMs;
+  const startWaitMs = scaleOf(s, node).ready === 0 ? (startWaitOf(node.spec) ?? 0) : 0;
+  const queueUntilMs = knownMs ?? s.nowMs + node.spec.routing.queueTimeoutMs + startWaitMs;
   const { isHeldBack, rolloutFloor: floor } = node;
   edit(node).rollout = { phase: 'replaced', floor, queueUntilMs };
   if (isHeldBack) publishReady(s, node);
