@@ -11,6 +11,21 @@ import type { Command } from './place.ts';
 const HEAP_SHARE = { java: 0.75, node: 0.85 } as const;
 /** With less memory, Java chooses its serial collector, which keeps a third of the heap from long-lived objects. */
 const JAVA_SERVER_MIB = 1_792;
+const SHELL = /(?:^|\/)(?:ba|da)?sh$/;
+/** In a shell's script: the script of an inner shell (also of `preferringBash`), other quoted text, or the start of an assignment. */
+const SCRIPT_PART = new RegExp(
+  [
+    /(?<=sh(?:\)")? -c )'([^']*)'/,
+    /\\.|'[^']*'|"(?:\\.|[^"\\])*"?/,
+    /\b([A-Z_]+)=(?<=(?:^|[;&(\n]|\bexport |\benv |=\S* ) *[A-Z_]+=)/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'gs',
+);
+
+/** Options by the name of their variable. */
+type HeapOptions = Readonly<Record<string, string>>;
 
 /** Whether its jail has its cgroup at /sys/fs/cgroup. A handler's process boots before its limit is known. */
 export function seesLimit(spec: SandboxSpec): boolean {
@@ -22,17 +37,42 @@ export function hasSizedHeap({ runtime, defaults }: SandboxSpec): boolean {
   return runtime === 'program' && hasDefault(defaults, 'visibleLimit');
 }
 
-/** The last of two equal options counts, so those of the function's variables and command take precedence. */
-export function withHeapSizes(env: Command['env'], spec: SandboxSpec): Command['env'] {
-  if (!hasSizedHeap(spec)) return env;
-  const limitMiB = memoryLimitOf(spec);
+/**
+ * The last of two equal options counts, so those of the function's variables and command take precedence. A function that sets a variable
+ * to the empty string gets none, because Java reports even an empty one on stderr.
+ */
+export function withHeapSizes(command: Command, spec: SandboxSpec): Command {
+  if (!hasSizedHeap(spec)) return command;
+  const env = { ...command.env };
+  const added: Record<string, string> = {};
+  for (const [name, options] of Object.entries(heapOptions(memoryLimitOf(spec)))) {
+    if (env[name] === '') delete env[name];
+    else {
+      env[name] = [options, env[name]].filter(Boolean).join(' ');
+      added[name] = options;
+    }
+  }
+  const argv = command.argv.map((word, i, words) =>
+    words[i - 1] === '-c' && SHELL.test(words[i - 2] ?? '') ? keepingOptions(word, added) : word,
+  );
+  return { ...command, argv, env };
+}
+
+function heapOptions(limitMiB: number): HeapOptions {
   // Unlike -Xmx, a percentage yields to the function's -Xms and to its own percentage.
   const java = [`-XX:MaxRAMPercentage=${((100 * HEAP_SHARE.java) / KERNEL_MARGIN).toFixed(1)}`];
   if (limitMiB * KERNEL_MARGIN < JAVA_SERVER_MIB) java.push('-XX:NewRatio=5');
-  const node = `--max-old-space-size=${Math.floor(HEAP_SHARE.node * limitMiB)}`;
   return {
-    ...env,
-    JAVA_TOOL_OPTIONS: [...java, env['JAVA_TOOL_OPTIONS']].filter(Boolean).join(' '),
-    NODE_OPTIONS: [node, env['NODE_OPTIONS']].filter(Boolean).join(' '),
+    JAVA_TOOL_OPTIONS: java.join(' '),
+    NODE_OPTIONS: `--max-old-space-size=${Math.floor(HEAP_SHARE.node * limitMiB)}`,
   };
+}
+
+/** For a start script such as `NODE_OPTIONS=--enable-source-maps node .`, which replaces the variable. */
+function keepingOptions(script: string, options: HeapOptions): string {
+  return script.replaceAll(SCRIPT_PART, (part, inner: string | undefined, name: string | undefined) => {
+    if (inner !== undefined) return `'${keepingOptions(inner, options)}'`;
+    const kept = options[name ?? ''];
+    return kept === undefined ? part : `${part}"${kept} "`;
+  });
 }

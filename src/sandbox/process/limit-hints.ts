@@ -49,7 +49,10 @@ export class LimitHints {
     if (NO_SPACE.test(text))
       this.#onFullScratch(spec.volumes === undefined ? '' : 'unless a volume is full, ');
     else if (FULL_HEAP.test(text) && hasSizedHeap(spec))
-      this.#logOnce('heap', `its heap is full, and by default follows memoryLimit; ${this.#memoryRemedy()}`);
+      this.#logOnce(
+        'heap',
+        `its heap is full; unless you set its size, or a script replaces NODE_OPTIONS or JAVA_TOOL_OPTIONS, it follows memoryLimit; ${this.#memoryRemedy()}`,
+      );
   }
 
   /** Call this once a second, and at its end. */

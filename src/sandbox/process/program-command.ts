@@ -23,7 +23,8 @@ export interface Program {
 export function programOf(request: StartRequest, places: Places, port: number): Program {
   const { command, suspicion } =
     request.spec.runtime === 'image' ? inImage(request, places, port) : inArtifact(request, places, port);
-  return { command: withForwarding(command, request, places), suspicion };
+  const sized = places.isolates ? withHeapSizes(command, request.spec) : command;
+  return { command: withForwarding(sized, request, places), suspicion };
 }
 
 /** The command with which a shim loads a JavaScript function. */
@@ -72,14 +73,13 @@ export function environmentOf(
   defaults: Command['env'] = {},
 ): Command['env'] {
   const inside = { ...request, artifactDir: places.home ?? places.directoryOf(request.artifactDir) };
-  const env = fullEnvironment(inside, {
+  return fullEnvironment(inside, {
     ...callerVariable(request),
     ...tmpVariable(places),
     ...pathVariable(request, places),
     ...defaults,
     ...places.mark,
   });
-  return places.isolates ? withHeapSizes(env, request.spec) : env;
 }
 
 function callerVariable({ callerUrl }: StartRequest): Command['env'] {

@@ -9,6 +9,7 @@ import { hasImageFile } from '../images/image-files.ts';
 import { ROOTFS } from '../layers.ts';
 import type { Command, Places } from './place.ts';
 import { environmentOf, programOf } from './program-command.ts';
+import { withHeapSizes } from './heap-sizes.ts';
 
 /** Where packaging puts them, in the order of the PATH of a web process. */
 const PROGRAM_DIRECTORIES = [
@@ -32,7 +33,8 @@ export function taskCommand(
     request.spec.runtime === 'image'
       ? inImage(request, places, port)
       : inArtifact(request, places, port, mergesOutput);
-  return { ...command, isTask: true, env: { ...command.env, BATON_PROCESS: request.task.name } };
+  const sized = places.isolates ? withHeapSizes(command, request.spec) : command;
+  return { ...sized, isTask: true, env: { ...sized.env, BATON_PROCESS: request.task.name } };
 }
 
 function inArtifact(request: StartRequest, places: Places, port: number, mergesOutput: boolean): Command {

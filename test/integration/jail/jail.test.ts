@@ -210,6 +210,17 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     );
   });
 
+  test('sees its limit, and keeps its heap size if its command sets NODE_OPTIONS', async () => {
+    const code = `const { totalmem } = await import('node:os');
+      process.env.LIMIT = Math.min(process.constrainedMemory() || Infinity, totalmem()) / 2 ** 20;`;
+    const command = program('sh', '-c', 'NODE_OPTIONS=--no-warnings node program.mjs');
+    const { address } = await bench.start(nodeProgram(code), { ...command, defaults: '0.10' });
+    expect(JSON.parse((await call(address)).body)).toMatchObject({
+      LIMIT: '1152',
+      NODE_OPTIONS: '--max-old-space-size=870 --no-warnings',
+    });
+  });
+
   test('that ignores SIGTERM is killed after the grace', async () => {
     const stubborn = await bench.start(nodeProgram(`process.on('SIGTERM', () => {});`), RUN_NODE_PROGRAM);
     bench.driver.drain(stubborn.id, 300);

@@ -1,7 +1,9 @@
 /** The default memory limit, the heaps that follow from it, and the hints of a sandbox that meets a limit. */
+import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { SandboxSpec } from '../../../src/core/model/function.ts';
 import { memoryLimitOf } from '../../../src/core/model/memory.ts';
+import { preferringBash } from '../../../src/lib/text.ts';
 import { withHeapSizes } from '../../../src/sandbox/process/heap-sizes.ts';
 import { LimitHints } from '../../../src/sandbox/process/limit-hints.ts';
 import { startRequest } from './fixtures.ts';
@@ -15,6 +17,8 @@ const specOf = (keys: Keys = {}): SandboxSpec => ({
   ...keys,
 });
 const declaring = (memoryMiB: number): Keys => ({ resources: { cpuMillis: 50, memoryMiB } });
+const sized = (env: Record<string, string>, keys: Keys = {}, argv: string[] = []) =>
+  withHeapSizes({ argv, env, cwd: '/', hasChannel: false }, specOf(keys));
 
 function watched(keys: Keys = {}) {
   const lines: string[] = [];
@@ -40,16 +44,37 @@ it.each<[Keys, number]>([
 
 it('the function’s own options come last, and so take precedence', () => {
   const own = { JAVA_TOOL_OPTIONS: '-Xmx1g', NODE_OPTIONS: '--max-old-space-size=99' };
-  expect(withHeapSizes(own, specOf({ memoryLimitMiB: 2_000 }))).toEqual({
+  expect(sized(own, { memoryLimitMiB: 2_000 }).env).toEqual({
     JAVA_TOOL_OPTIONS: '-XX:MaxRAMPercentage=66.7 -Xmx1g',
     NODE_OPTIONS: '--max-old-space-size=1700 --max-old-space-size=99',
   });
 });
 
+it('an empty variable turns its heap size off', () => {
+  expect(Object.keys(sized({ JAVA_TOOL_OPTIONS: '' }).env)).toEqual(['NODE_OPTIONS']);
+});
+
+it.each([
+  ['NODE_OPTIONS=-a printenv NODE_OPTIONS', 'HEAP -a'],
+  [`A=1 NODE_OPTIONS='-a -b' printenv NODE_OPTIONS`, 'HEAP -a -b'],
+  ['true && export NODE_OPTIONS="-a -b"; printenv NODE_OPTIONS', 'HEAP -a -b'],
+  ['env NODE_OPTIONS=-a printenv NODE_OPTIONS', 'HEAP -a'],
+  ['MY_NODE_OPTIONS=-a printenv MY_NODE_OPTIONS', '-a'],
+  ['echo NODE_OPTIONS=-a', 'NODE_OPTIONS=-a'],
+  ['echo "a; NODE_OPTIONS=-a"', 'a; NODE_OPTIONS=-a'],
+  [`echo 'a; NODE_OPTIONS=-a'`, 'a; NODE_OPTIONS=-a'],
+])('as a start script and in a Procfile, %s prints %s', (line, printed) => {
+  for (const script of [line, preferringBash(line)]) {
+    const { argv } = sized({}, {}, ['sh', '-c', script]);
+    const output = execFileSync('sh', argv.slice(1), { encoding: 'utf8' });
+    expect(output.replace('--max-old-space-size=870', 'HEAP')).toBe(`${printed}\n`);
+  }
+});
+
 it.each<Keys>([{ runtime: 'image' }, { runtime: 'javascript' }, { defaults: '0.9' }])(
   '%j gets no heap sizes',
   (keys) => {
-    expect(withHeapSizes({}, specOf(keys))).toEqual({});
+    expect(sized({}, keys).env).toEqual({});
   },
 );
 
