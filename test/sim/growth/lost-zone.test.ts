@@ -51,3 +51,18 @@ it('replaces nothing while the data plane of another host reaches the silent wor
     await cluster.sleep(30_000);
     expect(cluster.world.sandboxes.started.size).toBe(NAMES.length);
   }));
+
+it('replaces nothing when the leader’s link returns, and the workers reconnect one by one', () =>
+  play(1, async (cluster) => {
+    const { network, workers, sandboxes } = cluster.world;
+    cluster.unplug(1);
+    await cluster.sleep(20_000);
+    for (const worker of workers.slice(1)) {
+      for (const { id } of cluster.members) {
+        network.join(worker.id, id);
+        network.join(id, worker.id);
+      }
+      await cluster.sleep(2_000);
+    }
+    expect(sandboxes.started.size).toBe(NAMES.length);
+  }));

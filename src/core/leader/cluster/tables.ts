@@ -45,4 +45,6 @@ export class ClusterTables {
   readonly isAnyKnown: boolean = false;
   /** When a worker last was heard for the first time under this term, came back after it counted as dead, or sent its first inventory. */
   readonly arrivedMs: number = Number.NEGATIVE_INFINITY;
+  /** WL3: when all hosts but one were last silent. */
+  readonly cutOffMs: number = Number.NEGATIVE_INFINITY;
 }

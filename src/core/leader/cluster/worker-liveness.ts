@@ -7,7 +7,8 @@
  *        come through each known server. The leader's own server needs none. Any other silence is judged by timer;
  *   WL3  silence counts only while the leader's own bus is up. If more than a third of a fleet of four or more is silent at once, the
  *        network is the likelier cause, and nothing is withdrawn for twenty suspicion intervals. A worker that most live data planes cannot
- *        reach is dead without that wait, unless the leader has reports from only one host: its own link may be down;
+ *        reach is dead without that wait, unless the leader has reports from only one host: its own link may be down. When that link
+ *        returns, workers reconnect one by one, and verdicts are out of date. So the wait holds for five more intervals, also against WL2;
  *   WL4  in a great fleet, a worker known by name alone does not count as silent while first reports and first inventories of others still
  *        arrive; nor does any other worker until reconstruction closes: the leader itself is slow with thousands of reports. This holds for
  *        ten suspicion intervals at most;
@@ -34,6 +35,11 @@ export const SMALL_FLEET = 32;
 const ARRIVAL_INTERVALS = 10;
 /** WL3, in suspicion intervals. */
 const MASS_SILENCE_INTERVALS = 20;
+const RECONNECT_INTERVALS = 5;
+
+/** WL3 */
+const wasCutOff = (s: LeaderState): boolean =>
+  s.nowMs - s.cluster.cutOffMs < RECONNECT_INTERVALS * s.options.suspicionMs;
 
 const quietMsOf = (s: LeaderState, node: WorkerNode): number =>
   s.nowMs - Math.max(node.heardMs, s.busUpSinceMs);
@@ -88,8 +94,9 @@ export function checkWorkers(s: LeaderState): void {
       isMassSilence ? 'heartbeat timeout on more than a third of the workers' : 'heartbeat timeout',
     );
   }
-  const deadAfterMs = isMassSilence ? MASS_SILENCE_INTERVALS * s.options.suspicionMs : 0;
-  const trustsVerdicts = isMassSilence && hasLink(s);
+  if (isMassSilence && isCutOff(s)) edit(s.cluster).cutOffMs = s.nowMs;
+  const deadAfterMs = isMassSilence || wasCutOff(s) ? MASS_SILENCE_INTERVALS * s.options.suspicionMs : 0;
+  const trustsVerdicts = isMassSilence && !wasCutOff(s) && hasLink(s, workerHeartbeatMs);
   let dead = 0;
   for (const node of s.cluster.workers.values()) {
     if (node.state !== 'silent') continue;
@@ -105,10 +112,16 @@ export function checkWorkers(s: LeaderState): void {
   }
 }
 
+/** WL3. The workers of a single host need no link. */
+function isCutOff(s: LeaderState): boolean {
+  if (hasLink(s, s.options.suspicionMs)) return false;
+  const known = s.cluster.roster.filter(({ heard, state }) => heard && state !== 'dead');
+  return new Set(known.map(({ host }) => host)).size > 1;
+}
+
 /** WL3: reports still arrive from two hosts. Workers and data planes name a host differently, so they count apart. */
-function hasLink(s: LeaderState): boolean {
-  const isFresh = ({ heardMs }: { readonly heardMs: number }): boolean =>
-    s.nowMs - heardMs < s.options.workerHeartbeatMs;
+function hasLink(s: LeaderState, withinMs: number): boolean {
+  const isFresh = ({ heardMs }: { readonly heardMs: number }): boolean => s.nowMs - heardMs < withinMs;
   const ofWorkers = s.cluster.roster.filter(isFresh).map(({ host }) => host);
   const ofDataPlanes = s
     .liveDataPlanes()
@@ -141,7 +154,8 @@ export function onWorkerProbed(
   if (node === undefined || !node.probing) return;
   edit(node).probing = false;
   edit(node).nextProbeMs = s.nowMs + s.options.overdueMs;
-  if (answer !== 'no-responders' || !s.busUp || s.nowMs - s.busUpSinceMs < s.options.suspicionMs) {
+  const mayReconnect = !s.busUp || s.nowMs - s.busUpSinceMs < s.options.suspicionMs || wasCutOff(s);
+  if (answer !== 'no-responders' || mayReconnect) {
     edit(node).unsubscribedMs = undefined;
     return;
   }
