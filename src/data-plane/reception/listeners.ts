@@ -63,6 +63,8 @@ export class Listeners {
     const isCurrent = (): boolean => isConfirmed() && this.#public?.certificates.isPulling !== true;
     await until(clock, hasTables, { everyMs: POLL_MS });
     await holdsWithin(clock, isCurrent, { everyMs: POLL_MS, timeoutMs: CONFIRMATION_MS });
+    // Another data plane may pass the balancer's check for it.
+    await until(clock, () => this.#public?.certificates.firstPull !== 'missing', { everyMs: POLL_MS });
     await this.open();
   }
 
