@@ -161,7 +161,6 @@ export class ControlPlane implements ControlPlaneBackend {
       releases,
       artifacts: this.#artifacts,
       driver: () => replica.driver(),
-      leading: () => replica.leading(),
       term: () => replica.term(),
       renewed: () => replica.renewed(),
       until: (timeoutMs, condition) => replica.until(timeoutMs, condition),

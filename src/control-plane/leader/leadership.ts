@@ -128,7 +128,13 @@ export class Leadership {
 
   /** @throws BatonError `not-leader` if the term is over, or another replica may have been elected */
   demandLeading(): void {
-    if (this.#isOver || !this.raft.mayAct()) throw notLeader();
+    if (!this.holdsLease()) throw notLeader();
+  }
+
+  /** For a call that polls, and so can wait until a busy leader's lease is renewed. @throws BatonError `not-leader` if the term is over */
+  holdsLease(): boolean {
+    if (this.#isOver) throw notLeader();
+    return this.raft.mayAct();
   }
 
   /** @param about the name of the function that the event concerns */

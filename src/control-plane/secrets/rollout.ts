@@ -100,7 +100,7 @@ export function demandWithinLimits(secrets: FunctionSecrets): void {
  * @throws BatonError `timeout`; `not-leader`: the caller retries, and the next leader continues
  */
 export async function untilSecretsReplaced(
-  replica: Pick<Replica, 'leading' | 'until'>,
+  replica: Pick<Replica, 'term' | 'until'>,
   record: FunctionRecord,
   stallMs: number,
 ): Promise<void> {
@@ -118,7 +118,7 @@ export async function untilSecretsReplaced(
 
 /** Waits until the outdated sandboxes get no requests. @returns what is left when the wait has stalled; undefined: nothing is */
 export async function remainingOutdated(
-  replica: Pick<Replica, 'leading' | 'until'>,
+  replica: Pick<Replica, 'term' | 'until'>,
   { uid, revisions }: FunctionRecord,
   stallMs: number,
 ): Promise<string | undefined> {
@@ -126,13 +126,10 @@ export async function remainingOutdated(
     sandbox.startTimeoutMs ?? 0,
     ...Object.values(scaling.processes ?? {}).map(({ graceMs = limits.processGraceMs }) => graceMs),
   ]);
-  const leadership = replica.leading();
+  const leadership = replica.term();
   const { leader } = leadership;
   const until = (condition: () => boolean): Promise<boolean> =>
-    replica.until(stallMs + Math.max(0, ...slowestMs), () => {
-      leadership.demandLeading();
-      return condition();
-    });
+    replica.until(stallMs + Math.max(0, ...slowestMs), () => leadership.holdsLease() && condition());
   const count = (): number => leader.outdatedSandboxes(uid) ?? Number.POSITIVE_INFINITY;
   for (let left = count(); left > 0; left = count()) {
     if (await until(() => count() < left)) continue;

@@ -28,7 +28,7 @@ const ROOM_MS = 10_000;
 /** A repeated claim changes nothing, so the sandbox in it does not matter. */
 const NO_SANDBOX = { id: 'none' as SandboxId, worker: 'none' as WorkerId };
 
-export type Claimer = Pick<Replica, 'commit' | 'leading' | 'driver' | 'audit'>;
+export type Claimer = Pick<Replica, 'commit' | 'term' | 'driver' | 'audit'>;
 
 export interface Wanted {
   readonly requestId: RequestId;
@@ -44,7 +44,7 @@ export interface Wanted {
 /** @throws BatonError `no-capacity` or `trial-failed` if the command cannot start; as a commit does */
 export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken): Promise<StartedRun> {
   const { requestId, name, content } = wanted;
-  const term = replica.leading();
+  const term = replica.term();
   const key = lanesToHex(hashText(`${requestId.base} ${requestId.nonce} ${content}`));
   const held = term.raft.state.hasDecided(requestId)
     ? undefined
@@ -90,10 +90,7 @@ export async function untilReconciled(term: Leadership): Promise<void> {
     '',
     () => new BatonError('not-synced', 'the workers have not reported to the leader yet'),
   );
-  const attempt = (): Attempt<true> => {
-    term.demandLeading();
-    return term.leader.isReconciled || waiting;
-  };
+  const attempt = (): Attempt<true> => (term.holdsLease() && term.leader.isReconciled) || waiting;
   await until(term.ports.clock, attempt, { everyMs: POLL_MS, timeoutMs: limits.lostRunMs });
 }
 
@@ -115,7 +112,7 @@ async function hold(term: Leadership, requestId: RequestId, plan: TaskPlan): Pro
     });
   await untilReconciled(term);
   const place = async (): Promise<Attempt<SandboxId>> => {
-    term.demandLeading();
+    if (!term.holdsLease()) return undefined;
     const placed = await inTurn(term, (nowMs) => term.leader.startRun(plan, nowMs));
     if (typeof placed === 'string') return placed;
     if (!placed.isEnding) throw noRoom(placed);
@@ -123,7 +120,7 @@ async function hold(term: Leadership, requestId: RequestId, plan: TaskPlan): Pro
   };
   const sandbox = await until(clock, place, { everyMs: PLACE_EVERY_MS, timeoutMs: ROOM_MS });
   const prepared = (): Attempt<StartedRun> => {
-    term.demandLeading();
+    if (!term.holdsLease()) return undefined;
     const { state, worker, reason } = term.leader.run(sandbox) ?? { state: 'unknown', reason: 'it is gone' };
     if (state === 'starting') return undefined;
     // A parallel attempt of the same request may have begun it.

@@ -25,7 +25,7 @@ export function exchange(
   const { bus, clock } = term.ports;
   const forgotten = `worker ${worker} has restarted, or no longer knows it`;
   const attempt = async (): Promise<Attempt<TaskReply | string>> => {
-    term.demandLeading();
+    if (!term.holdsLease()) return undefined;
     const link = term.leader.workerLink(worker);
     if (link.state !== 'up') return link.state === 'lost' && `worker ${worker} was lost`;
     const { incarnation, sealingKey } = link;

@@ -41,7 +41,7 @@ export class Releases {
   /** Call this after a linearizable read. @throws BatonError if it cannot start */
   async start({ releaseId, command, plan }: Release, by: ApiToken): Promise<ReleaseStart> {
     const { name, spec } = plan;
-    const term = this.#replica.leading();
+    const term = this.#replica.term();
     const requestId = idFor(releaseId, 'release');
     await untilReconciled(term);
     const isNew = !term.raft.state.hasDecided(requestId);
@@ -120,7 +120,7 @@ export class Releases {
   async run(release: Release, by: ApiToken, whileWaiting: () => Promise<void>): Promise<void> {
     const { releaseId, plan } = release;
     const { name } = plan;
-    const term = this.#replica.leading();
+    const term = this.#replica.term();
     const start = async (): Promise<StartedRun | undefined> => {
       await whileWaiting();
       const started = await this.start(release, by);

@@ -7,8 +7,8 @@ import type { PutFunctionRequest } from '../../../src/wire/gen/baton/api/v1/api.
 import { ARTIFACT } from '../clients.ts';
 import { HostsCluster } from './cluster.ts';
 
-const putOf = (name: string, origin = ''): PutFunctionRequest => ({
-  function: writtenToWire({ name, artifact: ARTIFACT, entry: 'index.mjs', min: 1, env: { A: 'b' } }),
+const putOf = (name: string, origin = '', keys = {}): PutFunctionRequest => ({
+  function: writtenToWire({ name, artifact: ARTIFACT, entry: 'index.mjs', min: 1, env: { A: 'b' }, ...keys }),
   requestId: `0-request-${name}`,
   ifGeneration: undefined,
   trial: true,
@@ -66,23 +66,29 @@ it('lists only the routes of a preview, and of the hosts that its keys name', ()
   });
 });
 
-it('twenty deployments succeed with one trial each, although the leader stalls for longer than its lease', () => {
-  const cluster = new HostsCluster(2, { hasKeepAlives: true, startMs: 300 });
-  const { world } = cluster;
-  return cluster.play(async () => {
-    const { service, process, controlPlane } = world.leader() ?? {};
-    assert(service !== undefined && process !== undefined && controlPlane !== undefined);
-    const { term } = controlPlane.raft();
-    // As forwarded calls, they are not repeated.
-    const deployments = Promise.allSettled(
-      Array.from({ length: 20 }, (_, i) => service.call('putFunction', putOf(`job${i}`), true)),
-    );
-    await cluster.sleep(200);
-    process.pause();
-    await cluster.sleep(world.options.timing.electionTimeoutMs + 500);
-    process.resume();
-    expect((await deployments).filter(({ status }) => status === 'rejected')).toEqual([]);
-    expect(world.sandboxes.started.size).toBe(20);
-    expect(controlPlane.raft().term).toBe(term);
-  });
-});
+it.each([
+  [{}, 200],
+  [{ release: 'migrate' }, 5],
+])(
+  'twenty deployments with %j succeed with one trial each, although the leader stalls for longer than its lease',
+  (keys, stallAtMs) => {
+    const cluster = new HostsCluster(2, { hasKeepAlives: true, startMs: 300 });
+    const { world } = cluster;
+    return cluster.play(async () => {
+      const { service, process, controlPlane } = world.leader() ?? {};
+      assert(service !== undefined && process !== undefined && controlPlane !== undefined);
+      const { term } = controlPlane.raft();
+      // As forwarded calls, they are not repeated.
+      const deployments = Promise.allSettled(
+        Array.from({ length: 20 }, (_, i) => service.call('putFunction', putOf(`job${i}`, '', keys), true)),
+      );
+      await cluster.sleep(stallAtMs);
+      process.pause();
+      await cluster.sleep(world.options.timing.electionTimeoutMs + 500);
+      process.resume();
+      expect((await deployments).filter(({ status }) => status === 'rejected')).toEqual([]);
+      expect(world.sandboxes.started.size).toBe(20);
+      expect(controlPlane.raft().term).toBe(term);
+    });
+  },
+);
