@@ -10,10 +10,18 @@
 
 /** QO1: a caller left from the head if its wait and the head's differ by less than this factor. It may have just got a slot. */
 const NEAR_HEAD = 2;
-/** QO1: departures are separate if the queue has moved between them, and they are too far apart for one closed page. */
+/**
+ * QO1: departures are separate if they are too far apart for one closed page, and the queue has moved: since the last one, or to give
+ * this caller its slot. Each slot that is given out until the reversal is wasted.
+ */
 const SEPARATE = { count: 6, apartMs: 50 } as const;
 /** QO2: callers with one timeout do not leave at exactly the same age. */
 const PATIENCE_MARGIN = 1.2;
+
+interface Departure {
+  readonly arrivedMs: number;
+  readonly hadSlot: boolean;
+}
 
 export class QueueOrder {
   /** The longest wait of the callers who have left. 0: the order of arrival applies. */
@@ -26,7 +34,7 @@ export class QueueOrder {
   #hasMoved = false;
 
   /** A caller has left before its response. */
-  onAbandoned(arrivedMs: number, headArrivedMs: number, nowMs: number): void {
+  onAbandoned({ arrivedMs, hadSlot }: Departure, headArrivedMs: number, nowMs: number): void {
     const waitedMs = nowMs - arrivedMs;
     const headWaitedMs = nowMs - headArrivedMs;
     if (waitedMs > NEAR_HEAD * headWaitedMs || headWaitedMs > NEAR_HEAD * waitedMs) return;
@@ -37,7 +45,7 @@ export class QueueOrder {
       this.#separate = 0;
       this.#hasMoved = false;
     }
-    if (this.#hasMoved && nowMs - this.#separateMs >= SEPARATE.apartMs) {
+    if ((this.#hasMoved || hadSlot) && nowMs - this.#separateMs >= SEPARATE.apartMs) {
       this.#separate++;
       this.#separateMs = nowMs;
       this.#hasMoved = false;

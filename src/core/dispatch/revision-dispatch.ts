@@ -173,10 +173,11 @@ export class RevisionDispatch<T> {
   }
 
   /** The ticket's caller has left before the response. Asynchronous calls and sessions keep their order. */
-  onAbandoned({ arrivedMs, calls }: Ticket<T>, nowMs: number): void {
+  onAbandoned({ arrivedMs, calls, state }: Ticket<T>, nowMs: number): void {
     const { head } = this.queue;
     if (head?.calls !== 0 || calls > 0 || this.routing === undefined || keepsCallers(this.routing)) return;
-    (this.order ??= new QueueOrder()).onAbandoned(arrivedMs, head.arrivedMs, nowMs);
+    this.order ??= new QueueOrder();
+    this.order.onAbandoned({ arrivedMs, hadSlot: state !== 'queued' }, head.arrivedMs, nowMs);
   }
 
   /** DI7, for a ticket that has to wait, and is not among the deadlines. */

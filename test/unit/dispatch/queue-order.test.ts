@@ -4,12 +4,12 @@ import { QueueOrder } from '../../../src/core/dispatch/queue-order.ts';
 
 const PATIENCE_MS = 5_000;
 
-/** Each caller leaves from the head, and the next request gets its slot. */
-function isReversedAfter(departuresMs: number[]) {
+/** Each caller leaves from the head. Unless the sandboxes are busy, the next request then gets a slot. */
+function isReversedAfter(departuresMs: number[], { hadSlot = false, areBusy = false } = {}) {
   const order = new QueueOrder();
   for (const nowMs of departuresMs) {
-    order.onAbandoned(nowMs - PATIENCE_MS, nowMs - PATIENCE_MS, nowMs);
-    order.onDispatched();
+    order.onAbandoned({ arrivedMs: nowMs - PATIENCE_MS, hadSlot }, nowMs - PATIENCE_MS, nowMs);
+    if (!areBusy) order.onDispatched();
   }
   const nowMs = departuresMs.at(-1) ?? 0;
   return order.isNewestFirst({ arrivedMs: nowMs - 4_000, deadlineMs: nowMs + 26_000 }, nowMs);
@@ -26,4 +26,12 @@ it.each([
   ['a few callers who keep leaving for a period of their patience', every(2_500, 3), true],
 ])('%s', (_name, departuresMs, isReversed) => {
   expect(isReversedAfter(departuresMs)).toBe(isReversed);
+});
+
+it.each([
+  ['callers who had just got their slots', every(150, 7), true, true],
+  ['a closed page whose requests had slots', every(1, 30), true, false],
+  ['callers behind one long request', every(150, 7), false, false],
+])('while no slot becomes free: %s', (_name, departuresMs, hadSlot, isReversed) => {
+  expect(isReversedAfter(departuresMs, { hadSlot, areBusy: true })).toBe(isReversed);
 });
