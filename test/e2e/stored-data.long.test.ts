@@ -14,12 +14,16 @@ import { FORMAT_6 } from '../fixtures/format-6/written.ts';
 import { Servers } from '../fixtures/format-7/servers.ts';
 import { FORMAT_7 } from '../fixtures/format-7/written.ts';
 import { FORMAT_8 } from '../fixtures/format-8/written.ts';
+import { FORMAT_9 } from '../fixtures/format-9/written.ts';
 import { isPreview, type CallName, type Format } from '../fixtures/formats/written.ts';
 import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
 
 /** Calls that were delayed by an hour are due then, and no result, log line, preview, token or certificate has expired. */
 const AGE_MS = 2 * 3_600_000;
 const LONG_MS = 300_000;
+const WITH_VOLUME = [FORMAT_8, FORMAT_9];
+
+const hasVolume = (format: Format): boolean => WITH_VOLUME.some((one) => one === format);
 
 /** The clocks of its processes start AGE_MS after the fixture's last write. `baton up` drops NODE_OPTIONS, so the preloaded file passes itself on. */
 function clusterInThePast({ reported }: Format): TestCluster {
@@ -96,7 +100,7 @@ async function assertFunctions(
 /** The list of volumes has the absolute path at which the fixture was written. */
 function moveVolume({ dir }: TestCluster): void {
   const file = join(dir, 'volumes.json');
-  writeFileSync(file, readFileSync(file, 'utf8').replace('/tmp/baton-format-8/cluster', dir));
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/\/tmp\/baton-format-\d+\/cluster/, dir));
 }
 
 /** Starts a cluster on the fixture's directory, and compares its state hash, its functions and its backup. */
@@ -104,7 +108,7 @@ async function open(format: Format): Promise<TestCluster> {
   const cluster = clusterInThePast(format);
   cpSync(format.cluster, cluster.dir, { recursive: true });
   await moveToFreePorts(join(cluster.dir, 'cluster.json'));
-  if (format === FORMAT_8) moveVolume(cluster);
+  if (hasVolume(format)) moveVolume(cluster);
   await cluster.start('n1');
   await loadQueue(cluster, format);
   await cluster.up();
@@ -299,14 +303,18 @@ it(
   },
 );
 
-it('opens the data directory of 0.8, and also mounts its volume', { timeout: LONG_MS }, async () => {
-  const cluster = await open(FORMAT_8);
-  expect(await cluster.json('audit')).toMatchObject(FORMAT_8.reported.audit);
-  await assertCallsRun(cluster, FORMAT_8);
-  await assertVolumeIsMounted(cluster);
-});
+it.each(WITH_VOLUME)(
+  'opens the data directory of $release, and also mounts its volume',
+  { timeout: LONG_MS },
+  async (format) => {
+    const cluster = await open(format);
+    expect(await cluster.json('audit')).toMatchObject(format.reported.audit);
+    await assertCallsRun(cluster, format);
+    await assertVolumeIsMounted(cluster);
+  },
+);
 
-it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8])(
+it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9])(
   'restores the backup of $release into a new cluster that has the key for secrets',
   { timeout: LONG_MS },
   async (format) => {
@@ -324,7 +332,7 @@ it.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8])(
       for (const paused of ['alerts', 'backups']) await cluster.json(paused, 'resume');
       await assertUpkeepWorks(cluster, servers);
     }
-    if (format === FORMAT_8) {
+    if (hasVolume(format)) {
       // A backup omits the data of volumes, so the operator copies it with its marker.
       cpSync(join(format.cluster, 'volumes'), join(cluster.dir, 'volumes'), { recursive: true });
       await cluster.json('volume', 'add', 'notes', '--for', 'notes');

@@ -15,8 +15,9 @@ import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
 import { FORMAT_6 } from '../../fixtures/format-6/written.ts';
 import { FORMAT_7 } from '../../fixtures/format-7/written.ts';
 import { FORMAT_8 } from '../../fixtures/format-8/written.ts';
+import { FORMAT_9 } from '../../fixtures/format-9/written.ts';
 
-describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8])(
+describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9])(
   'the queue of $release',
   ({ queue, reported }) => {
     const records = queue.messages

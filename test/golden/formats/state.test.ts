@@ -11,6 +11,7 @@ import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
 import { FORMAT_6 } from '../../fixtures/format-6/written.ts';
 import { FORMAT_7 } from '../../fixtures/format-7/written.ts';
 import { FORMAT_8 } from '../../fixtures/format-8/written.ts';
+import { FORMAT_9 } from '../../fixtures/format-9/written.ts';
 import { isPreview } from '../../fixtures/formats/written.ts';
 import { openBackup, openLog, restoredHash } from '../stored.ts';
 
@@ -111,10 +112,10 @@ describe.each([
       'route-function',
     ],
   },
-  {
-    name: 'a local cluster of 0.8',
-    dataDir: FORMAT_8.dataDir,
-    applied: FORMAT_8.reported.cluster,
+  ...[FORMAT_8, FORMAT_9].map(({ release, dataDir, reported }) => ({
+    name: `a local cluster of ${release}`,
+    dataDir,
+    applied: reported.cluster,
     kinds: [
       'add-audit',
       'create-key',
@@ -127,7 +128,7 @@ describe.each([
       'revoke-token',
       'route-function',
     ],
-  },
+  })),
 ])('the data directory of $name', ({ dataDir, applied, kinds }) => {
   it('has the same state hash after its snapshot and its log', async () => {
     const opened = await openLog(dataDir);
@@ -154,7 +155,7 @@ it('finds three replicas in the snapshot of 0.3, and the removal of two in its l
   expect(later.at(-1)?.removed.toSorted()).toEqual(['r2', 'r3']);
 });
 
-describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8])(
+describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9])(
   'the backup of $release',
   ({ dataDir, backup, reported }) => {
     it('gives the same state hash', async () => {
