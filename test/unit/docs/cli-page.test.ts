@@ -38,7 +38,9 @@ Errors go to standard error as one line: \`baton: MESSAGE — HINT\`. If a funct
 
 /** These commands link to the page that has their examples and lists, instead of repeating those of `--help`. */
 const GUIDES: Readonly<Record<string, string>> = {
+  alerts: '[Alerts](../operate/alerts.md)',
   audit: '[Who changed what](../operate/audit.md)',
+  backups: '[Scheduled backups](../operate/scheduled-backups.md)',
   cert: '[HTTPS](../operate/https.md#your-own-certificates)',
   completion: '[Shell completion](../operate/local-cluster.md#shell-completion)',
   dev: '[Handlers](../functions/handlers.md#local-development)',
@@ -54,6 +56,7 @@ const GUIDES: Readonly<Record<string, string>> = {
   secret: '[Secrets](../functions/secrets.md)',
   token: '[Tokens and roles](../operate/tokens.md)',
   up: '[A local cluster](../operate/local-cluster.md)',
+  volume: '[Volumes](../functions/volumes.md)',
 };
 
 let printed = '';
@@ -106,16 +109,18 @@ function table(titles: readonly string[], rows: readonly (readonly string[])[]):
   return [titles, titles.map(() => '---'), ...rows].map(line).join('\n');
 }
 
-/** @param described as in `--help`, where the default is at the end */
-function row(term: string, described: string, isRequired: boolean): readonly string[] {
+/** In `--help`, the default is at the end of the description. */
+function optionRow(option: Option): readonly string[] {
+  const described = help.optionDescription(option);
   const [, text = described, fallback = ''] = /^(.*) \(default: (.*)\)$/.exec(described) ?? [];
-  return [`\`${term}\``, prose(text), isRequired ? 'required' : prose(fallback)];
+  return [`\`${option.flags}\``, prose(text), option.mandatory ? 'required' : prose(fallback)];
 }
 
-const optionRow = (option: Option): readonly string[] =>
-  row(option.flags, help.optionDescription(option), option.mandatory);
-const argumentRow = (argument: Argument): readonly string[] =>
-  row(argument.name(), help.argumentDescription(argument), argument.required);
+/** The usage shows whether it is required. */
+const argumentItem = (argument: Argument): string =>
+  `- \`${argument.name()}\`: ${prose(help.argumentDescription(argument))}`;
+const isObvious = (argument: Argument): boolean =>
+  /^(?:\w+ (?:name|ID)s?|(?:name|ID) of the (?:receiver|run))$/.test(help.argumentDescription(argument));
 
 /** The text that follows the flags in `--help`. Indented lines become code blocks. */
 function notesOf(command: Command): string {
@@ -137,14 +142,16 @@ function notesOf(command: Command): string {
 const linkTo = (command: Command, text: string): string =>
   `[\`${text}\`](#${nameOf(command).replaceAll(' ', '-')})`;
 
-/** Nothing for a command without arguments or an alias, and no table of arguments such as "function name". */
+/** Nothing for a command without arguments or an alias, and no item for an argument such as "function name". */
 function usageOf(command: Command): string[] {
   const args = command.registeredArguments;
   if (args.length === 0 && command.aliases().length === 0) return [];
-  const isObvious = args.every((one) => /^\w+ (?:name|ID)s?$/.test(help.argumentDescription(one)));
   return [
     `\`\`\`text\n${help.commandUsage(command)}\n\`\`\``,
-    table(['Argument', 'Meaning', 'Default'], isObvious ? [] : args.map(argumentRow)),
+    args
+      .filter((one) => !isObvious(one))
+      .map(argumentItem)
+      .join('\n'),
   ];
 }
 

@@ -67,12 +67,17 @@ function typeOf(schema: Schema): string {
     : (schema.type ?? '');
 }
 
+/** Adjacent fields with the same type and description share a row. */
 function fieldsOf({ properties = {}, required = [] }: Schema): string[][] {
-  return Object.entries(properties).map(([name, field]) => [
-    code(name),
-    `${typeOf(field)}${required.includes(name) ? '' : ', optional'}`,
-    field.description ?? '',
-  ]);
+  const rows: { names: string[]; type: string; description: string }[] = [];
+  for (const [name, field] of Object.entries(properties)) {
+    const type = `${typeOf(field)}${required.includes(name) ? '' : ', optional'}`;
+    const { description = '' } = field;
+    const last = rows.at(-1);
+    if (last?.type === type && last.description === description) last.names.push(name);
+    else rows.push({ names: [name], type, description });
+  }
+  return rows.map(({ names, type, description }) => [names.map(code).join(', '), type, description]);
 }
 
 function contentOf(content: Content): string {
