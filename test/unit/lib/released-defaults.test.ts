@@ -37,6 +37,7 @@ const RELEASED: Readonly<Record<string, readonly string[]>> = {
     'watchdogUpstream',
     'lambdaProjects',
   ],
+  '0.10': ['compression', 'longerWaits', 'anyTarget', 'visibleLimit', 'limitAboveMemory', 'waitForStart'],
 };
 
 it('no released version gains or loses a default', () => {
