@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
@@ -23,7 +23,9 @@ const folder = new Folder();
 const index = createServer(({ url = '' }, response) => {
   const path = folder.at(`index${url}`);
   if (!existsSync(path)) return response.writeHead(404).end();
-  if (url.endsWith('.whl')) return response.end(readFileSync(path));
+  // Pipenv asks for the length with HEAD, where Node would omit it.
+  if (url.endsWith('.whl'))
+    return response.writeHead(200, { 'content-length': statSync(path).size }).end(readFileSync(path));
   const links = readdirSync(path).map(
     (name) => `<a href="${name}#sha256=${hashOf(join(path, name))}">${name}</a>`,
   );
