@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { processOf } from '../../cluster/processes.ts';
 import { batonProgram } from '../../cluster/package-root.ts';
+import { Obstacle } from '../../src/lib/waiting.ts';
 import { baton, TestCluster, until } from './harness.ts';
 
 describe('a process that cannot start', () => {
@@ -57,7 +58,9 @@ describe('up in the foreground', () => {
     let [shown, told] = ['', ''];
     child.stdout.on('data', (chunk: Buffer) => (shown += chunk.toString()));
     child.stderr.on('data', (chunk: Buffer) => (told += chunk.toString()));
-    await until('the cluster', () => shown.trimEnd().endsWith('}'), 40_000);
+    const isUp = (): boolean => shown.trimEnd().endsWith('}');
+    await until('the cluster', () => isUp() || child.stderr.closed || new Obstacle(told), 40_000);
+    expect(isUp(), `baton up has ended:\n${told}`).toBe(true);
     return { child, ended };
   }
 
