@@ -50,14 +50,24 @@ const bin = (path: string): string => join(ROOT, 'node_modules', path);
 
 /** A mutant's copy has the baseline's results, so only its changed files are checked again. */
 const INCREMENTAL = ['--incremental', '--tsBuildInfoFile', 'checked.tsbuildinfo'];
+/** Without a file's earlier declarations, tsc must assume that they have changed, and checks all its importers. */
+const DECLARATIONS = ['--declaration', '--emitDeclarationOnly', '--outDir', join(scratchOf('.'), 'types')];
 
 /** MU2. @returns what does not compile, undefined when all does */
 export async function compile(workspace: string): Promise<string | undefined> {
   const ended = await runNode(
-    [bin('typescript/bin/tsc'), '--noEmit', ...INCREMENTAL, '-p', 'tsconfig.build.json'],
+    [
+      bin('typescript/bin/tsc'),
+      '--singleThreaded',
+      ...INCREMENTAL,
+      ...DECLARATIONS,
+      '-p',
+      'tsconfig.build.json',
+    ],
     workspace,
     COMPILE_LIMIT_MS,
   );
+  if (ended.timedOut) return `tsc was not done after ${COMPILE_LIMIT_MS / 1_000} s`;
   return ended.code === 0 ? undefined : firstLine(ended.stdout || ended.stderr);
 }
 
