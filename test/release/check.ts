@@ -1,6 +1,6 @@
 /**
  * `npm run release:check -- [--since COMMIT]`: lists the parts of test:long and test:deploy, with their last results and the changes since
- * then. Exit code 1: a part has not passed on this code.
+ * then. Exit code 1: a part has not passed on this code, nor since the version's candidate (candidate.json).
  */
 import { NEEDED_PROGRAMS } from '../deploy/needed-programs.ts';
 import { longParts } from '../long/catalogue.ts';
@@ -18,7 +18,8 @@ for (const [tier, all] of Object.entries(TIERS)) {
   const results = new PartResults(tier);
   const parts = new Parts(all, results, print);
   const missing = parts.choose({ missing: true, since }, flags);
-  const code = since === undefined ? `on ${results.commit()}` : `since ${since}`;
+  const first = since ?? results.candidate();
+  const code = first === undefined ? `on ${results.commit()}` : `since ${first}`;
   print(`test:${tier}: ${all.length - missing.length} of ${all.length} parts have passed ${code}\n`);
   parts.list(all.filter((part) => !missing.includes(part)));
   if (missing.length === 0) continue;

@@ -9,6 +9,8 @@ import { changesSince, describeCommit, isBetween, isCommit, isSameCode } from '.
 import { packageRoot } from '../../cluster/package-root.ts';
 import { readPasses, writePass, type Pass } from './passes.ts';
 
+const CANDIDATE_FILE = 'test/release/candidate.json';
+
 export interface Outcome extends Pick<Pass, 'seconds' | 'skippedTests' | 'seed'> {
   /** `unfinished`: a run selected the part, and was interrupted. `skipped`: this machine could run none of its tests. */
   readonly state: 'passed' | 'FAILED' | 'skipped' | 'unfinished';
@@ -59,11 +61,21 @@ export class PartResults {
       await writePass(this.#checkout, `${this.#tier}/${part}`, state === 'passed' ? run : undefined);
   }
 
+  /** The commit on which this version's complete run began. After a fix, only the parts that it can affect are repeated. */
+  candidate(): string | undefined {
+    const read = (file: string): { readonly version?: string; readonly commit?: string } => {
+      const path = join(this.#checkout, file);
+      return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as object) : {};
+    };
+    const { version, commit } = read(CANDIDATE_FILE);
+    return version === read('package.json').version ? commit : undefined;
+  }
+
   /**
    * The parts that have not passed on the present code.
    * @param since a pass also counts on this commit, and on those between it and HEAD
    */
-  missing(parts: readonly string[], since?: string): readonly string[] {
+  missing(parts: readonly string[], since: string | undefined = this.candidate()): readonly string[] {
     const present = this.commit();
     const counts = (commit: string): boolean =>
       isSameCode(commit, present, this.#checkout) ||

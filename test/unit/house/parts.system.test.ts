@@ -128,6 +128,18 @@ it('--since accepts the passes from a commit on, but none of uncommitted code', 
   expect(chosen({ missing: true, since: candidate })).toEqual(['logic', 'chaos/kill-all']);
 });
 
+it('accepts the passes from a version’s candidate on, until the next version begins', async () => {
+  await run(['logic']);
+  const commit = repository.commit('package.json', '{ "version": "0.1.0" }');
+  await run(ALL.slice(1));
+  repository.commit('test/release/candidate.json', JSON.stringify({ version: '0.1.0', commit }));
+  repository.commit('src/a.ts', 'a fix');
+  expect(chosen({ missing: true })).toEqual(['logic']);
+  expect(chosen({ missing: true, since: 'HEAD' })).toEqual(ALL);
+  repository.commit('package.json', '{ "version": "0.2.0" }');
+  expect(chosen({ missing: true })).toEqual(ALL);
+});
+
 /** Commits the runner's file, and continues in a clone. */
 function cloneWithPasses(): void {
   repository.git('add', PASSES_FILE);
