@@ -44,17 +44,21 @@ export function hasSizedHeap({ runtime, defaults }: SandboxSpec): boolean {
 export function withHeapSizes(command: Command, spec: SandboxSpec): Command {
   if (!hasSizedHeap(spec)) return command;
   const env = { ...command.env };
-  const added: Record<string, string> = {};
+  let { argv } = command;
   for (const [name, options] of Object.entries(heapOptions(memoryLimitOf(spec)))) {
-    if (env[name] === '') delete env[name];
-    else {
-      env[name] = [options, env[name]].filter(Boolean).join(' ');
-      added[name] = options;
+    if (env[name] === '') {
+      delete env[name];
+      continue;
     }
+    const before = argv;
+    argv = before.map((word, i) =>
+      before[i - 1] === '-c' && SHELL.test(before[i - 2] ?? '') ? keepingOptions(word, name, options) : word,
+    );
+    // In `NAME="-a $NAME"`, inherited options would come last. In `NAME=${NAME:--a}`, they would replace the script's own.
+    const reading = new RegExp(`\\$\\{?${name}\\b`);
+    const isExtended = argv.some((word, i) => word !== before[i] && reading.test(word));
+    if (!isExtended) env[name] = [options, env[name]].filter(Boolean).join(' ');
   }
-  const argv = command.argv.map((word, i, words) =>
-    words[i - 1] === '-c' && SHELL.test(words[i - 2] ?? '') ? keepingOptions(word, added) : word,
-  );
   return { ...command, argv, env };
 }
 
@@ -69,10 +73,9 @@ function heapOptions(limitMiB: number): HeapOptions {
 }
 
 /** For a start script such as `NODE_OPTIONS=--enable-source-maps node .`, which replaces the variable. */
-function keepingOptions(script: string, options: HeapOptions): string {
-  return script.replaceAll(SCRIPT_PART, (part, inner: string | undefined, name: string | undefined) => {
-    if (inner !== undefined) return `'${keepingOptions(inner, options)}'`;
-    const kept = options[name ?? ''];
-    return kept === undefined ? part : `${part}"${kept} "`;
+function keepingOptions(script: string, name: string, options: string): string {
+  return script.replaceAll(SCRIPT_PART, (part, inner: string | undefined, assigned: string | undefined) => {
+    if (inner !== undefined) return `'${keepingOptions(inner, name, options)}'`;
+    return assigned === name ? `${part}"${options} "` : part;
   });
 }

@@ -59,14 +59,17 @@ it.each([
   [`A=1 NODE_OPTIONS='-a -b' printenv NODE_OPTIONS`, 'HEAP -a -b'],
   ['true && export NODE_OPTIONS="-a -b"; printenv NODE_OPTIONS', 'HEAP -a -b'],
   ['env NODE_OPTIONS=-a printenv NODE_OPTIONS', 'HEAP -a'],
+  ['NODE_OPTIONS="-a $NODE_OPTIONS" printenv NODE_OPTIONS', 'HEAP -a '],
+  ['export NODE_OPTIONS="${NODE_OPTIONS:--a}"; printenv NODE_OPTIONS', 'HEAP -a'],
+  ['echo $NODE_OPTIONS', 'HEAP'],
   ['MY_NODE_OPTIONS=-a printenv MY_NODE_OPTIONS', '-a'],
   ['echo NODE_OPTIONS=-a', 'NODE_OPTIONS=-a'],
   ['echo "a; NODE_OPTIONS=-a"', 'a; NODE_OPTIONS=-a'],
   [`echo 'a; NODE_OPTIONS=-a'`, 'a; NODE_OPTIONS=-a'],
 ])('as a start script and in a Procfile, %s prints %s', (line, printed) => {
   for (const script of [line, preferringBash(line)]) {
-    const { argv } = sized({}, {}, ['sh', '-c', script]);
-    const output = execFileSync('sh', argv.slice(1), { encoding: 'utf8' });
+    const { argv, env } = sized({ PATH: process.env['PATH'] ?? '' }, {}, ['sh', '-c', script]);
+    const output = execFileSync('sh', argv.slice(1), { encoding: 'utf8', env });
     expect(output.replace('--max-old-space-size=870', 'HEAP')).toBe(`${printed}\n`);
   }
 });
