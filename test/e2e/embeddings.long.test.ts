@@ -1,6 +1,6 @@
 /** examples/embeddings beside the same program without baton. It prints the figures of docs/functions/models.md. Needs PyPI and Hugging Face. */
 import { spawn } from 'node:child_process';
-import { cpSync, readdirSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -53,8 +53,9 @@ async function rateDuring(url: string, work: () => Promise<unknown>): Promise<nu
 
 /** With the packages and weights of the build. @returns its URL */
 async function startPlain(): Promise<string> {
-  const entry = readdirSync(folder.at('cache')).find((name) => name.startsWith('embeddings-'));
-  const cwd = folder.at(`cache/${entry}/copy/embeddings`);
+  // A project has several entries in the cache, and one of them has the work copy.
+  const copyIn = (entry = ''): string => folder.at(`cache/${entry}/copy/embeddings`);
+  const cwd = copyIn(readdirSync(folder.at('cache')).find((entry) => existsSync(copyIn(entry))));
   const [version] = readdirSync(join(cwd, '.venv/lib'));
   const env = {
     ...process.env,
