@@ -65,6 +65,23 @@ export function beginProcess(
   };
 }
 
+/**
+ * Delays SIGTERM during a start that must not be cut short. If the start then hangs, the process still exits.
+ * @returns a function that delivers the signal, for use once `untilStopped` listens
+ */
+export function delayTermination(): () => void {
+  let limit: NodeJS.Timeout | undefined;
+  const onSignal = (): void => {
+    limit ??= setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
+  };
+  process.on('SIGTERM', onSignal);
+  return () => {
+    process.off('SIGTERM', onSignal);
+    clearTimeout(limit);
+    if (limit !== undefined) process.emit('SIGTERM');
+  };
+}
+
 /** For `stopProcess` of cluster/processes.ts, which has created the file if it is waiting. */
 function askForTime(reason: string): void {
   const file = process.env[STOP_FILE_VARIABLE];

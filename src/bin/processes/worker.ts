@@ -50,7 +50,7 @@ import { thisMachine, watchNode } from '../../os/machine.ts';
 import { clusterClock, clusterTime } from './cluster-clock.ts';
 import { processFacts } from './facts.ts';
 import { jailsFor, type Jails } from './jails.ts';
-import { beginProcess } from './lifecycle.ts';
+import { beginProcess, delayTermination } from './lifecycle.ts';
 import { followServers } from './nats-servers.ts';
 import { identityOf } from './tls.ts';
 import { listenAdmin } from './worker-admin.ts';
@@ -89,6 +89,8 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
     logger,
   );
   const loopback = file.fleet === undefined ? undefined : await LoopbackServer.listen();
+  // When the worker exits, systemd kills the shell that would remove the cgroups and rules of its jails.
+  const endDelay = delayTermination();
   const jails = await jailsFor(file, logger);
   const selves =
     loopback === undefined ? [await aloneIn(file, identity, logger, reload, jails)] : fleetOf(file, loopback);
@@ -160,7 +162,7 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
   await Promise.all(workers.map((worker) => worker.start()));
   reload.start();
   logger.info({ workers: workers.length, driver: file.runtime, admin: file.admin?.port }, 'worker is up');
-  await untilStopped(async (extend) => {
+  const stopped = untilStopped(async (extend) => {
     const onWait = (sandboxes: number): void =>
       extend(`waiting for sandboxes with asynchronous calls: ${sandboxes}`);
     const onDrain = (sandboxes: number): void => extend(`moving sandboxes to other workers: ${sandboxes}`);
@@ -169,6 +171,8 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
     images.close();
     await Promise.allSettled([bus.close(), artifacts.close()]);
   });
+  endDelay();
+  await stopped;
   process.exit(0);
 }
 

@@ -1,10 +1,12 @@
 /** What `baton doctor` and workers find out about this host. */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { batonProgram } from '../../../cluster/package-root.ts';
+import { freePorts } from '../../../cluster/ports.ts';
 import { examineHost, notIsolated } from '../../../src/sandbox/jail/host.ts';
 import { jailsFor } from '../../../src/bin/processes/jails.ts';
 import type { WorkerFile } from '../../../src/config/worker.ts';
@@ -66,6 +68,38 @@ exec crun "$@"
       lacksLateMounts: true,
     });
     expect(warn.mock.calls[0]?.[1]).toContain(`${ociRuntime} hides mounts`);
+  },
+);
+
+it.runIf(canMount && runtimes.includes('crun'))(
+  'a worker that gets SIGTERM during its trial stops normally, and nothing of the trial is left',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'baton-early-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const [ociRuntime, config] = [join(folder, 'crun'), join(folder, 'worker.yaml')];
+    const script = `#!/bin/sh
+case "$*" in *--bundle*baton-doctor-*) kill -TERM $(cat ${folder}/pid) ;; esac
+exec crun "$@"
+`;
+    writeFileSync(ociRuntime, script, { mode: 0o755 });
+    const [port] = await freePorts('127.0.0.1', 1);
+    const settings = {
+      cluster: 'early',
+      worker: 'w1',
+      stateDir: join(folder, 'state'),
+      nats: { servers: [`nats://127.0.0.1:${port}`], user: 'worker', password: 'p'.repeat(32) },
+      tokens: { worker: 't'.repeat(32) },
+      isolation: 'jail',
+      ociRuntime,
+    };
+    writeFileSync(config, JSON.stringify(settings));
+    const worker = spawn(process.execPath, [batonProgram(), 'worker', '--config', config], {
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
+    onTestFinished(() => void worker.kill('SIGKILL'));
+    writeFileSync(join(folder, 'pid'), String(worker.pid));
+    expect(await once(worker, 'exit')).toEqual([0, null]);
+    expect(leftBehind()).toEqual([]);
   },
 );
 
