@@ -2,6 +2,8 @@
  * `npm run release:check -- [--since COMMIT]`: lists the parts of test:long and test:deploy, with their last results and the changes since
  * then. Exit code 1: a part has not passed on this code, nor since the version's candidate (candidate.json).
  */
+import { changesSince, isCommit } from '../../cluster/commit.ts';
+import { packageRoot } from '../../cluster/package-root.ts';
 import { NEEDED_PROGRAMS } from '../deploy/needed-programs.ts';
 import { longParts } from '../long/catalogue.ts';
 import { Flags } from '../setup/flags.ts';
@@ -21,6 +23,9 @@ for (const [tier, all] of Object.entries(TIERS)) {
   const first = since ?? results.candidate();
   const code = first === undefined ? `on ${results.commit()}` : `since ${first}`;
   print(`test:${tier}: ${all.length - missing.length} of ${all.length} parts have passed ${code}\n`);
+  const changes = first === undefined ? '' : changesSince(first, packageRoot());
+  if (changes !== '') print(`Changed since ${first}: ${changes}. Repeat the parts that this can affect.\n`);
+  if (!isCommit(results.commit())) print('The checkout also has uncommitted changes.\n');
   parts.list(all.filter((part) => !missing.includes(part)));
   if (missing.length === 0) continue;
   print('Missing:\n');

@@ -36,8 +36,13 @@ export class Flags {
 
   /** See result-file.ts. */
   writable(flag: string, path: string | undefined): string | undefined {
+    return this.refusing(() => writable(flag, path));
+  }
+
+  /** Refuses an invalid argument that `work` finds. */
+  refusing<T>(work: () => T): T {
     try {
-      return writable(flag, path);
+      return work();
     } catch (error) {
       if (!isBatonError(error, 'invalid-argument')) throw error;
       return this.refuse(`${error.message} — ${error.hint}`);

@@ -9,7 +9,7 @@ import { changesSince, describeCommit, isBetween, isCommit, isSameCode } from '.
 import { packageRoot } from '../../cluster/package-root.ts';
 import { readPasses, writePass, type Pass } from './passes.ts';
 
-const CANDIDATE_FILE = 'test/release/candidate.json';
+export const CANDIDATE_FILE = 'test/release/candidate.json';
 
 export interface Outcome extends Pick<Pass, 'seconds' | 'skippedTests' | 'seed'> {
   /** `unfinished`: a run selected the part, and was interrupted. `skipped`: this machine could run none of its tests. */
@@ -31,6 +31,11 @@ export class PartResults {
   /** The code in the checkout now. */
   commit(): string {
     return describeCommit(this.#checkout);
+  }
+
+  /** Throws if the repository's file is damaged, which would otherwise stop a run at the end of a part. */
+  checkPasses(): void {
+    readPasses(this.#checkout);
   }
 
   /** The later one of this checkout's result and the repository's pass. */
@@ -77,9 +82,11 @@ export class PartResults {
    */
   missing(parts: readonly string[], since: string | undefined = this.candidate()): readonly string[] {
     const present = this.commit();
-    const counts = (commit: string): boolean =>
-      isSameCode(commit, present, this.#checkout) ||
-      (since !== undefined && isBetween(since, commit, this.#checkout));
+    const counts = oncePerCommit(
+      (commit) =>
+        isSameCode(commit, present, this.#checkout) ||
+        (since !== undefined && isBetween(since, commit, this.#checkout)),
+    );
     return parts.filter((part) => {
       const result = this.read(part);
       return result?.state !== 'passed' || !counts(result.commit);
@@ -94,9 +101,10 @@ export class PartResults {
   /** One line for each part, with its last result and the changes since then. */
   table(parts: readonly string[]): string {
     const width = Math.max(0, ...parts.map((part) => part.length));
-    return parts
-      .map((part) => `${part.padEnd(width)}  ${resultText(this.read(part), this.#checkout)}\n`)
-      .join('');
+    const historyOf = oncePerCommit((commit) => historyText(commit, this.#checkout));
+    const textOf = (result: Result | undefined): string =>
+      result === undefined ? 'not run' : `${resultText(result)}${historyOf(result.commit)}`;
+    return parts.map((part) => `${part.padEnd(width)}  ${textOf(this.read(part))}\n`).join('');
   }
 
   #fileOf(part: string): string {
@@ -104,15 +112,25 @@ export class PartResults {
   }
 }
 
-function resultText(result: Result | undefined, checkout: string): string {
-  if (result === undefined) return 'not run';
-  const { state, seconds, commit, node, seed, skippedTests = 0 } = result;
+/** Many parts share a commit, and each question about one starts git. */
+function oncePerCommit<T>(ask: (commit: string) => T): (commit: string) => T {
+  const answers = new Map<string, T>();
+  return (commit) => {
+    const answer = answers.get(commit) ?? ask(commit);
+    answers.set(commit, answer);
+    return answer;
+  };
+}
+
+function resultText({ state, seconds, commit, node, seed, skippedTests = 0 }: Result): string {
   const duration = seconds === undefined ? '' : ` in ${seconds} s`;
   const skipped = skippedTests === 0 ? '' : `; skipped tests: ${skippedTests}`;
   const seeded = seed === undefined ? '' : ` and seed ${seed}`;
+  return `${state}${duration}, on ${commit} with Node ${node}${seeded}${skipped}`;
+}
+
+function historyText(commit: string, checkout: string): string {
+  if (isCommit(commit) && !isBetween(commit, 'HEAD', checkout)) return '; this history lacks that commit';
   const changes = changesSince(commit, checkout);
-  const since = changes === '' ? '' : `; since then ${changes}`;
-  const absent =
-    isCommit(commit) && !isBetween(commit, 'HEAD', checkout) ? '; this history lacks that commit' : '';
-  return `${state}${duration}, on ${commit} with Node ${node}${seeded}${skipped}${since}${absent}`;
+  return changes === '' ? '' : `; since then ${changes}`;
 }

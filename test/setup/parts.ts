@@ -1,6 +1,6 @@
 /** Selects and runs the parts of a long test command. */
 import type { Flags } from './flags.ts';
-import type { Outcome, PartResults } from './part-results.ts';
+import { CANDIDATE_FILE, type Outcome, type PartResults } from './part-results.ts';
 
 export const PART_FLAGS = {
   list: { type: 'boolean' },
@@ -41,6 +41,12 @@ export class Parts {
       flags.refuse(
         `--since: ${JSON.stringify(since)} is not in the history of HEAD — name an earlier commit`,
       );
+    const candidate = missing === true && since === undefined ? this.#results.candidate() : undefined;
+    if (candidate !== undefined && !this.#results.isInHistory(candidate))
+      flags.refuse(
+        `${CANDIDATE_FILE}: ${JSON.stringify(candidate)} is not in the history of HEAD — run git fetch --unshallow, or correct the file`,
+      );
+    flags.refusing(() => this.#results.checkPasses());
     const named = only === undefined ? this.#all : this.#named(only.split(','), flags);
     const own = shard === undefined ? named : shardOf(named, shard, flags);
     if (missing === true) return this.#results.missing(own, since);

@@ -1,11 +1,17 @@
 /** The committed list of the long parts' last passes, which a fresh clone can check. Only the runner writes it. */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { PASSES_FILE } from '../../cluster/commit.ts';
+import { z } from 'zod';
+import { isCommit, PASSES_FILE } from '../../cluster/commit.ts';
+import { BatonError } from '../../src/lib/errors.ts';
 import { writeAtomically } from '../../src/os/atomic-file.ts';
 import { withLock } from '../../src/os/lock.ts';
 
 const STALE_LOCK_MS = 10_000;
+const PASSES = z.record(
+  z.string(),
+  z.object({ commit: z.string().refine(isCommit), node: z.string(), at: z.string() }),
+);
 
 export interface Pass {
   readonly commit: string;
@@ -21,12 +27,14 @@ export interface Pass {
 /** By `TIER/PART`. */
 export function readPasses(checkout: string): Readonly<Record<string, Pass>> {
   const file = join(checkout, PASSES_FILE);
+  if (!existsSync(file)) return {};
   try {
-    return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Record<string, Pass>) : {};
+    const passes = JSON.parse(readFileSync(file, 'utf8')) as Record<string, Pass>;
+    PASSES.parse(passes);
+    return passes;
   } catch (cause) {
-    throw new Error(`cannot read ${PASSES_FILE} — resolve its merge conflict, or restore it with git`, {
-      cause,
-    });
+    const hint = 'resolve its merge conflict, or restore it with git';
+    throw new BatonError('invalid-argument', `cannot read ${PASSES_FILE}`, { cause, hint });
   }
 }
 

@@ -140,6 +140,23 @@ it('accepts the passes from a version’s candidate on, until the next version b
   expect(chosen({ missing: true })).toEqual(ALL);
 });
 
+it('refuses a candidate that the history lacks, as in a shallow clone', () => {
+  repository.commit('package.json', '{ "version": "0.1.0" }');
+  repository.commit('test/release/candidate.json', '{ "version": "0.1.0", "commit": "abcdef12" }');
+  expect(() => chosen({ missing: true })).toThrow(
+    /"abcdef12" is not in the history .* git fetch --unshallow/,
+  );
+  expect(chosen({})).toEqual(ALL);
+});
+
+it.for(['<<<<<<< HEAD', '{"it/logic": {}}', '{"it/logic": {"commit": "HEAD", "node": "24", "at": "2027"}}'])(
+  'refuses the passes %s before it runs a part',
+  (text) => {
+    repository.commit(PASSES_FILE, text);
+    expect(() => chosen({})).toThrow(`cannot read ${PASSES_FILE} — resolve its merge conflict`);
+  },
+);
+
 /** Commits the runner's file, and continues in a clone. */
 function cloneWithPasses(): void {
   repository.git('add', PASSES_FILE);
