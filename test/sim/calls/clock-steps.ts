@@ -69,11 +69,13 @@ async function expectTimelyWork(cluster: CallCluster): Promise<void> {
   // A single replica carries the other hosts' time from one report to the next, on a monotonic clock that drifts.
   const driftMs =
     world.replicas.length > 1 ? 0 : (limits.processInfoMs * world.options.timing.driftPerMille) / 1_000;
+  // A host with a wrong clock learns the time through two messages: a replica's to the leader, and the leader's beacon.
+  const { baseMs, outlierMs } = world.options.delays;
+  const lagMs = 2 * (baseMs + outlierMs);
   const headers = { 'x-baton-delay': `${DELAY_MS}ms` };
   for (const id of await Promise.all(world.planes.map((via) => cluster.submit('job', { via, headers })))) {
     expect(await cluster.status(id, LATE_MS / 1_000)).toMatchObject({ state: 'succeeded' });
-    // The cluster's time is late by the delay of a message.
-    expect(cluster.runsOf(id)[0]?.atMs).toBeGreaterThan(dueMs - 100 - driftMs);
+    expect(cluster.runsOf(id)[0]?.atMs).toBeGreaterThan(dueMs - lagMs - driftMs);
   }
   await cluster.until(
     'a tick',
