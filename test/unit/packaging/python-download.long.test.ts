@@ -79,7 +79,8 @@ async function deployed(version: string, platform = OWN_PLATFORM): Promise<{ out
   const cwd = mkdtempSync(folder.at('unpacked'));
   extract({ sync: true, cwd }).end(Buffer.from(content?.subarray(0, content.length) ?? []));
   const [program = '', ...args] = keys.command;
-  return { output: execFileSync(program, args, { cwd, encoding: 'utf8' }), cwd };
+  // With a socket as its input, bash may read ~/.bashrc, which can put another Python first (bash(1), "Invocation").
+  return { output: execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore'] }), cwd };
 }
 
 const lines = (patch: number, ...families: readonly string[]): string =>
