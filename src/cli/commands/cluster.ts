@@ -15,6 +15,7 @@ import { loadLocalCluster, type LocalCluster } from '../../config/cluster.ts';
 import type { Sources } from '../../config/sources.ts';
 import { ISOLATIONS } from '../../config/worker.ts';
 import { explain } from '../../lib/errors.ts';
+import { shellWord } from '../../packaging/files/source.ts';
 import type { Context } from '../context.ts';
 import { hostNetworks, hostPorts, sources, usage, wholeNumber } from '../flags.ts';
 import { renderTable } from '../output.ts';
@@ -197,7 +198,9 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
       () => `${renderView(view)}\ndashboard: ${dashboard ?? 'run baton dashboard'}\n`,
     );
     if (view.certs !== undefined && context.format === 'table')
-      context.progress(`clients must trust the cluster's CA certificate: curl --cacert ${view.certs}/ca.crt`);
+      context.progress(
+        `clients must trust the cluster's CA certificate: curl --cacert ${shellWord(view.certs)}/ca.crt`,
+      );
     if (flags.detach === true) return;
     if (context.format === 'table') context.terminal.err('press Ctrl-C to stop the cluster\n');
     isDown = await stayUp(directory, flags.supervise === true, stopping, context.progress);
