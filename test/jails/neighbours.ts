@@ -1,13 +1,11 @@
 /**
  * `npm run test:neighbours [-- --rounds 5 --json FILE]`: the latency of a function through a data plane while another on its worker makes each
- * attempt again and again, beside its latency just before. Exit code 1: an attempt succeeded, or the neighbour was slower than the
- * guarantees allow (docs/start/guarantees.md#neighbours).
+ * attempt again and again, beside its latency just before. Exit code 1: an attempt succeeded, or a p99 is more than twice as high.
  *
  * For comparison the last line has no attempt: a process outside the cluster keeps one core busy.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpus } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { distribution, overRounds, round, type Distribution } from '../../bench/lib/figures.ts';
 import { count, flagsOf, resultFiles, runBench, writeJson } from '../../bench/lib/program.ts';
@@ -23,11 +21,6 @@ const CALLS_PER_ATTEMPT = 50;
 /** After a deployment the worker makes networks and stem cells, which would raise the p99 before. */
 const SETTLE_MS = 2_500;
 const WANTED_RATIO = 2;
-/**
- * Linux's default time slice: `sysctl_sched_base_slice` and `get_update_sysctl_factor` in kernel/sched/fair.c. A process that wakes on a
- * busy core can wait this long, whatever its weight. This wait does not shrink on a faster machine, so a ratio alone cannot bound it.
- */
-const TIME_SLICE_MS = 0.7 * (1 + Math.floor(Math.log2(Math.min(cpus().length, 8))));
 
 interface Disturbance {
   readonly what: string;
@@ -40,9 +33,7 @@ interface Row {
   readonly what: string;
   readonly beforeMs: Distribution;
   readonly meanwhileMs: Distribution;
-  readonly p50Ratio: number;
   readonly p99Ratio: number;
-  readonly p99LimitMs: number;
 }
 
 async function repeat(scene: Scene, { what, code, outcome }: Attempt): Promise<void> {
@@ -82,17 +73,8 @@ async function measure(scene: Scene, { what, prepare, run }: Disturbance, rounds
     meanwhile.push(distribution(await scene.neighbourDuring(run())));
   }
   const [beforeMs, meanwhileMs] = [overRounds(before), overRounds(meanwhile)];
-  return {
-    what,
-    beforeMs,
-    meanwhileMs,
-    p50Ratio: round(meanwhileMs.p50 / beforeMs.p50),
-    p99Ratio: round(meanwhileMs.p99 / beforeMs.p99),
-    p99LimitMs: round(WANTED_RATIO * beforeMs.p99 + TIME_SLICE_MS),
-  };
+  return { what, beforeMs, meanwhileMs, p99Ratio: round(meanwhileMs.p99 / beforeMs.p99) };
 }
-
-const isTooSlow = (row: Row): boolean => row.p50Ratio > WANTED_RATIO || row.meanwhileMs.p99 > row.p99LimitMs;
 
 await runBench('test:neighbours', async ({ say, atEnd }) => {
   const flags = flagsOf({ rounds: { type: 'string', default: '5' }, json: { type: 'string' } });
@@ -111,13 +93,10 @@ await runBench('test:neighbours', async ({ say, atEnd }) => {
   }
   const busyCore = await measure(scene, BUSY_CORE, rounds);
   const lines = [...rows, busyCore].map((row) =>
-    [row.what, row.beforeMs.p99, row.meanwhileMs.p99, row.p99LimitMs, row.p99Ratio, row.p50Ratio].map(String),
+    [row.what, row.beforeMs.p99, row.meanwhileMs.p99, row.p99Ratio].map(String),
   );
-  const header = ['the neighbour’s p99, ms', 'before', 'meanwhile', 'limit', 'ratio', 'ratio of medians'];
-  process.stdout.write(table([header, ...lines]));
-  const tooSlow = rows.filter(isTooSlow);
-  for (const { what } of tooSlow) say(`the neighbour was too slow during "${what}"`);
-  const ok = tooSlow.length === 0;
+  process.stdout.write(table([['the neighbour’s p99, ms', 'before', 'meanwhile', 'ratio'], ...lines]));
+  const ok = rows.every(({ p99Ratio }) => p99Ratio <= WANTED_RATIO);
   writeJson(json, { ok, rows, busyCore });
   return ok;
 });
