@@ -2,9 +2,11 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { previousProgram, type Release } from '../../cluster/testbed/previous-release.ts';
 import type { ClusterStatus, ListJoinTokensReply } from '../../src/api/client/client.ts';
+import { BatonClient } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { TestHost, TestHosts } from '../setup/hosts.ts';
 import { project } from '../unit/packaging/served.ts';
 import { http, TestCluster } from './harness.ts';
@@ -59,10 +61,13 @@ it('a backup counts only if its client can read it', { timeout: 120_000 }, async
   await expect(run('0.9', 'backup', file)).rejects.toThrow('written by a later version');
   await run('0.9', 'status');
   expect(await lastMs()).toBe(0);
+  const sameLibrary = new BatonClient(cluster.view.replicas[0]?.grpc ?? '', credentials.createInsecure());
+  onTestFinished(() => sameLibrary.close());
   for (const download of [
     () => run('0.10', 'backup', file),
     () => cluster.json('backup', file),
     () => http(`${cluster.view.replicas[0]?.http}/v1/backup`),
+    () => sameLibrary.backup({}).toArray(),
   ]) {
     const before = await lastMs();
     await download();

@@ -11,6 +11,8 @@ import type { UnaryMethod } from '../methods/types.ts';
 
 /** Of all those command lines, which bundle the library. Later ones put `baton` before it. */
 const USER_AGENT = 'grpc-node-js/1.14.7';
+/** They download a backup with this HTTP/2 receive window. Other programs with the same library have its default of 64 KiB. */
+const WINDOW_BYTES = 8_388_608;
 /** A client may make these calls on a new connection, before those of its command. */
 const OPENING: ReadonlySet<UnaryMethod> = new Set(['getReplica', 'getCluster']);
 /** The client syncs the file and computes its checksum. */
@@ -45,9 +47,9 @@ export class EarlierBackups {
     this.#clock = clock;
   }
 
-  /** Undefined: the caller is no such command line. */
-  verificationBy(caller: GrpcCaller): AwaitVerification | undefined {
-    if (caller.userAgent !== USER_AGENT) return undefined;
+  /** @param windowBytes of the caller's connection @returns undefined if the caller is no such command line */
+  verificationBy(caller: GrpcCaller, windowBytes: number | undefined): AwaitVerification | undefined {
+    if (caller.userAgent !== USER_AGENT || windowBytes !== WINDOW_BYTES) return undefined;
     return (bytes, onVerified) => {
       const untilMs = this.#clock.now() + VERIFY_MS + bytes / VERIFIED_BYTES_PER_MS;
       const added = { client: clientOf(caller), untilMs, onVerified, others: new Set<string>() };

@@ -73,6 +73,7 @@ export class GrpcServer {
   /** Serves connections without a certificate. grpc-js does not show a handler its connection, so they have a server of their own. */
   readonly #anonymous: Server | undefined;
   readonly #health: HealthImplementation = new HealthImplementation({ '': 'SERVING', [SERVICE]: 'SERVING' });
+  readonly #clientWindows = new Map<string, number>();
   #tls: Listener | undefined;
 
   constructor(service: ApiService, backend: ControlPlaneBackend, options: GrpcServerOptions) {
@@ -88,7 +89,7 @@ export class GrpcServer {
       'grpc.max_receive_message_length': limits.apiMessageBytes,
       'grpc.max_concurrent_streams': 1_024,
     });
-    widenWindows(server);
+    widenWindows(server, this.#clientWindows);
     const handlers = METHODS.map((method) => [method, this.#handlerOf(method, isAnonymous)] as const);
     server.addService(BatonService, Object.fromEntries(handlers));
     this.#health.addToServer(server);
@@ -189,7 +190,7 @@ export class GrpcServer {
         call.request,
         signal,
         this.#secretOf(method, call.metadata, isAnonymous),
-        this.#service.earlierBackups.verificationBy(callerOf(call)),
+        this.#service.earlierBackups.verificationBy(callerOf(call), this.#clientWindows.get(call.getPeer())),
       )) {
         if (signal.aborted) break;
         if (!call.write(reply)) await once(call, 'drain', { signal }).catch(() => undefined);

@@ -7,12 +7,13 @@ const JOB: GrpcCaller = {
   peer: '10.0.0.1:5000',
 };
 const NEXT: GrpcCaller = { ...JOB, peer: '10.0.0.1:5001' };
+const WINDOW_BYTES = 8_388_608;
 const VOLUMES = { brief: true, quick: true };
 
 function downloaded(bytes = 0): { backups: EarlierBackups; state: { nowMs: number; counted: number } } {
   const state = { nowMs: 0, counted: 0 };
   const backups = new EarlierBackups({ now: () => state.nowMs });
-  backups.verificationBy(JOB)?.(bytes, async () => void state.counted++);
+  backups.verificationBy(JOB, WINDOW_BYTES)?.(bytes, async () => void state.counted++);
   return { backups, state };
 }
 
@@ -58,6 +59,8 @@ describe('the backup of a command line before 0.11', () => {
 
   it('is not expected of other clients', () => {
     const { backups } = downloaded();
-    expect(backups.verificationBy({ ...JOB, userAgent: 'grpcurl/1.9 grpc-go/1.61' })).toBeUndefined();
+    const grpcurl = { ...JOB, userAgent: 'grpcurl/1.9 grpc-go/1.61' };
+    expect(backups.verificationBy(grpcurl, WINDOW_BYTES)).toBeUndefined();
+    expect(backups.verificationBy(JOB, 65_535)).toBeUndefined();
   });
 });
