@@ -11,6 +11,7 @@ import type { Replica } from '../src/api/client/client.ts';
 import type { LocalCluster } from '../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../src/lib/errors.ts';
 import { StoreServer } from './effects/store.ts';
+import { collectorFlags } from './live-memory.ts';
 import { Network } from './network/network.ts';
 import type { NatsTls } from './network/probes.ts';
 import { isStopped } from './proc.ts';
@@ -35,6 +36,7 @@ export class Stage extends Testbed {
   readonly endings: Ending[] = [];
   readonly store: StoreServer | undefined;
   readonly #network: Network | undefined;
+  readonly #hasCollectors: boolean;
   /** Command lines of other builds, by who runs them. */
   readonly #programs = new Map<string, string>();
 
@@ -58,6 +60,7 @@ export class Stage extends Testbed {
     };
     super(files, { keys, signal });
     this.#network = network;
+    this.#hasCollectors = plan.hasCollectors === true;
     this.store = store;
     this.roster = new Roster(files.directory, files.config, spareReplicas, STATUS_TIMEOUT_MS);
     const identity = clientIdentity(files.directory, files.config, files.config.dataPlanes[0]?.id);
@@ -178,10 +181,9 @@ export class Stage extends Testbed {
     const line = { level: 'info', time: new Date().toISOString(), component: 'chaos', msg: LAUNCHED };
     appendFileSync(this.logPath(id), `\n${JSON.stringify(line)}\n`);
     const program = this.#programs.get(id) ?? batonProgram();
-    return {
-      ...command,
-      args: command.args.map((argument) => (argument === batonProgram() ? program : argument)),
-    };
+    const flags = this.#hasCollectors && kind === 'data-plane' ? collectorFlags(this.directory, id) : [];
+    const args = command.args.map((argument) => (argument === batonProgram() ? program : argument));
+    return { ...command, args: [...flags, ...args] };
   }
 
   /**

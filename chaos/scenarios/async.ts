@@ -8,8 +8,9 @@
  *   ends      every call that got a 202 has exactly one final state, and no attempt ran twice
  *   repeats   a call ran again only after a 5xx, or after a kill of its worker or of any data plane
  *   outcomes  each success and failure made exactly one call to `onSuccess` or `onFailure`
+ *   memory    after a full collection, a data plane uses at most 16 MiB more than before the calls
  *
- * The check `res` ignores the memory of NATS and the workers' ports.
+ * The check `res` follows that collection. It ignores the memory of NATS and the workers' ports.
  */
 import { isBatonError } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
@@ -17,6 +18,7 @@ import { drawn } from '../draw.ts';
 import { Extent } from '../extent.ts';
 import { killDataPlane, killLeader, killWorker } from '../faults/outages.ts';
 import { judge } from '../judgement.ts';
+import { liveMemory } from '../live-memory.ts';
 import { Play } from '../play.ts';
 import type { Scenario, ScenarioResult } from '../scenario.ts';
 import { explainRuns, wrongEnds, wrongOutcomes } from '../verifiers/calls.ts';
@@ -32,6 +34,8 @@ const DOWN_MS = { least: 700, spread: 2_300 } as const;
 const RECOVERY_TIMEOUT_MS = 60_000;
 const DRAIN_TIMEOUT_MS = 180_000;
 const POLL_MS = 250;
+/** For compiled code and the connections' buffers. */
+const SPARE_MIB = 16;
 
 /** Kills never use up the attempts. */
 const RETRIES = { attempts: 20, backoff: '200ms', maxBackoff: '2s' } as const;
@@ -47,7 +51,7 @@ export const asyncCalls: Scenario = {
   name: 'async',
   about: 'asynchronous calls while every kind of process is killed',
   // A jail would hide the journal from the function.
-  plan: { nats: 3, dataPlanes: 2, workers: 2, isolation: 'none' },
+  plan: { nats: 3, dataPlanes: 2, workers: 2, isolation: 'none', hasCollectors: true },
 
   async play(world) {
     const play = await Play.open(world, { functions: 1, sandboxes: 2, ratePerSecond: 10 });
@@ -68,6 +72,7 @@ async function playCalls(play: Play, clients: CallClients): Promise<ScenarioResu
   await play.untilSettled(RECOVERY_TIMEOUT_MS);
   await untilQueueServes(play);
   play.baseline = play.usage();
+  const memoryBefore = await liveMemory(stage);
   clients.start(SHARES, world.random.fork('calls'));
 
   const { count, faultsMs, isShort = false } = world.options;
@@ -87,10 +92,11 @@ async function playCalls(play: Play, clients: CallClients): Promise<ScenarioResu
   await play.act(() => untilDrained(play));
   const { verdicts, figures, summary } = await judgeCalls(play, clients, journal, least);
   await clients.close();
+  const memory = judgeMemory(memoryBefore, await liveMemory(stage));
   const result = await judge(play, {
     faults: 4 * extent.due(rounds) + 1,
     leaderChanges: rounds + 1,
-    verdicts: () => verdicts,
+    verdicts: () => ({ ...verdicts, memory }),
     figures,
     // NATS caches the results, and a worker has a port for each of the sandboxes that have moved to it.
     unbounded: (id) =>
@@ -98,6 +104,20 @@ async function playCalls(play: Play, clients: CallClients): Promise<ScenarioResu
     isExcused: (failure) => isExcused(play, failure),
   });
   return { ...result, summary: [summary, ...result.summary] };
+}
+
+function judgeMemory(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): Verdict {
+  const planes = Array.from(before, ([id, beforeMiB]) => {
+    const afterMiB = after.get(id) ?? Number.POSITIVE_INFINITY;
+    return {
+      hasGrown: afterMiB > beforeMiB + SPARE_MIB,
+      text: `${id} uses ${afterMiB} MiB, ${beforeMiB} before`,
+    };
+  });
+  return verdict(
+    planes.filter(({ hasGrown }) => hasGrown).map(({ text }) => text),
+    planes.map(({ text }) => text).join('; '),
+  );
 }
 
 function strikesOf(play: Play, round: number, random: Prng): (() => Promise<void>)[] {
