@@ -104,8 +104,9 @@ async function goProxy(place: Place): Promise<Omit<Caller, 'name'>> {
     // It flushes only responses without a length.
     buffers: ({ framing }) => framing === 'length',
     decodesGzip: true,
-    // Depending on the time of its first flush, it guesses a missing type, and loses the head of a response that breaks off.
-    ignoreOwn(seen, { headers }) {
+    // Depending on the time of its first flush, it adds a missing type or length, and loses the head of a response that breaks off.
+    ignoreOwn(seen, { headers, framing }) {
+      if (framing !== 'length') seen.headers.delete('content-length');
       if (valueOf(headers, 'content-type') === undefined) seen.headers.delete('content-type');
       if (!seen.isComplete) Object.assign(seen, { status: 0, headers: new Map() });
     },

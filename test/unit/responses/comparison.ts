@@ -62,11 +62,13 @@ export class Comparison {
     const origins = scenario.isTls ? this.#stage.tls : this.#stage.plain;
     const expected = await this.#observe(origins.direct, scenario);
     // A cache that has not noticed the break serves the broken response again. baton need not.
-    if (scenario.ending !== 'complete' && expected[0]?.isComplete === true) expected.length = 1;
+    const isUnnoticed = expected[0]?.isComplete === true || expected[1]?.reachedApplication === false;
+    if (scenario.ending !== 'complete' && isUnnoticed) expected.length = 1;
     for (const deployment of DEPLOYMENTS) {
       const name = functionNameOf(deployment, scenario.isOwned);
       const waits = !deployment.isSplit || !isMissingScript(scenario);
       const seen = await this.#observe(`${origins.baton}/function/${name}`, scenario, waits);
+      const firstEtag = seen[0]?.headers.get('etag')?.join(', ');
       for (const [i, direct] of expected.entries()) {
         const baton = seen[i] ?? direct;
         const isGzip = baton.headers.has('content-encoding') && !direct.headers.has('content-encoding');
@@ -78,6 +80,7 @@ export class Comparison {
           baton,
           sent: bodyOf(scenario),
           mayBeCompressed,
+          firstEtag,
           hasCache: this.#caller.hasCache === true,
           ...deployment,
         };

@@ -1,4 +1,5 @@
 /** The only ways in which a response through baton may differ from the application's own. docs/reference/requests.md shows this table. */
+import { MIN_BODY_BYTES } from '../../../src/data-plane/compression/rules.ts';
 import type { Observation } from './observation.ts';
 import type { Scenario } from './scenarios.ts';
 import type { Deployment } from './stage.ts';
@@ -11,6 +12,8 @@ export interface Pair extends Deployment {
   readonly sent: Buffer;
   /** baton has compressed the response, or a proxy hides whether it has. */
   readonly mayBeCompressed: boolean;
+  /** Of the scenario's first response through baton. */
+  readonly firstEtag: string | undefined;
   readonly hasCache: boolean;
 }
 
@@ -34,12 +37,16 @@ function restore({ direct, baton }: Pair, ...names: string[]): void {
   }
 }
 
-/** nginx turns only a response that it may store into a 304. */
-function undoAddedRule(pair: Pair): void {
-  const { direct, baton, sent, hasCache } = pair;
-  restore(pair, 'cache-control');
+/** nginx fetches the whole response, and decides on a 304 itself. */
+function undoMissed304({ direct, baton, sent, hasCache }: Pair): void {
   if (hasCache && direct.status === 304 && baton.status === 200 && baton.body.equals(sent))
     Object.assign(baton, { status: direct.status, body: direct.body });
+}
+
+/** nginx turns only a response that it may store into a 304. */
+function undoAddedRule(pair: Pair): void {
+  restore(pair, 'cache-control');
+  undoMissed304(pair);
 }
 
 const declares = ({ scenario }: Pair, names: readonly string[]): boolean =>
@@ -110,7 +117,11 @@ export const PERMITTED: readonly PermittedDifference[] = [
       'Its strong `ETag` gets the suffix `-baton-gzip`, which is removed from `If-Match`, `If-None-Match` and `If`',
     reason: 'A plain range must not continue compressed bytes',
     undo(pair) {
-      const own = textOf(pair.baton, 'etag')?.replace(/^(".*)-baton-gzip"$/, '$1"');
+      const etag = textOf(pair.baton, 'etag');
+      // A short body is compressed only if it arrives after its head, so two responses can have different forms.
+      if (pair.compresses && etag !== pair.firstEtag && pair.sent.length < MIN_BODY_BYTES)
+        undoMissed304(pair);
+      const own = etag?.replace(/^(".*)-baton-gzip"$/, '$1"');
       if (pair.mayBeCompressed && own === textOf(pair.direct, 'etag')) restore(pair, 'etag');
     },
   },
