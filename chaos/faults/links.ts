@@ -27,7 +27,11 @@ const FEWEST_PROBES = 4;
 /** Tolerance of the requested delay and rate: a timer may be early by a tick. */
 const DELAY_SHARE = 0.95;
 const RATE_SHARE = 0.75;
-const LARGE_BYTES = 65_536;
+/**
+ * The message that proves a rate blocks its lane for this long. Much longer ones would be a second fault, at which a leader must hand
+ * over (src/core/raft/handover.ts).
+ */
+const LARGE_MESSAGE_MS = 200;
 const LARGE_TIMEOUT_MS = 20_000;
 
 export interface Fault {
@@ -121,20 +125,21 @@ export function narrow(
   signal: AbortSignal,
 ): Fault {
   const toxics: readonly Toxic[] = [{ type: 'bandwidth', attributes: { rate } }];
+  const bytes = rate * LARGE_MESSAGE_MS;
   const measureOne = async (lane: Lane): Promise<string> => {
     const name = laneName(lane);
-    const probe = network.probes.send(lane, LARGE_BYTES);
+    const probe = network.probes.send(lane, bytes);
     if (probe === undefined) throw unseen(`nothing could be sent over ${name}`);
     const arrivedMs = await until(systemClock, () => probe.arrivedMs, {
-      what: `${LARGE_BYTES} bytes over ${name}`,
+      what: `${bytes} bytes over ${name}`,
       everyMs: POLL_MS,
       timeoutMs: LARGE_TIMEOUT_MS,
       signal,
     });
     const tookMs = Math.round(arrivedMs - probe.sentMs);
-    if (tookMs < (LARGE_BYTES / rate) * RATE_SHARE)
-      throw unseen(`${LARGE_BYTES} bytes crossed ${name} in ${tookMs} ms`);
-    return `${LARGE_BYTES} bytes over ${name} in ${tookMs} ms`;
+    if (tookMs < LARGE_MESSAGE_MS * RATE_SHARE)
+      throw unseen(`${bytes} bytes crossed ${name} in ${tookMs} ms`);
+    return `${bytes} bytes over ${name} in ${tookMs} ms`;
   };
   // Lanes are tested one after the other: if all are full at once, the host is cut off.
   const measure = async (): Promise<string[]> => {
