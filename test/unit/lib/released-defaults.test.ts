@@ -46,6 +46,7 @@ const RELEASED: Readonly<Record<string, readonly string[]>> = {
     'waitForStart',
     'keptForTrial',
   ],
+  '0.11': ['stopFirstWaits', 'subscribersFollow', 'socketIoInNode', 'ownHeap', 'cachedPages'],
 };
 
 it('no released version gains or loses a default', () => {

@@ -9,7 +9,7 @@ import { PLACEMENT } from '../../../src/core/placement/placement.ts';
 import { oldFunctionSpec } from '../../fixtures/functions.ts';
 
 /** A release raises it, and adds its new names to the table below. */
-const LAST_RELEASE = '0.10';
+const LAST_RELEASE = '0.11';
 
 /** The lowest version of a replica that knows each name. */
 const RELEASED: Readonly<Record<string, number>> = {
