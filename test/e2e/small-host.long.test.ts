@@ -9,6 +9,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { tlsDirectory } from '../../src/hosting/host/paths.ts';
+import { limits } from '../../src/lib/limits.ts';
 import { Obstacle } from '../../src/lib/waiting.ts';
 import { textOf } from '../../src/os/kernel-files.ts';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
@@ -19,6 +20,8 @@ import { anonymousMiBOf, canMakeSmallMachine, SmallDisk } from '../setup/small-m
 import { until, type StatusView } from './harness.ts';
 
 const DEPLOYMENTS = Number(process.env['BATON_TEST_DEPLOYMENTS'] ?? 100);
+/** After these, the disk is short. */
+const FILLING_DEPLOYMENTS = 60;
 const BASE_NODE = process.env['BATON_TEST_BASE_NODE'];
 const CODE_BYTES = 50_000_000;
 const DISK_MIB = 5_120;
@@ -155,20 +158,27 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
       const failures: string[] = [];
       const usedMiB: number[] = [];
       const beganMs = performance.now();
-      for (let count = 0; count < DEPLOYMENTS; count++) {
-        const failure = await deploy(`app${count % functions}`);
+      const deployNext = async (): Promise<void> => {
+        const failure = await deploy(`app${usedMiB.length % functions}`);
         if (failure !== '') failures.push(failure);
         usedMiB.push(disk.usedMiB());
-      }
+      };
+      const filling = Math.min(DEPLOYMENTS, FILLING_DEPLOYMENTS);
+      for (let count = 0; count < filling; count++) await deployNext();
+      // The artifacts of removed revisions stay for a fixed time, in which a faster machine takes more deployments.
+      const removingMs = performance.now() + limits.retiredArtifactMs;
+      while (DEPLOYMENTS > filling && performance.now() < removingMs) await deployNext();
+      const levelMiB = Math.max(...usedMiB);
+      for (let count = filling; count < DEPLOYMENTS; count++) await deployNext();
       const seconds = Math.round((performance.now() - beganMs) / 1_000);
-      print('deployments', { count: DEPLOYMENTS, seconds, failures });
+      print('deployments', { count: usedMiB.length, seconds, failures });
       print(
         'disk MiB after every fifth',
         usedMiB.filter((_used, index) => index % 5 === 4),
       );
       expect(failures).toEqual([]);
       // Without removals, the last 40 would add 6,000 MB.
-      expect(Math.max(...usedMiB)).toBeLessThan(Math.max(...usedMiB.slice(0, 60)) + 500);
+      expect(Math.max(...usedMiB)).toBeLessThan(levelMiB + 500);
       expect(Math.max(...usedMiB)).toBeLessThan(DISK_MIB - 512);
       await host.json('rollback', 'app0');
       expect((await host.baton('invoke', 'app0')).stdout).toContain(String(CODE_BYTES));
