@@ -11,7 +11,7 @@ import { storedOf, type Stored } from '../../../src/cli/layers/stored.ts';
 import { changedSettings, type Change } from '../../../src/cli/project/settings.ts';
 import { defaultGraceMs } from '../../../src/core/model/grace.ts';
 import { ADAPTIVE_KEYS, defaultTarget, differsFromDefault } from '../../../src/core/model/set-keys.ts';
-import { NEW_FUNCTION } from '../../../src/lib/defaults.ts';
+import { hasDefault, NEW_FUNCTION } from '../../../src/lib/defaults.ts';
 import { GUNICORN } from '../../../src/packaging/python/gunicorn.ts';
 import { WSGI_DEFAULTS } from '../../../src/packaging/python/wsgi.ts';
 import { startCompletingReplica, type TestReplica } from '../../unit/api/replica.ts';
@@ -140,7 +140,8 @@ class History {
   /** The command line of 0.9 changes a variable. It omits a target and a grace period that equal its defaults. */
   #deployAsBefore(settings: Document, value: string): Promise<number> {
     const document = changedSettings(settings, [changeOf('env.MODE', value)]);
-    const defaults = document['defaults'] === '0.10' ? '0.9' : String(document['defaults']);
+    const release = String(document['defaults']);
+    const defaults = hasDefault(release, 'longerWaits') ? '0.9' : release;
     if (document['target'] === defaultTarget(Number(document['concurrency']))) delete document['target'];
     if (document['scaleToZeroGraceMs'] === defaultGraceMs({ ...document, defaults }))
       delete document['scaleToZeroGraceMs'];
@@ -163,7 +164,10 @@ it('a value that the user set stays, and a repeated deployment adds no revision'
     const history = new History();
     for (const one of steps) await history.play(one);
   });
-  await fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, {
+    seed: Number(process.env['SEED'] ?? 1),
+    numRuns: Number(process.env['RUNS'] ?? 40),
+  });
 });
 
 it('an edited document keeps the values whose defaults it has changed', async () => {
@@ -173,6 +177,17 @@ it('an edited document keeps the values whose defaults it has changed', async ()
   await history.play({ ...plain, by: 'edit', set: [['concurrency', 8]] });
   await history.play(plain);
   assert.equal(history.valueAt('target'), 100);
+});
+
+it('the command line of 0.9 keeps a grace period that only later releases have as their default', async () => {
+  const history = new History();
+  const set: Step['set'] = [
+    ['scaleToZeroGraceMs', 900_000],
+    ['stableWindowMs', 120_000],
+  ];
+  await history.play({ by: 'api', code: 'server', unset: [], set });
+  await history.play({ by: 'release 0.9', code: 'server', unset: [], set: [] });
+  assert.equal(history.valueAt('scaleToZeroGraceMs'), 900_000);
 });
 
 it.each(['edit', 'full file'] as const)(
