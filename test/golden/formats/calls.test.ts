@@ -9,40 +9,30 @@ import {
   encodeCallMeta,
 } from '../../../src/wire/call-codec.ts';
 import { CallMeta } from '../../../src/wire/gen/baton/v1/calls.ts';
-import { FORMAT_3 } from '../../fixtures/format-3/written.ts';
-import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
-import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
-import { FORMAT_6 } from '../../fixtures/format-6/written.ts';
-import { FORMAT_7 } from '../../fixtures/format-7/written.ts';
-import { FORMAT_8 } from '../../fixtures/format-8/written.ts';
-import { FORMAT_9 } from '../../fixtures/format-9/written.ts';
-import { FORMAT_10 } from '../../fixtures/format-10/written.ts';
+import { FORMATS } from '../../fixtures/formats/all.ts';
 
-describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10])(
-  'the queue of $release',
-  ({ queue, reported }) => {
-    const records = queue.messages
-      .map(({ seq, subject, headers, body }) => ({
-        seq,
-        key: subject.split('.').slice(2).join('.'),
-        meta: headers['Baton-Meta'] ?? '',
-        body: Buffer.from(body, 'base64'),
-      }))
-      .filter(({ key }) => key.startsWith('call.'));
+describe.each(FORMATS)('the queue of $release', ({ queue, reported }) => {
+  const records = queue.messages
+    .map(({ seq, subject, headers, body }) => ({
+      seq,
+      key: subject.split('.').slice(2).join('.'),
+      meta: headers['Baton-Meta'] ?? '',
+      body: Buffer.from(body, 'base64'),
+    }))
+    .filter(({ key }) => key.startsWith('call.'));
 
-    it('reports the same status for each call', () => {
-      const statuses = records.map((record) => statusOf(decodeCallHead(record)));
-      expect(new Set(statuses)).toEqual(new Set(Object.values(reported.calls)));
+  it('reports the same status for each call', () => {
+    const statuses = records.map((record) => statusOf(decodeCallHead(record)));
+    expect(new Set(statuses)).toEqual(new Set(Object.values(reported.calls)));
+  });
+
+  it('writes each record again with the same key and bytes', () => {
+    const written = records.map((record) => {
+      const head = decodeCallHead(record);
+      const { nonce } = CallMeta.decode(Buffer.from(record.meta, 'base64'));
+      const body = Buffer.from(encodeCallContent(decodeCallContent(record.body)));
+      return { seq: head.seq, key: callKey(head.id, head.state), meta: encodeCallMeta(head, nonce), body };
     });
-
-    it('writes each record again with the same key and bytes', () => {
-      const written = records.map((record) => {
-        const head = decodeCallHead(record);
-        const { nonce } = CallMeta.decode(Buffer.from(record.meta, 'base64'));
-        const body = Buffer.from(encodeCallContent(decodeCallContent(record.body)));
-        return { seq: head.seq, key: callKey(head.id, head.state), meta: encodeCallMeta(head, nonce), body };
-      });
-      expect(written).toEqual(records);
-    });
-  },
-);
+    expect(written).toEqual(records);
+  });
+});

@@ -10,9 +10,8 @@ import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
 import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
 import { FORMAT_6 } from '../../fixtures/format-6/written.ts';
 import { FORMAT_7 } from '../../fixtures/format-7/written.ts';
-import { FORMAT_8 } from '../../fixtures/format-8/written.ts';
-import { FORMAT_9 } from '../../fixtures/format-9/written.ts';
-import { FORMAT_10 } from '../../fixtures/format-10/written.ts';
+import { FORMAT_11 } from '../../fixtures/format-11/written.ts';
+import { FORMATS, WITH_VOLUME } from '../../fixtures/formats/all.ts';
 import { isPreview } from '../../fixtures/formats/written.ts';
 import { openBackup, openLog, restoredHash } from '../stored.ts';
 
@@ -113,12 +112,13 @@ describe.each([
       'route-function',
     ],
   },
-  ...[FORMAT_8, FORMAT_9, FORMAT_10].map(({ release, dataDir, reported }) => ({
+  ...WITH_VOLUME.map(({ release, dataDir, reported }) => ({
     name: `a local cluster of ${release}`,
     dataDir,
     applied: reported.cluster,
     kinds: [
       'add-audit',
+      ...(release === FORMAT_11.release ? ['begin-command'] : []),
       'create-key',
       'create-token',
       'edit-upkeep',
@@ -156,22 +156,35 @@ it('finds three replicas in the snapshot of 0.3, and the removal of two in its l
   expect(later.at(-1)?.removed.toSorted()).toEqual(['r2', 'r3']);
 });
 
-describe.each([FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10])(
-  'the backup of $release',
-  ({ dataDir, backup, reported }) => {
-    it('gives the same state hash', async () => {
-      expect(restoredHash(await openBackup(backup))).toBe(reported.restoredHash);
-    });
+it('keeps the defaults that each revision of 0.11 has stored', async () => {
+  const { state } = await openLog(FORMAT_11.dataDir);
+  const stored = state
+    .list()
+    .map(({ name, revisions }) => [name, revisions.map(({ spec }) => spec.sandbox.defaults)]);
+  expect(Object.fromEntries(stored)).toMatchObject({
+    'defaults-4': ['0.4'],
+    'defaults-9': ['0.9'],
+    'defaults-10': ['0.10'],
+    adopted: ['0.5', '0.11'],
+    returned: ['0.6', '0.11'],
+    notes: ['0.8', '0.11'],
+    jobs: ['0.11'],
+  });
+});
 
-    it('has the same entries and artifacts as a backup of the data directory', async () => {
-      const { state } = await openLog(dataDir);
-      const { entries, artifacts } = await openBackup(backup);
-      const kept = [...state.backup()].filter((entry) => !('name' in entry && isPreview(entry.name)));
-      expect(new Set(kept)).toEqual(new Set(entries));
-      const stored = [...state.artifacts()].map(
-        (digest) => [digest, readFileSync(join(dataDir, 'artifacts', digest))] as const,
-      );
-      expect(new Map(stored)).toEqual(artifacts);
-    });
-  },
-);
+describe.each(FORMATS)('the backup of $release', ({ dataDir, backup, reported }) => {
+  it('gives the same state hash', async () => {
+    expect(restoredHash(await openBackup(backup))).toBe(reported.restoredHash);
+  });
+
+  it('has the same entries and artifacts as a backup of the data directory', async () => {
+    const { state } = await openLog(dataDir);
+    const { entries, artifacts } = await openBackup(backup);
+    const kept = [...state.backup()].filter((entry) => !('name' in entry && isPreview(entry.name)));
+    expect(new Set(kept)).toEqual(new Set(entries));
+    const stored = [...state.artifacts()].map(
+      (digest) => [digest, readFileSync(join(dataDir, 'artifacts', digest))] as const,
+    );
+    expect(new Map(stored)).toEqual(artifacts);
+  });
+});
