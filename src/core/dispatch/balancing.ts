@@ -3,7 +3,7 @@
  *
  * To add a policy, add an entry there. An older replica cannot decode the new name, so list it with a new capability under `laterValues` of
  * its key in ../model/revision-keys.ts. The golden test does not detect an omission, because names are strings on the wire. An older data
- * plane rejects the name too, so wire/spec-codec.ts sends data planes a known name and a new field, as it does for `cookie`. Then describe
+ * plane rejects the name too, so wire/spec-codec.ts must send data planes a known name and a new field. Then describe
  * it in the key's schema, and run `npm run docs`.
  */
 import { assert } from '../../lib/assert.ts';

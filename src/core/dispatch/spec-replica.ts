@@ -10,7 +10,7 @@
  *        stay in use until the first snapshot replaces them all, or until a lookup returns a later function of the same name;
  *   SR5  the same holds if several beacons in a row contradict the table: the replicas' log was replaced within an epoch;
  *   SR6  a function with a setting of a later release is kept, but no name, route or revision leads to it;
- *   SR7  records from an earlier release lack fields, so each leader is asked once for a snapshot while there are some.
+ *   SR7  a record of a lower version may lack fields, so each leader is asked once for a snapshot while there is one.
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import { IssuerUsers } from '../access/issuer-users.ts';
@@ -20,9 +20,7 @@ import type { SpecBatch, SpecSnapshot } from '../model/broadcast.ts';
 import type { LookupReply } from '../model/data-plane-report.ts';
 import { compareFence, type Fence, NO_FENCE } from '../model/fence.ts';
 import { routingDigest, type RoutedFunction, type RoutedRevision } from '../model/function.ts';
-import { canonical } from '../metadata/canonical.ts';
 import { CURRENT_VERSION } from '../model/capabilities.ts';
-import { DATA_PLANE_KEYS, valueOfKey } from '../model/revision-keys.ts';
 import { versionOfSettings } from '../model/settings.ts';
 import { HostRouteTable } from './host-route-table.ts';
 
@@ -71,7 +69,7 @@ export class SpecReplica {
   #fence: Fence = NO_FENCE;
   /** The fence under which the table was last complete. */
   #syncedFence: Fence = NO_FENCE;
-  /** The fence of the last beacon. Each new leader is asked once for a snapshot while records of an earlier release lack fields (SR7). */
+  /** The fence of the last beacon. A higher one shows a new leader (SR7). */
   #beaconFence: Fence = NO_FENCE;
   #specIndex = 0;
   #synced = false;
@@ -305,26 +303,13 @@ export class SpecReplica {
   }
 }
 
-/** SR7: tests the newest field. */
-const lacksFields = ({ revisions }: RoutedFunction): boolean => revisions[0]?.subscribersFollow === undefined;
+const lacksFields = ({ version }: RoutedFunction): boolean => version < CURRENT_VERSION;
 
 const isEnforceable = ({ settings }: RoutedFunction): boolean =>
   versionOfSettings(settings) <= CURRENT_VERSION;
 
-/**
- * At the same index, the routes may have settled since. And a record from the table file or the leader of an earlier release lacks the
- * routing keys that it did not know.
- */
+/** At the same index, the routes may have settled since, or a later release has derived the record (SR7). */
 function isNewer(fn: RoutedFunction, before: RoutedFunction): boolean {
   if (fn.specIndex !== before.specIndex) return fn.specIndex > before.specIndex;
-  if ((fn.settled?.specIndex ?? 0) > (before.settled?.specIndex ?? 0)) return true;
-  if (before.canaryStepMs === undefined && fn.canaryStepMs !== undefined) return true;
-  if (lacksFields(before) && !lacksFields(fn)) return true;
-  return fn.revisions.some(({ routing }, i) => {
-    const known = before.revisions[i]?.routing;
-    return (
-      known === undefined ||
-      DATA_PLANE_KEYS.some((key) => canonical(valueOfKey(routing, key)) !== canonical(valueOfKey(known, key)))
-    );
-  });
+  return (fn.settled?.specIndex ?? 0) > (before.settled?.specIndex ?? 0) || fn.version > before.version;
 }

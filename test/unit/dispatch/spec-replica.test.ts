@@ -170,22 +170,15 @@ describe('a table from a log that was replaced within an epoch', () => {
   });
 });
 
-it('a snapshot adds the routing keys that the table file of an earlier release lacks', () => {
-  const saved = routed({ name: 'shop' });
-  const revisions = saved.revisions.map((one) => ({ ...one, routing: { ...one.routing, bufferBodyMiB: 8 } }));
+it('a record of a lower version is pulled once from a leader, and replaced at the same index', () => {
+  const whole = routed({ name: 'shop' });
+  const saved = { ...whole, version: whole.version - 1 };
   replica = new SpecReplica();
   const snapshot = (fn: RoutedFunction): string[] =>
     told(replica.onSnapshot({ fence: BEFORE, specIndex: 20, functions: [fn] }));
-  expect([saved, saved, { ...saved, revisions }].map(snapshot)).toEqual([['+shop'], [], ['+shop']]);
-});
-
-it('a table from an earlier release is pulled once from a leader, and gets the fields that it lacks', () => {
-  const whole = routed({ name: 'shop' });
-  const revisions = whole.revisions.map(({ subscribersFollow: _unknown, ...known }) => known);
-  replica = new SpecReplica();
-  replica.onSnapshot({ fence: BEFORE, specIndex: 20, functions: [{ ...whole, revisions }] });
+  snapshot(saved);
   expect([replica.onBeacon(BEFORE, 20).pull, replica.onBeacon(BEFORE, 20).pull]).toEqual([true, false]);
-  replica.onSnapshot({ fence: BEFORE, specIndex: 20, functions: [whole] });
+  expect([saved, whole, whole, saved].map(snapshot)).toEqual([[], ['+shop'], [], []]);
   expect(replica.get(whole.uid)).toEqual(whole);
   expect(replica.onBeacon({ ...BEFORE, term: BEFORE.term + 1 }, 20).pull).toBe(false);
 });

@@ -291,6 +291,7 @@ function longest(name: string, revisions: number): RoutedFunction {
   };
   return {
     uid: functionUid(most),
+    version: 15,
     name: functionName(name.padEnd(63, '0')),
     specIndex: most,
     routes: ids.map((revision) => ({ revision, percent: 100 })),

@@ -75,7 +75,11 @@ describe('the secrets of a function', () => {
     SECRETS.filter((secret) => Buffer.from(bytes).includes(secret));
   const fence = { epoch: 1, term: 1 };
   // Whoever forgets to leave them out cannot send them all the same.
-  const whole = { ...record, revisions: record.revisions.map((one) => ({ ...one, ...one.spec })) };
+  const whole = {
+    ...record,
+    version: 0,
+    revisions: record.revisions.map((one) => ({ ...one, ...one.spec })),
+  };
   const functions = [routedFunction(record), whole] as const;
 
   it.each([

@@ -6,7 +6,7 @@
  * sixteenth of its memory, from 128 to 512 MiB, or less if its sandboxes use less.
  *
  * cluster/workers.ts passes each heartbeat's figures to this file, which updates the sizes and reacts to a
- * shortage. Workers that do not measure, on macOS or before release 0.9, are checked only by reservations.
+ * shortage. Workers that do not measure, as on macOS, are checked only by reservations.
  *
  *   MM1  A start needs its revision's size free beyond its host's reserve. Otherwise it goes elsewhere, makes
  *        room, or waits.

@@ -18,8 +18,8 @@ import { edit } from './edit.ts';
 import { addServer, addTask } from './lifecycle.ts';
 
 /**
- * The revision id of trials and tasks in commands and reports. No revision has it, so no leader of any
- * release publishes them as endpoints.
+ * The revision id of trials and tasks in commands and reports. No revision has it, so no leader
+ * publishes them as endpoints.
  */
 const NO_REVISION = revisionId(0);
 

@@ -56,6 +56,7 @@ import {
 /** As data planes know it. */
 const routed: Arbitrary<RoutedFunction> = fc.record({
   uid,
+  version: fc.constantFrom(0, 15),
   name,
   specIndex: uint64,
   routes,

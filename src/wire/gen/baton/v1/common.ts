@@ -275,6 +275,8 @@ export interface RoutedFunction {
   readonly canaryStepMs?:
     | number
     | undefined;
+  /** The version whose fields it has (core/model/capabilities.ts). 0: unknown. */
+  readonly version: number;
   /** JSON (core/model/settings.ts). */
   readonly settings?: string | undefined;
   readonly settled?: SettledRoutes | undefined;
@@ -2421,6 +2423,7 @@ function createBaseRoutedFunction(): RoutedFunction {
     tags: [],
     revisions: [],
     canaryStepMs: undefined,
+    version: 0,
     settings: undefined,
     settled: undefined,
     _unknownFields: {},
@@ -2449,6 +2452,9 @@ export const RoutedFunction: MessageFns<RoutedFunction> = {
     }
     if (message.canaryStepMs !== undefined) {
       writer.uint32(56).uint32(message.canaryStepMs);
+    }
+    if (message.version !== 0) {
+      writer.uint32(64).uint32(message.version);
     }
     if (message.settings !== undefined) {
       writer.uint32(802).string(message.settings);
@@ -2534,6 +2540,14 @@ export const RoutedFunction: MessageFns<RoutedFunction> = {
             }
 
             message.canaryStepMs = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.version = reader.uint32();
             continue;
           }
           case 100: {
