@@ -14,8 +14,7 @@
  *   --tail               the stages of the slowest starts, and the CPU of each process, at 1,000 a second
  *   --storm              starts beside thousands of queued requests for one function
  *
- * Flags of release 0.6: `--elections N` is `--overload --rounds N`. `--held RATE` is `--rates RATE`, where the search for the highest
- * rate begins. Without `--overload`, `--rounds N` multiplies `--seconds`.
+ * Without `--overload`, `--rounds N` multiplies `--seconds`.
  *
  * The cluster has three replicas and two data planes, and all callers are at one of them. A sandbox stops about two seconds after
  * its request. The bare path only forwards the messages of a start through NATS, and has no stops. One pause of a process can decide
@@ -77,8 +76,6 @@ const FLAGS = {
   'data-planes': { type: 'string' },
   overload: { type: 'boolean', default: false },
   rounds: { type: 'string' },
-  elections: { type: 'string', default: '0' },
-  held: { type: 'string' },
   bursts: { type: 'string' },
   tail: { type: 'boolean', default: false },
   storm: { type: 'boolean', default: false },
@@ -97,15 +94,12 @@ function measurementsOf(
     functions: count('functions', flags.functions),
     warmUp: whole('warm-up', flags['warm-up']),
   };
-  const held = flags.held === undefined ? [] : [positive('held', flags.held)];
-  const given = [...held, ...(flags.rates?.split(',').map((text) => positive('rates', text)) ?? [])];
-  const rates = given.length > 0 ? given : undefined;
+  const rates = flags.rates?.split(',').map((text) => positive('rates', text));
   const rate = rates?.[0];
   const seconds = flags.seconds === undefined ? undefined : positive('seconds', flags.seconds);
   const idle = whole('idle', flags.idle);
   const dataPlanes = flags['data-planes']?.split(',').map((text) => count('data-planes', text));
-  const elections = whole('elections', flags.elections);
-  const overload = flags.overload || elections > 0;
+  const { overload } = flags;
   const rounds = count('rounds', flags.rounds ?? (overload ? '3' : '1'));
   const secondsOr = (usual: number): number => (seconds ?? usual) * (overload ? 1 : rounds);
   const minutes = flags.bursts === undefined ? 0 : positive('bursts', flags.bursts);
@@ -122,7 +116,7 @@ function measurementsOf(
   if (idle > 0) all.push(() => compareBesideIdle(setup, builds, idle, rate ?? 100, secondsOr(10)));
   if (before !== undefined && all.length === 0) all.push(() => compareStarts(setup, builds, secondsOr(30)));
   if (dataPlanes) all.push(() => compareDataPlanes(setup, dataPlanes, offering(rate ?? 300, secondsOr(10))));
-  if (overload) all.push(() => measureOverload(setup, rates ?? CURVE, secondsOr(10), elections || rounds));
+  if (overload) all.push(() => measureOverload(setup, rates ?? CURVE, secondsOr(10), rounds));
   if (minutes > 0)
     all.push(() => measureBursts(setup, offering(rate ?? 1_000, secondsOr(BURST_SECONDS)), minutes));
   if (tail) all.push(() => measureTail(setup, offering(rate ?? 1_000, secondsOr(10))));

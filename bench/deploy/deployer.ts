@@ -96,7 +96,7 @@ export class Deployer {
         tree.endsWith(replaced) ||
         !readdirSync(dirname(tree)).some((name) => name.includes(replaced)));
     const artifactBytes = Number(document['artifactBytes']);
-    // Release 0.5 prints no such line. It always sends the whole artifact, and its workers prefetch nothing.
+    // An image in a registry has no such line.
     const [line, sent = artifactBytes, unit = 'B'] = /; sent ([\d.]+) (\w+) of/.exec(stderr) ?? [];
     if (line !== undefined)
       await this.cluster.until('only this revision on both workers', PREFETCH_MS, () =>

@@ -18,7 +18,6 @@ import type { Packaged } from '../../src/packaging/packaged.ts';
 import { ARTIFACT, ARTIFACT_DIGEST } from '../replica/registrations.ts';
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { Bench } from './program.ts';
-import { roleArguments } from './releases.ts';
 
 /** Concurrent registrations. */
 export const IN_FLIGHT = 64;
@@ -87,7 +86,8 @@ export class BenchCluster extends Testbed {
     const roleAt = command.args.findIndex((word) => word.endsWith('/baton.js')) + 1;
     if (roleAt === 0) return command;
     const preload = this.#preload === undefined ? [] : [`--import=${this.#preload}`];
-    const start = this.#program === undefined ? command.args.slice(0, roleAt) : roleArguments(this.#program);
+    const start =
+      this.#program === undefined ? command.args.slice(0, roleAt) : ['--no-warnings', this.#program];
     return { ...command, args: [...preload, ...start, ...command.args.slice(roleAt)] };
   }
 

@@ -1,7 +1,9 @@
 /** A replica leads, and writes the same backup as a sound one. */
 import { existsSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
+import { contentWithoutAudit } from '../../cluster/testbed/backup-content.ts';
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 import { PATIENCE_MS, type HostStage } from '../hosts/stage.ts';
@@ -22,14 +24,21 @@ export async function lead({ api }: HostStage, { replica }: HostMachine): Promis
 async function* backupOf({ testbed }: HostStage, host: HostMachine): AsyncGenerator<Uint8Array> {
   const client = testbed.client(PATIENCE_MS, [host]);
   try {
-    for await (const { data } of client.stream(
-      'backup',
-      { withoutAudit: true },
-      AbortSignal.timeout(PATIENCE_MS),
-    ))
-      yield data;
+    for await (const { data } of client.stream('backup', {}, AbortSignal.timeout(PATIENCE_MS))) yield data;
   } finally {
     client.close();
+  }
+}
+
+/** Undefined: the file cannot be restored. */
+async function contentOf(backup: AsyncIterable<Uint8Array>): Promise<Buffer | undefined> {
+  const directory = await mkdtemp(join(tmpdir(), 'baton-backup-'));
+  const file = join(directory, 'backup');
+  try {
+    await writeFile(file, backup);
+    return await contentWithoutAudit(file).catch(() => undefined);
+  } finally {
+    await rm(directory, { recursive: true });
   }
 }
 
@@ -45,9 +54,10 @@ export async function replicaRole({ stage, victim, other, onSpread }: Scene): Pr
     async probe() {
       const failure = await lead(stage, victim.host);
       if (failure !== '') return failure;
-      const sound = await buffer(backupOf(stage, other));
+      const sound = await contentOf(backupOf(stage, other));
+      const probed = await contentOf(backupOf(stage, victim.host));
       // A later good backup does not make up for it.
-      if (!sound.equals(await buffer(backupOf(stage, victim.host))))
+      if (sound === undefined || probed?.equals(sound) !== true)
         onSpread(`a backup of ${victim.host.replica} differs from that of ${other.replica}`);
       return '';
     },

@@ -22,7 +22,6 @@ export const SUBJECTS: readonly Subject[] = [
 ];
 
 interface Keys {
-  readonly defaults: string;
   readonly target: number;
   readonly max: number;
   readonly stableWindowMs: number;
@@ -36,7 +35,6 @@ interface Keys {
 /** One sandbox is enough for 21 open requests. A cut call fails, because it has one attempt. */
 export function keysOf({ hasSessions, isLimited }: Subject): Keys {
   return {
-    defaults: 'latest',
     target: 30,
     max: MAX_SANDBOXES,
     stableWindowMs: 3_000,

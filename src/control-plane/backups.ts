@@ -1,7 +1,7 @@
 /** Reads one state of this replica for a backup, and proposes the entries of a restore (docs/operate/backup.md). */
 import type { BackupBackend, BackupPart } from '../api/server/backend.ts';
 import { canonical } from '../core/metadata/canonical.ts';
-import { hasEntry, withoutAuthor } from '../core/metadata/restore.ts';
+import { hasEntry } from '../core/metadata/restore.ts';
 import { partsOf } from '../core/model/function.ts';
 import type {
   BackupEntry,
@@ -39,7 +39,7 @@ export class Backups implements BackupBackend {
     return this.#replica.driver().state.appliedIndex;
   }
 
-  async *read(index: number, hasAudit: boolean): AsyncGenerator<BackupPart> {
+  async *read(index: number): AsyncGenerator<BackupPart> {
     const isCurrent = (): boolean => this.#replica.driver().state.appliedIndex >= index;
     if (!(await this.#replica.until(CATCH_UP_MS, isCurrent)))
       throw new BatonError('not-leader', 'this replica is behind the leader', {
@@ -49,28 +49,28 @@ export class Backups implements BackupBackend {
     await this.#artifacts.holdAll(this.#replica.driver().state.artifacts());
     const unpin = this.#artifacts.pin(this.#replica.driver().state.artifacts());
     try {
-      yield* this.#contents(hasAudit);
+      yield* this.#contents();
     } finally {
       unpin();
     }
   }
 
-  async *#contents(hasAudit: boolean): AsyncGenerator<BackupPart> {
+  async *#contents(): AsyncGenerator<BackupPart> {
     const { state } = this.#replica.driver();
     const sent = new Set<Digest>();
-    // A preview could expire in the middle of a restore, and release 0.3 could not restore it.
+    // A preview could expire in the middle of a restore.
     const previews = new Set<string>(
       state.tables.functions.records().flatMap(({ name, settings }) => (settings?.preview ? [name] : [])),
     );
     for (const entry of state.backup()) {
-      if (previews.has(functionOf(entry)) || (entry.kind === 'add-audit' && !hasAudit)) continue;
+      if (previews.has(functionOf(entry))) continue;
       if (entry.kind === 'restore-revision') {
         for (const digest of partsOf(entry.revision.spec.sandbox)) {
           if (!sent.has(digest)) yield await this.#artifact(digest, entry);
           sent.add(digest);
         }
       }
-      yield hasAudit || entry.kind !== 'restore-revision' ? entry : withoutAuthor(entry);
+      yield entry;
     }
   }
 

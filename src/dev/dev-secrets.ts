@@ -47,7 +47,7 @@ export async function stageSecrets(client: ApiClient, { document, secrets }: Dev
     throw new BatonError('not-found', `${name} requires ${missing.join(', ')}, which .env does not set`, {
       hint: `add ${missing.map((key) => `${key}=VALUE`).join(' and ')} to .env`,
     });
-  for (const key of (await keysAtDeployment(client, name)) ?? [])
+  for (const key of await keysAtDeployment(client, name))
     if (!Object.hasOwn(secrets, key)) await client.mutate('deleteSecret', { name, key, stage: true });
   const inputs = Object.entries(secrets).map(([key, text]) => ({
     key,

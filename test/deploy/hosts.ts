@@ -12,8 +12,8 @@ ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`;
 
-/** The page by which release 0.5 is installed, in its own checkout. */
-export const CONTAINERS_OF_0_5 = 'docs/operate/containers.md';
+/** The page by which the preceding release is installed, in its own checkout. */
+export const PREVIOUS_MANUAL = 'docs/operate/other-installations.md';
 
 export const newServer = async (): Promise<Layers> =>
   extended(await nodeImage('node:24-bookworm-slim'), SERVER);

@@ -3,6 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { contentWithoutAudit } from '../../cluster/testbed/backup-content.ts';
 import { readBackup, restoreBackup } from '../../src/api/client/client-restore.ts';
 import { ApiClient, type AuditRow, type Quota } from '../../src/api/client/client.ts';
 import { artifactKeysOf } from '../../src/api/resources/parts.ts';
@@ -60,7 +61,6 @@ beforeAll(async () => {
     );
   secret = (await from.createToken({ name: 'ci', role: 'deploy', prefix: 'shop' })).token;
   await old.json('backup', file);
-  await old.json('backup', `${file}.plain`, '--without-audit');
   audit = (await from.call('listAudit', EVERY_CHANGE)).rows;
 }, 120_000);
 afterAll(async () => {
@@ -190,8 +190,8 @@ describe('a backup of a cluster that is gone', () => {
 
     expect(await fresh.json('restore', file)).toMatchObject(COUNTS);
     // The audit list also has this cluster's own changes.
-    await fresh.json('backup', `${file}.again`, '--without-audit');
-    expect(readFileSync(`${file}.again`).equals(readFileSync(`${file}.plain`))).toBe(true);
+    await fresh.json('backup', `${file}.again`);
+    expect((await contentWithoutAudit(`${file}.again`)).equals(await contentWithoutAudit(file))).toBe(true);
     const { rows } = await to.call('listAudit', EVERY_CHANGE);
     expect([audit.length, rows.slice(0, audit.length)]).toEqual([14, audit]);
     const { revisions } = await to.call('getFunction', { name: 'shop' });

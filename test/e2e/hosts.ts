@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { makeFiles } from '../../cluster/deployment/cli.ts';
+import { makeFiles } from '../setup/generated-files.ts';
 import { batonProgram } from '../../src/hosting/package-root.ts';
 import { provision } from '../../src/hosting/provision/provision.ts';
 import { execute } from '../../cluster/testbed/hosts/shell.ts';

@@ -2,6 +2,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { contentWithoutAudit } from '../../cluster/testbed/backup-content.ts';
 import { packageRoot } from '../../src/hosting/package-root.ts';
 import { BACKUP, CLUSTER, reported } from '../fixtures/format-2/written.ts';
 import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
@@ -105,15 +106,18 @@ it('restores a backup of 8021aab into a new cluster', { timeout: 90_000 }, async
   await restored.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
   expect(await restored.json('restore', BACKUP)).toMatchObject({ functions: reported.functions.length });
   // The restore is in the audit list.
-  await expectFormat2(restored, '--without-audit');
+  await expectFormat2(restored, contentWithoutAudit);
 });
 
 /** The cluster has the tokens and the code of format-2, and writes the same backup as 8021aab did. */
-async function expectFormat2(target: TestCluster, ...flags: string[]): Promise<void> {
+async function expectFormat2(
+  target: TestCluster,
+  read: (path: string) => Buffer | Promise<Buffer> = readFileSync,
+): Promise<void> {
   expect(await target.json('token', 'list')).toMatchObject(reported.tokens);
   const { body } = await http(`${target.view.dataPlanes[0]?.url}/function/greet--first`);
   expect(JSON.parse(body)).toMatchObject({ greeting: 'one' });
   const file = join(target.dir, 'backup');
-  await target.json('backup', file, ...flags);
-  expect(readFileSync(file)).toEqual(readFileSync(BACKUP));
+  await target.json('backup', file);
+  expect(await read(file)).toEqual(await read(BACKUP));
 }

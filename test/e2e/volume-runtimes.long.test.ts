@@ -50,6 +50,8 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
   const cluster = new TestCluster();
   const folder = new Folder();
   let worker: ChildProcess | undefined;
+  // Under gVisor, a command cannot write to a volume beside the server.
+  const withoutServer = runtime === 'runsc' ? ['--no-trial', '--set=initial=0'] : [];
   const deploy = (name: string, ...volumes: string[]) =>
     baton(
       'deploy',
@@ -59,8 +61,7 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       '--name',
       name,
       ...volumes.map((one) => `--volume=${one}`),
-      // These tests run commands beside the server, which later defaults refuse under gVisor.
-      ...(runtime === 'runsc' && name !== 'sole' ? ['--defaults=0.8'] : []),
+      ...(['sole', 'renames'].includes(name) ? [] : withoutServer),
       '--',
       'python3',
       '-m',
@@ -153,15 +154,15 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       'image',
       '--volume=image:/srv',
       '--volume=other:/new/b.db:file',
-      ...(runtime === 'runsc' ? ['--defaults=0.8'] : []),
+      ...withoutServer,
     ];
     const writeAs = async (user: string, flag: string): Promise<void> => {
       await cluster.json('deploy', ...flags, '--user', user, flag);
       expect(await run('image', `echo ${user} >> /srv/says && echo ${user} >> /new/b.db`)).toBe('');
     };
-    await writeAs('web', '--min=1');
-    const { stderr } = await cluster.run('deploy', ...flags, '--user', '2000');
-    expect(stderr.includes('as another user'), 'only the later defaults refuse it').toBe(runtime !== 'runsc');
+    await writeAs('web', runtime === 'runsc' ? '--min=0' : '--min=1');
+    if (runtime !== 'runsc')
+      expect((await cluster.run('deploy', ...flags, '--user', '2000')).stderr).toContain('as another user');
     await writeAs('2000', '--stop-first');
     expect(readFileSync(folder.at('image/says'), 'utf8')).toBe('helloweb\n2000\n');
     expect(readFileSync(folder.at('other/b.db'), 'utf8')).toBe('web\n2000\n');

@@ -360,8 +360,7 @@ export class Run {
 
 async function backupOf(leader: ControlPlane | undefined): Promise<BackupEntry[]> {
   const entries: BackupEntry[] = [];
-  for await (const part of leader?.backups.read(0, true) ?? [])
-    if (part.kind !== 'artifact') entries.push(part);
+  for await (const part of leader?.backups.read(0) ?? []) if (part.kind !== 'artifact') entries.push(part);
   return entries;
 }
 

@@ -80,9 +80,9 @@ export class TestHost {
   }
 
   get setupFlags(): readonly string[] {
-    const { isolation = 'none', program, publicAddress } = this.#options;
-    // The default depends on the machine. Earlier releases lack the flag.
-    const dataPlanes = program === undefined ? ['--data-planes', '1'] : [];
+    const { isolation = 'none', publicAddress } = this.#options;
+    // The default depends on the machine.
+    const dataPlanes = ['--data-planes', '1'];
     const outside = publicAddress === undefined ? [] : ['--public-address', publicAddress];
     return ['--no-systemd', '--address', this.address, ...outside, '--isolation', isolation, ...dataPlanes];
   }

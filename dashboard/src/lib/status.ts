@@ -71,7 +71,7 @@ export function healthOf({ data, error, allProblems }: Status): {
 
 export const isLive = ({ state }: api.Worker): boolean => state === 'alive';
 
-/** Those that no process in the diagram shows. A leader of an earlier release sends no `problems`. */
+/** Those that no process in the diagram shows. */
 export function problemsOf({ queue, problems = [] }: Partial<api.ClusterStatus>): readonly api.Problem[] {
   if (queue?.isProblem !== true) return problems;
   const severity = queue.state === 'lost' || queue.state === 'degraded' ? 'warning' : 'critical';

@@ -9,7 +9,7 @@ import { href, hrefWith, usePlace } from '../lib/router.ts';
 import { Sparkline } from '../parts/charts.tsx';
 import { Badge, Card, PageHead, Search, Stat, Table, type Tone } from '../parts/layout.tsx';
 import { Await, Empty, Notice } from '../parts/states.tsx';
-import { processesOf, processProblem } from './function/processes.tsx';
+import { processProblem } from './function/processes.tsx';
 
 const PAGE_SIZE = 50;
 const TONES: Readonly<Record<string, Tone>> = { failing: 'bad', waiting: 'warn', active: 'good' };
@@ -30,7 +30,6 @@ export function FunctionsPage(): VNode {
   // The previous rows stay while a search is typed.
   const shown = useRef(data);
   shown.current = data ?? (error ? undefined : shown.current);
-  if (error?.reason === 'unsupported') return <NamesOnly />;
   return (
     <>
       <PageHead title="Functions" />
@@ -100,7 +99,7 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
   const serving = row.revisions.filter(({ traffic }) => traffic > 0);
   const { recent, history, waiting, ready = 0, desired = 0, paused = 0, stopping = 0 } = metrics ?? {};
   const abandoned = recent?.abandoned ?? 0;
-  const processes = processesOf(row);
+  const { processes } = row;
   const instances = processes.reduce((sum, { running }) => sum + running, 0);
   const figures = recent?.requests ? recent : undefined;
   return (
@@ -200,39 +199,5 @@ function NoFunctions({ isFiltered }: { isFiltered: boolean }): VNode {
     <Empty icon="functions" title="No functions yet" command="baton deploy hello.ts">
       Deploy a file, a directory or an image. It appears here at once.
     </Empty>
-  );
-}
-
-/** For a leader of a release without metrics. */
-function NamesOnly(): VNode {
-  const query = { pageSize: PAGE_SIZE, pageToken: usePlace().query['page'] };
-  const list = usePoll<api.ListFunctionsReply>(withQuery('/v1/functions', query), 10_000);
-  return (
-    <>
-      <PageHead title="Functions" />
-      <Notice tone="warn">
-        The leader runs an earlier release. Upgrade the cluster to see metrics and requests.
-      </Notice>
-      <Card title="All functions">
-        <Await of={list}>
-          {({ rows, nextPageToken }) => (
-            <>
-              <Table columns={['Name', 'Sandboxes', 'Reason']}>
-                {rows.map(({ name, ready, reason }) => (
-                  <tr key={name}>
-                    <th scope="row">
-                      <a href={href(['functions', name])}>{name}</a>
-                    </th>
-                    <td>{ready}</td>
-                    <td>{reason}</td>
-                  </tr>
-                ))}
-              </Table>
-              <Pages next={nextPageToken} />
-            </>
-          )}
-        </Await>
-      </Card>
-    </>
   );
 }

@@ -21,7 +21,7 @@ export function Audit({ name }: { name?: string }): VNode {
           <>
             {!recording && (
               <Notice tone="warn">
-                Changes are recorded from the first deployment while all replicas run 0.4 or later.
+                Changes are recorded from the next deployment while all replicas are running.
               </Notice>
             )}
             {rows.length === 0 ? (

@@ -52,9 +52,7 @@ export function useLogs(query: Query): Loaded<Logs> {
 /** Other gaps are lines that are out of reach. */
 const isLost = ({ lines, fromMs }: api.LogGap): boolean => lines > 0 || fromMs > 0;
 
-function withPage(before: Logs | undefined, page: api.GetLogsReply, wasBack: boolean): Logs {
-  // A leader of an earlier release ignores `newestFirst`.
-  const isBack = wasBack && page.searches === true;
+function withPage(before: Logs | undefined, page: api.GetLogsReply, isBack: boolean): Logs {
   const parts = [before?.rows ?? [], page.rows];
   const rows = (isBack ? parts.reverse() : parts).flat().sort((a, b) => a.wallMs - b.wallMs);
   const isFull = rows.length >= KEPT_LINES;

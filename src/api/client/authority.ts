@@ -60,7 +60,7 @@ async function offeredBy(server: string): Promise<X509Certificate[]> {
   });
   try {
     await once(socket, 'secureConnect', { signal });
-    // Replicas of earlier releases always demand one.
+    // A replica that requires client certificates does not offer its authority.
     if (socket.alpnProtocol === 'h2' && !isOtherProcess(socket.getPeerX509Certificate()))
       throw certificateRefused(`${server} requires a client certificate`);
     let pem = '';

@@ -53,7 +53,7 @@ export const getMetricsHistory: Call<'getMetricsHistory'> = {
   },
 };
 
-/** The leader's counts of the last minutes stand in for those of a data plane that has restarted, or runs an earlier release. */
+/** The leader's counts of the last minutes stand in for those of a data plane that has restarted. */
 function leadersSlots(
   leader: LeaderState,
   { revisions }: FunctionRecord,

@@ -12,17 +12,13 @@ export function mixedVersionsText({ replicas, dataPlanes, workers }: ClusterStat
     ...workers.filter(({ state, driver }) => state === 'alive' && driver !== ''),
   ];
   const idsByVersion = new Map<string, string[]>();
-  for (const { id, version } of processes) {
-    // A leader of an earlier release does not list the versions of data planes and workers.
-    if (version === undefined) continue;
+  for (const { id, version = '' } of processes) {
     const ids = idsByVersion.get(version) ?? [];
     ids.push(id);
     idsByVersion.set(version, ids);
   }
   if (idsByVersion.size < 2) return undefined;
-  const groups = [...idsByVersion].map(
-    ([version, ids]) => `${version || 'an earlier release'} (${keysText(ids)})`,
-  );
+  const groups = [...idsByVersion].map(([version, ids]) => `${version || 'unknown'} (${keysText(ids)})`);
   return `processes run different versions: ${groups.join(', ')}`;
 }
 
@@ -53,7 +49,7 @@ export function renewalHint({ kind }: CertificateExpiry, isLocal: boolean): stri
     : 'renew it, and others of the same age: docs/operate/security.md#renew-certificates';
 }
 
-/** Undefined: there is no leader, or one of an earlier release. */
+/** Undefined: there is no leader. */
 export function storedVersionText({ storedVersion }: ClusterStatus): string | undefined {
   if (storedVersion === undefined) return undefined;
   return storedVersion === ''
@@ -66,7 +62,7 @@ export function queueNotice({ queue }: ClusterStatus): string | undefined {
   return queue?.state === 'ok' && queue.message !== '' ? queue.message : undefined;
 }
 
-/** `3h ago, next in 20h (0 3 * * *, UTC)`. Undefined: there is no leader, or one of an earlier release. */
+/** `3h ago, next in 20h (0 3 * * *, UTC)`. Undefined: there is no leader. */
 export function backupText(state: BackupState | undefined, nowMs: number): string | undefined {
   if (state === undefined) return undefined;
   const { lastMs, nextMs, schedule, timeZone, paused, progress } = state;

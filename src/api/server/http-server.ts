@@ -34,7 +34,7 @@ import { openApiDocument } from './openapi.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import type { StreamMethod, UnaryMethod, UploadMethod } from '../methods/types.ts';
 import { readJson, sendError, sendJson } from './http-json.ts';
-import { isFromOtherPage, isLocalProgram, sendPreflight, shareWithReplicas } from './origins.ts';
+import { isFromOtherPage, sendPreflight, shareWithReplicas } from './origins.ts';
 import type { ApiService } from './service.ts';
 import type { ProcessFacts } from '../../core/model/process-info.ts';
 
@@ -150,7 +150,7 @@ export class HttpServer {
     const isAnonymous = this.#admit(call);
     if (path.startsWith('/internal/')) return this.#internal(call);
     demandLoopbackHost(request.headers.host, tokens);
-    const isAllowed = tokens.api !== undefined || isReplicasPage || isLocalProgram(request.headers);
+    const isAllowed = tokens.api !== undefined || isReplicasPage;
     if (!isAllowed && isFromOtherPage(request.headers)) throw otherPageRefused();
     if (isDashboardRequest(request, path))
       return sendDashboard(response, path, {

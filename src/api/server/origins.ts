@@ -28,11 +28,6 @@ export function isFromOtherPage(headers: IncomingHttpHeaders): boolean {
   return hostOf(origin) !== hostOf(host);
 }
 
-/** A client that is no browser, with the loopback Origin that earlier releases accepted. Browsers send Sec-Fetch-Site to loopback. */
-export function isLocalProgram({ origin = '', 'sec-fetch-site': site }: IncomingHttpHeaders): boolean {
-  return site === undefined && isLoopbackHost(hostOf(origin));
-}
-
 /**
  * Lets a dashboard that one replica has served call this one, so that it outlives that replica.
  * @returns whether the request comes from such a page

@@ -17,8 +17,6 @@ export { keysText };
 /** `hello, generation 4` or `hello, unchanged`, then a line about the revision. */
 export function versionText(reply: PutFunctionReply): string {
   const { name, generation, revision, unchanged, traffic } = reply;
-  // An older cluster has no revisions.
-  if (revision === 0) return changedText(name, generation, false, '');
   const changes = unchanged ? '' : changesText(reply);
   const what = changes === '' ? '' : ` (${changes})`;
   const share = traffic[revision] === 100 ? 'all traffic' : `traffic ${pairsText(traffic)}`;
@@ -29,15 +27,15 @@ export function versionText(reply: PutFunctionReply): string {
   return changedText(name, generation, unchanged, `revision ${revision}${what}, ${share}`) + staged;
 }
 
-/** `added env.A; removed env.B`. An older cluster does not report the kinds. */
+/** `added env.A; removed env.B`. */
 function changesText(reply: PutFunctionReply): string {
   const kinds = (['added', 'changed', 'removed'] as const).filter((kind) => reply[kind].length > 0);
-  return kinds.map((kind) => `${kind} ${keysText(reply[kind])}`).join('; ') || keysText(reply.changes);
+  return kinds.map((kind) => `${kind} ${keysText(reply[kind])}`).join('; ');
 }
 
 export function changedText(name: string, generation: number, unchanged: boolean, what: string): string {
   if (unchanged) return `${name}, unchanged\n  generation ${generation}, ${what}\n`;
-  return `${name}, generation ${generation}\n${what === '' ? '' : `  ${what}\n`}`;
+  return `${name}, generation ${generation}\n  ${what}\n`;
 }
 
 /** The format that `baton traffic` takes: `3=90 4=10`. */

@@ -73,6 +73,6 @@ async function list(
     context.progress(`the list keeps ${limits.auditRecords} changes, so older ones may be missing`);
   if (!reply.recording)
     context.progress(
-      'changes are not recorded yet: that begins with the first deployment while all replicas run 0.4 or later',
+      'changes are not recorded yet: that begins with the next deployment while all replicas are running',
     );
 }

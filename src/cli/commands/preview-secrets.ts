@@ -90,8 +90,8 @@ export async function planSecrets(
 async function planOf(client: ApiClient, { document, original }: Member, sources: Sources): Promise<Plan> {
   const name = String(document.name);
   const listed = [...new Set(listedSecrets(document))];
-  const ofProduction = (await keysAtDeployment(client, original)) ?? [];
-  const stored = (await keysAtDeployment(client, name)) ?? [];
+  const ofProduction = await keysAtDeployment(client, original);
+  const stored = await keysAtDeployment(client, name);
   const fromFlags = listed.filter((key) => sources.values.has(key));
   const copied = ofProduction.filter((key) => sources.inherited.includes(key));
   const added = [...fromFlags, ...copied].filter((key) => !stored.includes(key));

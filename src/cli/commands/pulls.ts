@@ -18,7 +18,7 @@ export async function withPulls<T>(
   if (document['runtime'] !== 'image' && Number(document['artifactBytes'] ?? 0) < QUICK_BYTES)
     return deploy();
   const deployed = new AbortController();
-  // A leader of an earlier version does not know this kind of event, and one that is going may not answer: the deployment says what matters.
+  // The events are optional: the deployment itself reports a lost leader.
   const telling = tell(context, client, String(document['name']), deployed.signal).catch(() => undefined);
   try {
     return await deploy();

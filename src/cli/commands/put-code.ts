@@ -19,10 +19,10 @@ import { recall } from '../deploy/remembered.ts';
 import { confirmStagedSecrets } from '../warnings/staged-secrets.ts';
 import { destinationOf } from '../deploy/upload.ts';
 import { tellNotices } from './answers.ts';
-import { currentFunction, demandRevisions } from './current.ts';
+import { currentFunction } from './current.ts';
 import { removalNotices } from './default-keys.ts';
 import type { DeployFlags } from './deploy-flags.ts';
-import { isRouted, noticesInCluster, put, type Deployed, type PutFlags } from './put-functions.ts';
+import { noticesInCluster, put, type Deployed, type PutFlags } from './put-functions.ts';
 import type { Deployment } from './release.ts';
 
 /** Attempts if the function changes meanwhile. Each earlier command and each step of a canary may cost one. */
@@ -75,7 +75,6 @@ async function putCode(context: Context, client: ApiClient, code: Code, flags: P
     const { ifGeneration = generation } = flags;
     const prepared = await preparedOver(storedOf(current), code);
     const { document, packaged } = prepared;
-    if (current !== undefined && isRouted(document)) demandRevisions(current);
     if (attempt === 1)
       tellNotices(context, name, [
         ...noticesOf(document, packaged),

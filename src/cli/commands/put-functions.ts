@@ -6,7 +6,6 @@ import type { Context } from '../context.ts';
 import { usage } from '../arguments/flags.ts';
 import type { Described } from '../project/functions-file.ts';
 import { platformOf } from '../../packaging/images/platform.ts';
-import { WSGI_DEFAULTS } from '../../packaging/python/wsgi.ts';
 import { accessNotices, withLayers } from '../layers/described.ts';
 import { setKeysOf } from '../layers/merge.ts';
 import { storedOf } from '../layers/stored.ts';
@@ -27,8 +26,8 @@ import { SharedCode } from '../deploy/shared-code.ts';
 import { regionWarnings, replacedValueWarnings } from '../warnings/variable-warnings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
 import type { CanaryFlags } from './canary.ts';
-import { currentFunction, demandRevisions } from './current.ts';
-import { withUsableDefaults } from './default-keys.ts';
+import { currentFunction } from './current.ts';
+import { bufferingNotices } from './default-keys.ts';
 import { putDocument, type Deployment } from './release.ts';
 import { volumeNotices } from '../summary/volumes.ts';
 
@@ -133,7 +132,7 @@ export async function noticesInCluster(
 }
 
 /** Whether the document says which requests the revision gets. */
-export function isRouted(document: Readonly<Record<string, unknown>>): boolean {
+function isRouted(document: Readonly<Record<string, unknown>>): boolean {
   return (document['traffic'] ?? document['tag']) !== undefined;
 }
 
@@ -145,11 +144,9 @@ async function demandReplaceable(
   changes: readonly Change[],
 ): Promise<void> {
   const isQuestion = yes !== true && (packaged !== undefined || context.terminal.ask !== undefined);
-  if (!isRouted(document) && !isQuestion) return;
+  if (!isQuestion) return;
   const current = await currentFunction(client, String(document.name));
   if (current === undefined) return;
-  if (isRouted(document)) demandRevisions(current);
-  if (!isQuestion) return;
   if (packaged !== undefined)
     await confirmReplacement(context, current, { document, origin: packaged.origin });
   await confirmRemovals(context, current, document, changes);
@@ -175,8 +172,8 @@ export async function put(
     packaged,
     ...(packaged && { origin: packaged.origin }),
   };
-  const wsgi = merged.sources.get('bufferBodyMiB') === 'detected' ? WSGI_DEFAULTS : {};
-  const sent = await withUsableDefaults(context, client, document, wsgi);
+  if (merged.sources.get('bufferBodyMiB') === 'detected')
+    tellNotices(context, String(document.name), await bufferingNotices(client, document));
   const code = { name: String(document.name), packaged };
-  return deploying(context, client, code, () => putDocument(context, client, sent, options, deployment));
+  return deploying(context, client, code, () => putDocument(context, client, document, options, deployment));
 }

@@ -96,21 +96,13 @@ async function top(context: Context, client: ApiClient, search: string, flags: T
 async function read(client: ApiClient, search: string, most: number | undefined): Promise<ListMetricsReply> {
   const request = { function: '', search, order: '', history: false };
   const rows = new Map<string, FunctionMetrics>();
-  try {
-    for (let pageToken = ''; ;) {
-      const pageSize = most === undefined ? 0 : Math.min(most - rows.size, 2 ** 31);
-      const page = await client.page('listMetrics', { ...request, pageSize, pageToken }, CALL_TIMEOUT_MS);
-      // A function may move to a later page between two calls.
-      for (const row of page.rows) rows.set(row.name, row);
-      if (page.nextPageToken === undefined || rows.size === most)
-        return { ...page, rows: [...rows.values()] };
-      pageToken = page.nextPageToken;
-    }
-  } catch (error) {
-    if (!isBatonError(error, 'unsupported')) throw error;
-    throw new BatonError('unsupported', 'this cluster has no metrics per function yet', {
-      hint: 'upgrade its control plane first',
-    });
+  for (let pageToken = ''; ;) {
+    const pageSize = most === undefined ? 0 : Math.min(most - rows.size, 2 ** 31);
+    const page = await client.page('listMetrics', { ...request, pageSize, pageToken }, CALL_TIMEOUT_MS);
+    // A function may move to a later page between two calls.
+    for (const row of page.rows) rows.set(row.name, row);
+    if (page.nextPageToken === undefined || rows.size === most) return { ...page, rows: [...rows.values()] };
+    pageToken = page.nextPageToken;
   }
 }
 

@@ -45,7 +45,6 @@ export async function runTrigger(
   { index, from }: { index?: number; from?: string },
 ): Promise<void> {
   const name = functionName(given);
-  // A leader of an earlier release ignores `from`, and would fire the first schedule.
   if (from !== undefined && index === undefined)
     throw new BatonError('invalid-argument', '--from needs --index', {
       hint: 'baton status prints the command for a trigger that waits',
@@ -53,8 +52,7 @@ export async function runTrigger(
   const { id, trigger } = await context.withClient((client) =>
     client.mutate('fireTrigger', { name, index, from }),
   );
-  // Such a leader also fires a schedule at this index, and returns its call.
-  if (from !== undefined && id === '')
+  if (from !== undefined)
     return context.value(
       { function: name, trigger, from },
       () => `${printable(`${name}: ${trigger} continues from ${from}`)}\n`,

@@ -30,7 +30,7 @@ interface Deployment extends Protection {
 
 const CODE_KEYS = new Set([
   ...['runtime', 'entry', 'command', 'args', 'user', 'port', 'interpreter', 'image'],
-  ...['artifact', 'artifactBytes', 'packaging', 'defaults'],
+  ...['artifact', 'artifactBytes', 'packaging'],
 ]);
 
 /** The function behind a gateway has the timeout that counts. */

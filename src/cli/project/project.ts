@@ -110,10 +110,9 @@ export async function undescribed(
   const names = new Set(described.map(({ document }) => document.name));
   const home = originOf(dirname(file));
   const { rows } = await client.call('listFunctions', { origin: home, brief: true });
-  // A leader before 0.10 returns all functions.
   return rows
     .filter(({ spec }) => spec?.settings?.['preview'] === undefined)
-    .filter(({ name, origin }) => !names.has(name) && `${origin}/`.startsWith(`${home}/`))
+    .filter(({ name }) => !names.has(name))
     .filter(({ origin }) => {
       // Another project may lie in a directory below.
       const nearest = findAbove(projectFileIn, origin.slice(origin.indexOf(':') + 1));

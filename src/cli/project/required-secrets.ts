@@ -1,6 +1,5 @@
 /** The key `secrets` of function documents, on the client's side. */
 import { missingSecrets, type ApiClient } from '../../api/client/client.ts';
-import { isBatonError } from '../../lib/errors.ts';
 import type { Described } from './functions-file.ts';
 
 /** Undefined: the document has no such key, which differs from an empty list under `baton dev`. */
@@ -16,32 +15,13 @@ export async function demandSecrets(client: ApiClient, functions: readonly Descr
     const name = String(document.name);
     const listed = listedSecrets(document) ?? [];
     const stored = listed.length === 0 ? listed : await keysAtDeployment(client, name);
-    for (const key of listed)
-      if (stored?.includes(key) === false) missing.set(`${name} ${key}`, { name, key });
+    for (const key of listed) if (!stored.includes(key)) missing.set(`${name} ${key}`, { name, key });
   }
   if (missing.size > 0) throw missingSecrets([...missing.values()]);
 }
 
-/** Undefined: the cluster is too old for secrets, which the deployment reports. */
-export async function keysAtDeployment(
-  client: ApiClient,
-  name: string,
-): Promise<readonly string[] | undefined> {
-  const rows = await secretRows(client, name);
-  if (rows === undefined) return undefined;
+export async function keysAtDeployment(client: ApiClient, name: string): Promise<readonly string[]> {
+  const { rows } = await client.call('listSecrets', { name });
   const deleted = new Set(rows.filter(({ state }) => state === 'staged-delete').map(({ key }) => key));
   return [...new Set(rows.map(({ key }) => key))].filter((key) => !deleted.has(key));
-}
-
-/** Undefined: the cluster is too old for secrets. */
-export async function secretRows(
-  client: ApiClient,
-  name: string,
-): Promise<readonly { readonly key: string; readonly state: string }[] | undefined> {
-  try {
-    return (await client.call('listSecrets', { name })).rows;
-  } catch (error) {
-    if (isBatonError(error, 'unsupported')) return undefined;
-    throw error;
-  }
 }

@@ -49,7 +49,6 @@ export function djangoFormsHint(settings: HostSettings | undefined, reply: Urls)
   return `warning: Django may reject forms behind HTTPS with 403; add "${origin}" to CSRF_TRUSTED_ORIGINS`;
 }
 
-/** An older cluster reports only the URLs by path. */
 function firstUrl({ applicationUrl, routeUrls, urls: [byPath] }: Urls): string | undefined {
   return applicationUrl ?? routeUrls[0] ?? (byPath && (hostUrl(byPath) ?? byPath));
 }

@@ -9,7 +9,6 @@ import { parseFunctionDocument, toFunctionDocument } from '../../api/resources/s
 import { BatonError } from '../../lib/errors.ts';
 import { keysText } from '../commands/answers.ts';
 import type { Context } from '../context.ts';
-import { secretRows } from '../project/required-secrets.ts';
 
 const CODE_KEY = /^(?:artifact|runtime|entry|command|args|secrets|env\..+)$/;
 
@@ -26,7 +25,7 @@ export async function confirmStagedSecrets(
   if (spec === undefined) return;
   const changed = changedKeys(documentFromWire(spec), toFunctionDocument(parseFunctionDocument(document)));
   if (changed.some((key) => CODE_KEY.test(key))) return;
-  const rows = (await secretRows(client, name)) ?? [];
+  const { rows } = await client.call('listSecrets', { name });
   const live = new Set(rows.filter(({ state }) => state === 'live').map(({ key }) => key));
   const keys = rows.filter(({ key, state }) => state !== 'live' && live.has(key)).map(({ key }) => key);
   if (keys.length === 0) return;

@@ -115,7 +115,7 @@ export class BackupRun {
   async #transfer(key: string): Promise<Written & { bytes: number }> {
     const { backups } = this.#parts;
     const sent = createHash('sha256');
-    const content = encodeBackup(backups.read(await backups.currentIndex(), true));
+    const content = encodeBackup(backups.read(await backups.currentIndex()));
     const written = await this.#bucket.write(key, this.#counted(content, 'uploaded', sent));
     const bytes = this.#bytes;
     const received = createHash('sha256');

@@ -48,7 +48,7 @@ function numbered({
   };
 }
 
-export function withoutAuthor(entry: RestoreRevision): RestoreRevision {
+function withoutAuthor(entry: RestoreRevision): RestoreRevision {
   const { author: _author, ...revision } = entry.revision;
   return { ...entry, revision };
 }

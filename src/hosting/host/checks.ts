@@ -119,7 +119,7 @@ export async function isLocalAddress(address: string): Promise<boolean> {
 /**
  * Reads the cluster's clock from the Date header of a replica's health check. The certificate is not verified: a wrong clock would make that
  * fail with a misleading error, and nothing secret is sent.
- * @returns this host's address on that connection, and as the replica sees it, which earlier releases do not report
+ * @returns this host's address on that connection, and as the replica sees it
  */
 export async function demandSameClock(
   host: string,

@@ -86,13 +86,6 @@ export function refusalOf(error: unknown): string | undefined {
   return typeof reason === 'string' ? reason : undefined;
 }
 
-/** For a leader that has ignored the field. */
-export const lacksPublicAddresses = (): BatonError =>
-  new BatonError('unsupported', '--public-address: the leader runs an earlier release', {
-    fields: { path: '--public-address' },
-    hint: 'upgrade all replica hosts first',
-  });
-
 export interface Patience {
   /** For a cluster that does not respond. */
   readonly silenceMs: number;

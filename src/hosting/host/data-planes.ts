@@ -4,7 +4,7 @@
  *   HD1  a data plane runs only while NATS has its user: the cluster learns of a higher number first, and of a lower one last.
  */
 import { existsSync } from 'node:fs';
-import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
 import { DATA_PLANE_MIB, dataPlanesWithin } from '../../lib/host-memory.ts';
 import { limits } from '../../lib/limits.ts';
 import { hostCores } from '../../os/host-cores.ts';
@@ -143,16 +143,6 @@ async function announce(at: Surroundings, record: HostRecord, dataPlanes: number
     await untilDone(at, link, { silenceMs: SILENCE_MS, stepMs: limits.hostWaitMs }, (client) =>
       client.call('changeHost', request),
     );
-  } catch (error) {
-    if (!isBatonError(error, 'invalid-argument') || error.fields['path'] !== 'action') throw error;
-    if (dataPlanes > 1)
-      throw new BatonError(
-        'unsupported',
-        'the leader runs an earlier release, with one data plane on a host',
-        {
-          hint: 'upgrade all replica hosts first',
-        },
-      );
   } finally {
     link.close();
   }

@@ -11,7 +11,7 @@ import { fingerprintOf } from '../../tls/certificate.ts';
 import { certificatesIn } from '../../tls/files.ts';
 import { adoptingNext, isAdoptable } from './adopt.ts';
 import { demandSameClock, demandUnused } from './checks.ts';
-import { clientFor, grpcAt, lacksPublicAddresses } from './cluster-link.ts';
+import { clientFor, grpcAt } from './cluster-link.ts';
 import { publicKeysOf } from './keys.ts';
 import type { Surroundings } from './machine.ts';
 import { demandReachedByCluster, demandReachingCluster } from './reachability.ts';
@@ -52,8 +52,7 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
       return { address, replicas: [server], authority: pem };
     },
     check: async (planned, demandPorts) => {
-      const { publicAddress, replicas } = await request(planned, true);
-      if (publicAddress !== planned.publicAddress) throw lacksPublicAddresses();
+      const { replicas } = await request(planned, true);
       await demandPorts();
       if (isAdopted) return;
       await demandReachedByCluster(planned, seen, (address, probe) =>

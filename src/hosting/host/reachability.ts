@@ -17,7 +17,7 @@ type Probe = (
 ) => Promise<Pick<JoinHostReply, 'closedPorts'>>;
 
 /**
- * The host's ports are free. A leader of an earlier release probes none.
+ * The host's ports are free.
  * @param seen the source of this host's connections, as a replica has reported it
  * @throws BatonError `invalid-argument`
  */

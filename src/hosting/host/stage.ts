@@ -88,8 +88,8 @@ async function dependenciesOf(at: Surroundings, source: string, work: string): P
 }
 
 /**
- * Gives a staged release its only dependencies: esbuild's program and koffi's addon. {@link dependenciesOf} may leave them out, as release 0.3
- * does, because the package of each platform is optional.
+ * Gives a staged release its only dependencies: esbuild's program and koffi's addon. {@link dependenciesOf} may leave them out,
+ * because the package of each platform is optional.
  */
 export async function bringInBinaries(at: Surroundings, release: string): Promise<void> {
   for (const prefix of ['@esbuild/', '@koromix/koffi-'])

@@ -1,7 +1,4 @@
-/**
- * `host-access.json`: the parts of this host that a local cluster's jails may reach. It is not a part of cluster.json, whose unknown keys
- * earlier releases reject.
- */
+/** `host-access.json`: the parts of this host that a local cluster's jails may reach. */
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';

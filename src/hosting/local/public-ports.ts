@@ -1,4 +1,4 @@
-/** `public-ports.json`: the ports that stand for 443 and 80 in a local cluster. Earlier releases reject unknown keys in the other files. */
+/** `public-ports.json`: the ports that stand for 443 and 80 in a local cluster. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';

@@ -1,8 +1,8 @@
-/** A deployment of 0.5 is upgraded, maintained and damaged, under load. */
+/** A deployment of 0.11 is upgraded, maintained and damaged, under load. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../src/hosting/deployment/site.ts';
-import { block } from '../../setup/manual.ts';
-import { CONTAINERS_OF_0_5 } from '../hosts.ts';
+import { block, blocksIn } from '../../setup/manual.ts';
+import { PREVIOUS_MANUAL } from '../hosts.ts';
 import { deployAndCall, list, showsCertificate, untilWhole } from '../operator.ts';
 import { RemoteLoad } from '../load.ts';
 import { eventually, step, type Shell } from '../steps.ts';
@@ -14,8 +14,8 @@ const PUBLISHED = '127.0.0.1:8081,127.0.0.1:8082';
 const UP = 'docker compose up -d --wait';
 
 export async function upgradeAndOperate({ network, operator, previous }: Engine): Promise<void> {
-  await step('the manual of 0.5 installs it', async () => {
-    const text = await previous(`sed -n '/^## Compose/,/^\`\`\`$/p' ${CONTAINERS_OF_0_5} | sed '1,3d;$d'`);
+  await step('the manual of 0.11 installs it', async () => {
+    const [text = ''] = blocksIn(await previous(`cat ${PREVIOUS_MANUAL}`), 'Compose', 'sh');
     await previous(withoutBuild(text));
     await untilWhole(previous, 2);
     await previous('cp -a .baton /checkout');

@@ -1,15 +1,15 @@
-/** Installs 0.5 by its own manual, and upgrades it with the files that it generated. */
+/** Installs 0.11 by its own manual, and upgrades it with the files that it generated. */
 import assert from 'node:assert/strict';
 import { block, blocksIn, replaced } from '../../setup/manual.ts';
-import { CONTAINERS_OF_0_5 } from '../hosts.ts';
+import { PREVIOUS_MANUAL } from '../hosts.ts';
 import { RemoteLoad } from '../load.ts';
 import { step, type Shell } from '../steps.ts';
 import { connect, untilHealthy } from './checks.ts';
 import type { Cluster } from './cluster.ts';
 
 export function installPrevious(previous: Shell): Promise<void> {
-  return step('0.5 is installed by its manual', async () => {
-    const [commands = ''] = blocksIn(await previous(`cat ${CONTAINERS_OF_0_5}`), 'Kubernetes', 'sh sh sh');
+  return step('0.11 is installed by its manual', async () => {
+    const [commands = ''] = blocksIn(await previous(`cat ${PREVIOUS_MANUAL}`), 'Kubernetes', 'sh sh sh');
     // A later operation raises this bound.
     await previous(replaced(commands, 'generate kubernetes', '$& --workers 2'));
     await connect(previous);
@@ -22,7 +22,7 @@ export async function startLoad({ control }: Cluster, operator: Shell): Promise<
 }
 
 export function upgrade(operator: Shell, load: RemoteLoad): Promise<void> {
-  return load.without('0.5 is upgraded', async () => {
+  return load.without('0.11 is upgraded', async () => {
     await operator(`cp -a /previous/.baton .\n${block('Upgrade Kubernetes')}`);
     const { replicas, dataPlanes, workers } = await untilHealthy(operator);
     const version = await operator('node -p "require(\'./package.json\').version"');

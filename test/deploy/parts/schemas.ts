@@ -1,6 +1,6 @@
 /** The manifests, their variants and the compose files against the published schemas, which two packages of PyPI bring along. */
 import assert from 'node:assert/strict';
-import { makeFiles } from '../../../cluster/deployment/cli.ts';
+import { makeFiles } from '../../setup/generated-files.ts';
 import { FOLDER, sh, step } from '../steps.ts';
 
 /** The oldest that deploy/kubernetes promises, and the newest of the package. */

@@ -112,7 +112,7 @@ scenario('takes no address that is in use, has no triggers, and is in no backup'
   await expect(cluster.deploy('job', { preview })).rejects.toThrow('does not end in --pr-1');
 
   const names = [];
-  for await (const part of cluster.world.leader()?.controlPlane?.backups.read(0, true) ?? [])
+  for await (const part of cluster.world.leader()?.controlPlane?.backups.read(0) ?? [])
     if ('name' in part) names.push(part.name);
   expect(names).toEqual(['tagged', 'taken--pr-1']);
 });

@@ -49,8 +49,8 @@ it.each([
   ['http://localhost.evil.example:80', 401],
   // Of a sandboxed frame, or a file.
   ['null', 401],
-  ['http://localhost:3000', 200],
-  ['https://127.0.0.1', 200],
+  ['http://localhost:3000', 401],
+  ['https://127.0.0.1', 401],
   // The dashboard of another replica.
   ['http://127.0.0.1:7201', 200],
   ['http://localhost:7201', 200],

@@ -18,10 +18,10 @@ it('an application without a host name gets the command that adds one', () => {
 });
 
 describe('Django', () => {
-  it('gets the host that ALLOWED_HOSTS lacks, also from an older cluster', () => {
+  it('gets the host that ALLOWED_HOSTS lacks, also with only a URL by path', () => {
     const settings = { ...NONE, allowedHosts: ['localhost', 'baton.localhost'] };
-    const older = { urls: ['http://127.0.0.1:8080/function/shop'], routeUrls: [] };
-    for (const reply of [at('http://shop.baton.localhost:8080'), older])
+    const byPath = { urls: ['http://127.0.0.1:8080/function/shop'], routeUrls: [] };
+    for (const reply of [at('http://shop.baton.localhost:8080'), byPath])
       expect(djangoWarnings(settings, reply)).toEqual([
         expect.stringContaining('add "shop.baton.localhost" to ALLOWED_HOSTS'),
       ]);

@@ -117,14 +117,10 @@ describe('the summary', () => {
     );
     expect(problems({ workers })).toEqual([
       expect.stringMatching(
-        /^warning: processes run different versions: 0\.2\.0 \(r1, .{0,80} more\), an earlier release \(w300\)$/,
+        /^warning: processes run different versions: 0\.2\.0 \(r1, .{0,80} more\), unknown \(w300\)$/,
       ),
     ]);
     expect(await status({ workers })).toMatch(/VERSION\nw300 .* -\nw1 /);
-  });
-
-  it('does not warn of versions that an earlier leader leaves out', () => {
-    expect(problems(withW2({ version: undefined }))).toEqual([]);
   });
 
   it('shows the next certificate expiry, which becomes a problem when it is near', async () => {

@@ -3,16 +3,16 @@ import { expect, it } from 'vitest';
 import { runTrigger } from '../../../src/cli/commands/trigger.ts';
 import type { Context } from '../../../src/cli/context.ts';
 
-it.each([
-  ['continues the trigger', '', 'job: T continues from first'],
-  ['ignores --from and fires a schedule, as 0.10 does', 'the-call', 'job: fired T'],
-])('a leader that %s', async (_, id, text) => {
-  let printed = '';
-  const context = {
-    value: (_value: unknown, table: () => string) => (printed += table()),
-    progress: (line: string) => (printed += line),
-    withClient: () => Promise.resolve({ id, trigger: 'T' }),
-  } as unknown as Context;
-  await runTrigger(context, 'job', { index: 0, from: 'first' });
-  expect(printed).toContain(text);
-});
+it.each([['continues the trigger', '', 'job: T continues from first']])(
+  'a leader that %s',
+  async (_, id, text) => {
+    let printed = '';
+    const context = {
+      value: (_value: unknown, table: () => string) => (printed += table()),
+      progress: (line: string) => (printed += line),
+      withClient: () => Promise.resolve({ id, trigger: 'T' }),
+    } as unknown as Context;
+    await runTrigger(context, 'job', { index: 0, from: 'first' });
+    expect(printed).toContain(text);
+  },
+);

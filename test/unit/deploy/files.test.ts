@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { makeFiles } from '../../../cluster/deployment/cli.ts';
+import { makeFiles } from '../../setup/generated-files.ts';
 import { siteFiles, type SiteFiles } from '../../../src/hosting/deployment/files.ts';
 import { hostsSite } from '../../../src/hosting/deployment/hosts.ts';
 import { composeSite, kubernetesSite } from '../../../src/hosting/deployment/site.ts';

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { makeFiles } from '../../../cluster/deployment/cli.ts';
+import { makeFiles } from '../../setup/generated-files.ts';
 import { run } from '../../../src/cli/program.ts';
 import { readKeyFile } from '../../../src/config/key-file.ts';
 
@@ -28,11 +28,11 @@ it.each([
   ['compose', '--workers', '3', '--data-planes', '1', '--no-tls'],
   ['kubernetes', '--no-tls'],
   ['hosts', 'a', 'b', 'c', 'd', 'e', '--replicas', '5', '--no-tls'],
-])('%s writes the same files as the earlier path, and lists them as JSON', async (...argv) => {
+])('%s lists its files as JSON', async (...argv) => {
   const directory = join(root, argv[0]);
-  const earlier = await makeFiles([...argv, '--out', `${directory}-earlier`]);
+  const expected = await makeFiles([...argv, '--out', `${directory}-expected`]);
   const { code, out } = await generate(...argv, '--out', directory, '--json');
-  expect([code, JSON.parse(out)]).toEqual([0, { ...earlier, directory }]);
+  expect([code, JSON.parse(out)]).toEqual([0, { ...expected, directory }]);
 });
 
 it('kubernetes says whether the credentials are new, and which bounds apply', async () => {

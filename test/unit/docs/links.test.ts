@@ -14,8 +14,6 @@ const THIS_FILE = 'test/unit/docs/links.test.ts';
 /** Files as earlier releases wrote them, which name the pages of those releases. */
 const STORED = 'test/fixtures/format-';
 const ADRS = 'docs/internals/adr';
-/** The deployment tests read this page in a checkout of an earlier release. */
-const OF_EARLIER_RELEASE = /^test\/deploy\/.*: docs\/operate\/containers\.md$/;
 
 function filesIn(directory: string): readonly string[] {
   return readdirSync(join(ROOT, directory), { withFileTypes: true }).flatMap((entry) => {
@@ -86,7 +84,7 @@ describe('the manual', () => {
     const named = [...pageNames(new Map(sources.map((file) => [file, read(file)])))];
     expect(named.flatMap(([, names]) => names)).toContain('docs/reference/function-keys.md');
     const missing = named.flatMap(([file, names]) => broken(file, names));
-    expect(missing.filter((line) => !OF_EARLIER_RELEASE.test(line))).toEqual([]);
+    expect(missing).toEqual([]);
   });
 
   it('lists every page in its index, and every ADR in the index of ADRs', () => {

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { makeFiles } from '../../../cluster/deployment/cli.ts';
+import { makeFiles } from '../../setup/generated-files.ts';
 import { readKeyFile } from '../../../src/config/key-file.ts';
 
 it.each([

@@ -10,13 +10,6 @@ import type { TabProps } from './tab.ts';
 const TONES: Readonly<Record<string, Tone>> = { ok: 'good', waiting: 'warn', failing: 'bad' };
 const ENDED_RUNS = 5;
 
-/** A leader of an earlier release sends no `processes`. */
-export const processesOf = ({
-  processes = [],
-}: {
-  processes?: readonly api.ProcessState[];
-}): readonly api.ProcessState[] => processes;
-
 /** Undefined: it has no problem. */
 export function processProblem({ name, state, failures, reason }: api.ProcessState): string | undefined {
   if (state === 'failing') return `Process ${name} has exited ${failures} times in a row: ${reason}`;
@@ -26,7 +19,7 @@ export function processProblem({ name, state, failures, reason }: api.ProcessSta
 export function ProcessNotices({ fn }: Pick<TabProps, 'fn'>): VNode {
   return (
     <>
-      {processesOf(fn).map((process) => {
+      {fn.processes.map((process) => {
         const problem = processProblem(process);
         return (
           problem && (
@@ -41,7 +34,7 @@ export function ProcessNotices({ fn }: Pick<TabProps, 'fn'>): VNode {
 }
 
 export function Processes({ fn }: Pick<TabProps, 'fn'>): VNode | null {
-  const processes = processesOf(fn);
+  const { processes } = fn;
   if (processes.length === 0) return null;
   const failed = processes.filter(({ state, log }) => state === 'failing' && log !== '');
   return (

@@ -1,4 +1,4 @@
-/** `resize.json`: the state of a resize, so that the next `baton up` can finish it. Earlier releases reject unknown keys in cluster.json. */
+/** `resize.json`: the state of a resize, so that the next `baton up` can finish it. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';

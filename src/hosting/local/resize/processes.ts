@@ -128,7 +128,7 @@ async function updateWorkers(
     writeMemberFile(member, CONFIG_FILE, text);
     return (await hasReloaded(member, mark, launch.signal)) ? [] : [member];
   });
-  // A worker of an earlier release reads its file only once.
+  // A worker that hangs or has rejected the file would keep its previous settings.
   for (const member of (await Promise.all(updates)).flat()) {
     launch.progress(`${member.id} has not reloaded its configuration; restarting it …`);
     await stopMembers([member]);

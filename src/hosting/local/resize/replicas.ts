@@ -47,7 +47,7 @@ function leaderStatus(resizing: Resizing): Promise<ClusterStatus> {
 }
 
 const isRefusal = (error: unknown): error is BatonError =>
-  (['conflict', 'unavailable', 'unsupported'] as const).some((code) => isBatonError(error, code));
+  (['conflict', 'unavailable'] as const).some((code) => isBatonError(error, code));
 
 /** Repeats a call of the membership API. After a refusal the wanted number is dropped, so that a plain `baton up` works again. */
 async function change(
@@ -64,12 +64,11 @@ async function change(
     } catch (error) {
       if (!isRefusal(error)) throw error;
       refusedMs ??= performance.now();
-      if (error.code !== 'unsupported' && performance.now() - refusedMs < REFUSAL_MS)
-        return new Obstacle(error.message);
+      if (performance.now() - refusedMs < REFUSAL_MS) return new Obstacle(error.message);
       const { directory } = resizing;
       const { wanted } = loadPlan(directory);
       updatePlan(directory, { wanted: { ...wanted, replicas: undefined } });
-      const hint = error.code === 'unsupported' ? 'run baton down first' : error.hint;
+      const { hint } = error;
       throw new BatonError(error.code, `--replicas: ${error.message}`, hint === undefined ? {} : { hint });
     }
   });

@@ -420,7 +420,7 @@ export interface FunctionDocument {
   readonly allowSharedRandomness?:
     | boolean
     | undefined;
-  /** Whether the stop signal also goes to the children of a running program. Absent: it depends on `defaults`. */
+  /** Whether the stop signal also goes to the children of a running program. Absent: false. */
   readonly signalChildren?:
     | boolean
     | undefined;
@@ -434,7 +434,7 @@ export interface FunctionDocument {
   readonly packaging?:
     | string
     | undefined;
-  /** The release whose defaults it has, or `latest`. Absent: as before, and 0.4 for a new function. */
+  /** Has no effect. Replies have the value that the revision has stored. */
   readonly defaults?:
     | string
     | undefined;
@@ -466,7 +466,7 @@ export interface FunctionDocument {
   readonly settings?:
     | { readonly [key: string]: any }
     | undefined;
-  /** Replies have this setting here, because a command line before 0.10 refuses an unknown key in `settings`. It needs `settings`, which outranks it. */
+  /** Replies have this setting here, and not in `settings`. It needs `settings`, which outranks it. */
   readonly oldRevisions?:
     | string
     | undefined;
@@ -516,7 +516,7 @@ export interface PutFunctionRequest {
     | undefined;
   /** Start the new version once before it is registered. */
   readonly trial: boolean;
-  /** Where it is deployed from. HOST:/PATH marks a command line, which chooses the defaults of a new function itself. */
+  /** Where it is deployed from. The command line sends HOST:/PATH. */
   readonly origin?:
     | string
     | undefined;
@@ -532,7 +532,7 @@ export interface PutFunctionRequest {
   readonly releaseId?:
     | string
     | undefined;
-  /** A new revision stores these three, unless a replica runs a release before 0.4. */
+  /** A new revision stores these three. */
   readonly commit?: string | undefined;
   readonly dirty?: boolean | undefined;
   readonly message?:
@@ -1144,7 +1144,7 @@ export interface ListFunctionsRequest {
   readonly pageToken?:
     | string
     | undefined;
-  /** Leave out the variables, and all URLs but one. A leader before 0.10 ignores this field and the next two. */
+  /** Leave out the variables, and all URLs but one. */
   readonly brief?:
     | boolean
     | undefined;
@@ -1199,10 +1199,7 @@ export interface FireTriggerReply {
 
 export interface ListRoutesRequest {
   readonly pageSize?: number | undefined;
-  readonly pageToken?:
-    | string
-    | undefined;
-  /** A leader before 0.10 ignores it. */
+  readonly pageToken?: string | undefined;
   readonly only?: RouteFilter | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1931,7 +1928,7 @@ export interface GetLogsReply {
   readonly dropped: number;
   /** True if the search is not complete; repeat the request with `cursors`. Such a page may have no rows. */
   readonly more: boolean;
-  /** True if the replica applies `callId`, `sinceMs` and `contains`. */
+  /** Always true. */
   readonly filters?:
     | boolean
     | undefined;
@@ -1939,7 +1936,7 @@ export interface GetLogsReply {
   readonly gaps: readonly LogGap[];
   /** The cursors of the newest lines. Send them without `newestFirst` to get later lines. */
   readonly ends: readonly LogCursor[];
-  /** True if the replica also applies `untilMs`, `revision`, `containsAny` and `newestFirst`, and reports `gaps` and `ends`. */
+  /** Always true. */
   readonly searches?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -2034,7 +2031,7 @@ export interface ArtifactChunk {
   /** In the first chunk, optional: the expected SHA-256. */
   readonly expectedDigest: string;
   readonly data: Uint8Array;
-  /** Has no effect. Version 0.1.0 needs it in the first chunk of an artifact over 64 MiB. */
+  /** Has no effect. */
   readonly image: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -2054,7 +2051,7 @@ export interface FindMissingPartsRequest {
 export interface MissingParts {
   /** The digests to upload. */
   readonly missing: readonly string[];
-  /** False: a replica or a worker may not support parts, so deploy one archive. */
+  /** Always true. */
   readonly acceptsParts: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -2454,10 +2451,6 @@ export interface GetCallerRequest {
 }
 
 export interface BackupRequest {
-  /** Leave out the audit list and the authors of revisions, which release 0.3 cannot restore. */
-  readonly withoutAudit?:
-    | boolean
-    | undefined;
   /** The backup counts only when the client calls EndBackup, after it has verified the file. */
   readonly confirms?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -2990,11 +2983,11 @@ export interface CreateJoinTokenReply {
   readonly uses: number;
   /** The address of a replica host to join at. */
   readonly address: string;
-  /** As requested. A leader before 0.10 omits it. */
+  /** As requested. */
   readonly ephemeralMs?:
     | number
     | undefined;
-  /** As in ListJoinTokens. A leader before 0.11 omits it. */
+  /** As in ListJoinTokens. */
   readonly id?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -3172,7 +3165,7 @@ export interface JoinHostReply {
   readonly replicas: readonly string[];
   /** The leader's clock. */
   readonly nowMs: number;
-  /** As in the request. A leader of an earlier release ignores it, and omits it here. */
+  /** As in the request. */
   readonly publicAddress?:
     | string
     | undefined;
@@ -23799,14 +23792,11 @@ export const GetCallerRequest: MessageFns<GetCallerRequest> = {
 };
 
 function createBaseBackupRequest(): BackupRequest {
-  return { withoutAudit: undefined, confirms: undefined, _unknownFields: {} };
+  return { confirms: undefined, _unknownFields: {} };
 }
 
 export const BackupRequest: MessageFns<BackupRequest> = {
   encode(message: BackupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.withoutAudit !== undefined) {
-      writer.uint32(5360).bool(message.withoutAudit);
-    }
     if (message.confirms !== undefined) {
       writer.uint32(12400).bool(message.confirms);
     }
@@ -23834,14 +23824,6 @@ export const BackupRequest: MessageFns<BackupRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
-          case 670: {
-            if (tag !== 5360) {
-              break;
-            }
-
-            message.withoutAudit = reader.bool();
-            continue;
-          }
           case 1550: {
             if (tag !== 12400) {
               break;
