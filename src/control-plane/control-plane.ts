@@ -23,7 +23,6 @@
 import { assert } from '../lib/assert.ts';
 import { BatonError } from '../lib/errors.ts';
 import { type Digest, type FunctionUid, type ReplicaId, type WorkerId } from '../lib/ids.ts';
-import { CAPABILITIES } from '../core/model/capabilities.ts';
 import { limits } from '../lib/limits.ts';
 import type { DrainRow } from '../core/leader/types.ts';
 import { ROOT, type ApiToken } from '../core/model/token.ts';
@@ -150,7 +149,7 @@ export class ControlPlane implements ControlPlaneBackend {
         specIndex: () => replica.driver().state.specIndex,
         mayRemoveEarly: () => {
           const { applied, lastIndex } = replica.driver().status();
-          return applied === lastIndex && this.clusterVersion() >= CAPABILITIES.shortRetention.replica;
+          return applied === lastIndex;
         },
         term: () => replica.driver().status().term,
         members: () => this.replicas.holders(),
@@ -269,8 +268,8 @@ export class ControlPlane implements ControlPlaneBackend {
     return { kind: 'other', member };
   }
 
-  beginCommand(isDeployment: boolean, by: ApiToken): Promise<number | undefined> {
-    return this.#order.begin(isDeployment, by);
+  beginCommand(by: ApiToken): Promise<number | undefined> {
+    return this.#order.begin(by);
   }
 
   put(request: PutRequest, by: ApiToken = ROOT): Promise<PutResult> {

@@ -113,7 +113,7 @@ export class Clients {
           if (fn.min === 0 && update.kind === 'deploy') return;
           const tookMs = this.#world.nowMs - beganMs;
           const mustServe = tookMs < IN_TIME_MS && this.#hadUsableWorker(update, tookMs);
-          if (mustServe && version >= CAPABILITIES.settledRoutes.replica)
+          if (mustServe && version >= CAPABILITIES.settledRoutes)
             fn.binding = { number, atMs: this.#world.nowMs };
           return this.#acknowledged(fn, number, outcome.reply);
         }

@@ -98,8 +98,8 @@ export const beginCommand: Call<'beginCommand'> = {
   // Its log entry changes no table.
   isReadOnly: true,
   http: [],
-  handle: async ({ isDeployment }, { backend, by }) => ({
-    begunAt: await backend.beginCommand(isDeployment, by),
+  handle: async (_request, { backend, by }) => ({
+    begunAt: await backend.beginCommand(by),
   }),
 };
 

@@ -9,7 +9,6 @@ export interface AuditedCall {
 }
 
 export interface AuditBackend {
-  isRecording(): boolean;
   /**
    * Until `end`, a command with this request id carries the record.
    * @throws BatonError if a running call has the same id for another change

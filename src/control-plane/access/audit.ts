@@ -46,10 +46,6 @@ export class Audit implements AuditBackend {
     this.#ports = ports;
   }
 
-  isRecording(): boolean {
-    return this.#replica.driver().isAuditing();
-  }
-
   begin(requestId: RequestId, change: AuditedChange): AuditedCall {
     const key = keyOf(requestId);
     const expected = this.#expected.get(key) ?? { change, calls: 0, isProposed: false };
@@ -85,7 +81,7 @@ export class Audit implements AuditBackend {
 
   async add(change: AuditedChange, isRepeated: boolean): Promise<void> {
     const replica = this.#replica;
-    if (!this.isRecording() || (isRepeated && this.#hasRecent(change))) return;
+    if (isRepeated && this.#hasRecent(change)) return;
     const { commit, term } = replica.driver().status();
     const requestId = { base: commit, nonce: `audit.${term}.${++this.#proposals}` };
     const records = [this.#recordOf(change)];

@@ -2,7 +2,6 @@
 import { commitText } from '../../api/resources/audit.ts';
 import type { PutRequest } from '../../api/server/backend.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
-import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import type { ChoiceKind, LatestChoice, Order } from '../../core/model/order.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -27,17 +26,11 @@ export class CommandOrder {
     this.#clock = clock;
   }
 
-  /**
-   * After an upgrade, the first such entry ends the chance to downgrade. Only a deployment may do that.
-   * @returns the command's `begunAt`; undefined: some replica may be unable to store the order
-   */
-  async begin(isDeployment: boolean, by: ApiToken): Promise<number | undefined> {
+  /** @returns the command's `begunAt` */
+  async begin(by: ApiToken): Promise<number | undefined> {
     const { term } = this.#replica.term().fence;
     const driver = this.#replica.driver();
-    const { state } = driver;
-    const version = isDeployment ? driver.storableVersion() : state.clusterVersion;
-    if (version < CAPABILITIES.commandOrder.replica) return undefined;
-    const requestId = { base: state.appliedIndex, nonce: `begin.${term}.${++this.#begun}` };
+    const requestId = { base: driver.state.appliedIndex, nonce: `begin.${term}.${++this.#begun}` };
     try {
       await this.#replica.commit({ kind: 'begin-command', requestId }, by);
     } catch (error) {

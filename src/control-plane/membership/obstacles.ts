@@ -50,15 +50,6 @@ export function describeObstacle(
       return new BatonError('conflict', `${id} is the only voting replica`, {
         hint: 'add another replica first',
       });
-    case 'not-known-to-all':
-      return new BatonError(
-        'unavailable',
-        `replicas that have not reported support for membership changes: ${names}`,
-        {
-          fields: { missing: replicas },
-          hint: 'run the newest version on every replica; start those that are down, or remove them first',
-        },
-      );
     case 'no-majority':
       return new BatonError(
         'conflict',

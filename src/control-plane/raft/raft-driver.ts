@@ -10,7 +10,7 @@ import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { MemberView } from '../../api/server/backend.ts';
 import type { ClockReading } from '../../core/clock/cluster-time.ts';
-import { isAuditing, planProposal, storableVersion } from '../../core/metadata/cluster-version.ts';
+import { planProposal } from '../../core/metadata/cluster-version.ts';
 import { MetadataState, type Applied } from '../../core/metadata/metadata-state.ts';
 import type {
   Audited,
@@ -355,14 +355,6 @@ export class RaftDriver {
     });
   }
 
-  isAuditing(): boolean {
-    return isAuditing(this.#state, this.#raft.memberVersions());
-  }
-
-  storableVersion(): number {
-    return storableVersion(this.#state, this.#raft.memberVersions());
-  }
-
   /** Resolves when the state here is at least as new as everything acknowledged before the call. Leader only. */
   readIndex(): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -430,11 +422,6 @@ export class RaftDriver {
 
   status(): RaftStatus {
     return this.#raft.status();
-  }
-
-  /** The version that all replicas are known to have reached: the stored one, or a later one that each has announced. */
-  get sharedVersion(): number {
-    return Math.max(this.#state.clusterVersion, this.#raft.status().minCommandVersion);
   }
 
   get isRemoved(): boolean {

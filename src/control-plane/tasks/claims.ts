@@ -15,7 +15,6 @@ import { hashLane, hashText, lanesToHex } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
-import { isTooNew } from '../raft/proposal-errors.ts';
 import { refusal, refusedBefore } from '../raft/refusals.ts';
 import { spend } from '../raft/spend.ts';
 import type { Replica } from '../replica.ts';
@@ -63,12 +62,7 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
     throw error;
   }
   const claim = { kind: 'claim-task', requestId, name, digest: hashLane(content), sandbox, worker } as const;
-  const outcome = await replica
-    .commit({ ...claim, ...(release && { release }) }, by)
-    .catch((error: unknown) => {
-      if (isTooNew(error)) drop();
-      throw error;
-    });
+  const outcome = await replica.commit({ ...claim, ...(release && { release }) }, by);
   if (outcome.kind !== 'claimed' || outcome.sandbox !== sandbox) drop();
   if (outcome.kind === 'out-of-order')
     throw new BatonError('conflict', `another release command of ${name} has begun`, {

@@ -1,6 +1,5 @@
 /** Commits that a Procfile's line has exited early with status 0, so that no later leader starts it again. */
 import type { LeaderEffect } from '../../core/leader/types.ts';
-import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import { explain } from '../../lib/errors.ts';
 import type { ControlPlanePorts } from '../config.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
@@ -11,8 +10,6 @@ export function proposeFinished(
   { logger }: Pick<ControlPlanePorts, 'logger'>,
   { name, key }: Extract<LeaderEffect, { kind: 'line-finished' }>,
 ): void {
-  // The command would record the cluster's version, and end the chance to downgrade.
-  if (raft.state.clusterVersion < CAPABILITIES.finishedLines.replica) return;
   const record = raft.state.get(name);
   if (record === undefined) return;
   const requestId = { base: raft.state.appliedIndex, nonce: `finished-${record.uid}-${key}` };

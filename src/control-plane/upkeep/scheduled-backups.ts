@@ -11,7 +11,6 @@ import { timetableOf } from '../../api/resources/timetable.ts';
 import type { ScheduleBackend, UpkeepChange } from '../../api/server/upkeep-backend.ts';
 import { backupsAmong, folderOf, surplusOf, urlOf, type BackupObject } from '../../core/backups/objects.ts';
 import { afterFailure, dueMs, isOverdue } from '../../core/backups/timing.ts';
-import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import type { BackupSchedule, BucketPlace } from '../../core/model/upkeep.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { ageText, counted } from '../../lib/wording.ts';
@@ -321,12 +320,9 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     });
   }
 
-  /** Until the cluster's version is recorded, the command would end the chance to downgrade. */
   async noteManual(): Promise<void> {
-    const { raft, ports } = this.#term;
-    this.#manualMs = Math.floor(ports.clock.wall());
-    if (raft.state.clusterVersion >= CAPABILITIES.upkeep.replica)
-      await this.#edits.commit({ lastBackupMs: this.#manualMs });
+    this.#manualMs = Math.floor(this.#term.ports.clock.wall());
+    await this.#edits.commit({ lastBackupMs: this.#manualMs });
   }
 
   async restore(schedule: BackupSchedule, change: UpkeepChange): Promise<void> {

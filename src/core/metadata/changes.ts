@@ -50,7 +50,7 @@ export function deploy(
   const revisions = known === undefined ? [...(current?.revisions ?? []), revision] : current?.revisions;
   let settings = settingsAfter(current?.settings, command);
   const listed = command.settings?.triggers ?? [];
-  if (current !== undefined && listed.length > 0 && clusterVersion >= CAPABILITIES.triggerLineage.replica)
+  if (current !== undefined && listed.length > 0 && clusterVersion >= CAPABILITIES.triggerLineage)
     settings = { ...settings, triggers: withLineage(current, listed, revision) };
   const { from, ...traffic } = trafficAfter(current, revision, command);
   let finished = current?.finished ?? [];

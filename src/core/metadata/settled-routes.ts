@@ -25,10 +25,10 @@ export function inheritSettled(
   isDeployment: boolean,
 ): FunctionRecord {
   if (current === undefined || next === current) return next;
-  if (clusterVersion < CAPABILITIES.settledRoutes.replica) return next;
+  if (clusterVersion < CAPABILITIES.settledRoutes) return next;
   const { settled, routes } = current;
   const isRerouted = canonical(routes) !== canonical(next.routes);
-  if (isRerouted && !isDeployment && clusterVersion >= CAPABILITIES.chosenRoutes.replica)
+  if (isRerouted && !isDeployment && clusterVersion >= CAPABILITIES.chosenRoutes)
     return { ...next, settled: { specIndex: current.specIndex, routes: next.routes } };
   if (isRerouted || !isSettled(current)) return { ...next, settled: settled ?? { specIndex: 0, routes } };
   // A change of tags or settings needs no second command.

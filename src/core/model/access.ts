@@ -1,6 +1,5 @@
 /** The settings that decide who may call a function, and the keys of callers (docs/functions/access.md). */
 import type { Digest, FunctionName, FunctionUid } from '../../lib/ids.ts';
-import type { Feature } from './capabilities.ts';
 
 export const ACCESS_MODES = ['public', 'internal', 'key', 'jwt'] as const;
 export type AccessMode = (typeof ACCESS_MODES)[number];
@@ -17,12 +16,6 @@ export interface JwtRule {
   readonly claims?: Readonly<Record<string, readonly string[]>> | undefined;
   /** The claim that names the caller. Undefined: `sub`. */
   readonly subjectClaim?: string | undefined;
-}
-
-export function jwtFeatures(rule: JwtRule): Feature[] {
-  const keys = (['subjects', 'claims', 'subjectClaim'] as const).filter((key) => rule[key] !== undefined);
-  const names = [...keys, ...(Array.isArray(rule.audience) ? ['audience as a list'] : [])];
-  return names.map((name) => ({ name: `jwt.${name}`, since: 'jwtRules' }));
 }
 
 export interface CorsRule {

@@ -1,6 +1,5 @@
 /** Asynchronous calls: their stored records, and the messages between the leader and the data planes that run them (ADR 37). */
 import { functionUid, type DataPlaneId, type FunctionName, type FunctionUid } from '../../lib/ids.ts';
-import type { Feature } from './capabilities.ts';
 import type { Fence } from './fence.ts';
 
 /** `<function uid in base 36>-<32 hex digits>`. */
@@ -40,9 +39,6 @@ export type AsyncSettings = { readonly [Key in keyof AsyncPolicy]?: AsyncPolicy[
   /** False: callers outside the cluster cannot ask for an asynchronous call. `async: false` is short for this. */
   readonly external?: false | undefined;
 };
-
-export const asyncFeatures = ({ external }: AsyncSettings): Feature[] =>
-  external === false ? [{ name: 'async: false', since: 'asyncEntry' }] : [];
 
 export function asyncPolicy(set: AsyncSettings = {}): AsyncPolicy {
   const backoffMs = set.backoffMs ?? Math.min(1_000, set.maxBackoffMs ?? 1_000);

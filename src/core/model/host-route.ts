@@ -1,5 +1,4 @@
 /** A host route leads requests for a host name and a path prefix to a function. (A `Route` is a revision's share of the traffic.) */
-import type { Feature } from './capabilities.ts';
 
 /**
  * `HOST` or `HOST/PATH`. The host is in lower-case ASCII, and `*.` stands for exactly one label. The path is normalized as in
@@ -8,15 +7,6 @@ import type { Feature } from './capabilities.ts';
 export type HostRoute =
   | string
   | { readonly route: string; readonly stripPrefix?: true; readonly async?: true; readonly http?: true };
-
-export function routeFeatures(routes: readonly HostRoute[]): Feature[] {
-  const uses = (key: 'async' | 'http'): boolean =>
-    routes.some((route) => typeof route !== 'string' && route[key] === true);
-  return [
-    ...(uses('async') ? [{ name: 'async in routes', since: 'asyncEntry' } as const] : []),
-    ...(uses('http') ? [{ name: 'http in routes', since: 'https' } as const] : []),
-  ];
-}
 
 export const patternOf = (route: HostRoute): string => (typeof route === 'string' ? route : route.route);
 

@@ -1,7 +1,7 @@
 /**
  * The keys of a revision, by the part of the specification that has them. Version checks, short forms and the optional fields of the codecs
- * are derived from this table. The client and the leader refuse a key while a replica is older. A sandbox key keeps the function off older
- * workers, and a routing key is refused while an older data plane is live.
+ * are derived from this table. The client and the leader refuse a new key while a replica runs the last release. A new sandbox key keeps
+ * the function off such workers, and a new routing key is refused while such a data plane is live.
  *
  * To add a key (`git grep -l scratchMiB` shows an example):
  *
@@ -15,8 +15,8 @@
  *    api/resources/spec.ts.
  * 5. Read the key in its role. A limit of a jail goes into sandbox/jail/jail.ts, and cgroups.ts or jail-folder.ts. Clones get their limits
  *    separately, in clone-site.ts. Test both, in jail.test.ts and clones.test.ts of test/integration/jail.
- * 6. Extend the tests that list keys. test/golden/wire/command-versions.txt needs the field with its version. command-versions.test.ts
- *    beside it needs a sample, and the capability as the latest one that has added a field. test/unit/api/spec.test.ts needs a value in the
+ * 6. Extend the tests that list keys. test/golden/wire/command-versions.txt needs the field with its version.
+ *    test/unit/api/spec.test.ts needs a value in the
  *    document that has every key, and test/unit/wire/arbitraries/values.ts a generator of its values.
  * 7. `--set` and baton.yaml need no change. For a flag of its own, such as `--stop-first`, declare it in cli/project/setting-flags.ts, and
  *    map it to the key in settings.ts beside it. A value that it implies for another key goes into format-keys.ts there, and that key into
@@ -25,17 +25,16 @@
  *    in test/unit/docs/project-schema.ts.
  */
 import { PLACEMENT } from '../placement/placement.ts';
-import { CAPABILITIES, capabilityOfRelease, type CapabilityName, type Feature } from './capabilities.ts';
-import { EGRESS, hasLargeArtifact, type FunctionSpec, type SandboxSpec } from './function.ts';
+import { versionOfFeatures, type CapabilityName, type Feature } from './capabilities.ts';
+import { EGRESS, type FunctionSpec, type SandboxSpec } from './function.ts';
 
 interface Key<Value> {
-  readonly since: CapabilityName;
-  /** Values that came later than the key. */
-  readonly laterValues?: { readonly [Name in Value & string]?: CapabilityName };
-  /** With this value, a worker that ignores the key behaves correctly. */
-  readonly inert?: Value;
-  /** A worker that ignores the key may run the revision, whatever the value. */
-  readonly isAdvisory?: true;
+  /** Every revision has it. All other keys are optional in the codecs. */
+  readonly isRequired?: true;
+  /** For a key that the last release lacks. */
+  readonly since?: CapabilityName;
+  /** Values that the last release lacks, although it has the key. */
+  readonly laterValues?: { readonly [Name in Value & string]?: CapabilityName | undefined };
   /** Stands for the key in documents, with a value that has a unit. For an object: the field that each short form stands for. */
   readonly short?: string | Readonly<Record<string, string>>;
   /** Its field is `repeated`, so an empty list arrives as no list. */
@@ -63,81 +62,81 @@ type Encoding<Value> = [Value] extends [readonly unknown[]]
 type Rows<Part> = {
   readonly [Name in keyof Required<Part>]: Key<NonNullable<Part[Name]>> &
     (undefined extends Part[Name]
-      ? { readonly since: Exclude<CapabilityName, 'functions'> } & Encoding<NonNullable<Part[Name]>>
-      : { readonly since: 'functions' });
+      ? { readonly isRequired?: never } & Encoding<NonNullable<Part[Name]>>
+      : { readonly isRequired: true });
 };
 
 export type SpecPart = keyof FunctionSpec;
 
-const ORIGINAL = { since: 'functions' } as const;
+const REQUIRED = { isRequired: true } as const;
 
 const PLACEMENT_CAPABILITIES = Object.fromEntries(
-  Object.entries(PLACEMENT).map(([name, { since }]) => [name, capabilityOfRelease(since)]),
+  Object.entries(PLACEMENT).map(([name, { since }]) => [name, since]),
 );
 
 const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
   sandbox: {
-    runtime: { ...ORIGINAL, laterValues: { image: 'isolation' } },
-    artifact: ORIGINAL,
-    artifactBytes: ORIGINAL,
-    entry: ORIGINAL,
-    command: ORIGINAL,
-    env: ORIGINAL,
-    resources: { ...ORIGINAL, short: { memory: 'memoryMiB', cpu: 'cpuMillis' } },
-    memoryLimitMiB: { since: 'isolation', short: 'memoryLimit' },
-    ready: { since: 'isolation' },
-    image: { since: 'isolation' },
-    egress: { since: 'isolation', oneOf: EGRESS },
-    port: { since: 'startKeys' },
-    args: { since: 'startKeys', isList: true },
-    startTimeoutMs: { since: 'startKeys', short: 'startTimeout' },
-    scratchMiB: { since: 'startKeys', short: 'scratch' },
-    hostPorts: { since: 'jailKeys', isList: true, emptyFlag: 'noHostPorts' },
-    user: { since: 'jailKeys' },
-    keepPausedMs: { since: 'pausing', short: 'keepPaused', inert: 0 },
-    clone: { since: 'clones', inert: false },
-    allowSharedRandomness: { since: 'sharedRandomness', inert: false },
-    signalChildren: { since: 'signalChildren' },
-    volumes: { since: 'volumes', isList: true, emptyFlag: 'noVolumes' },
-    volumeIds: { since: 'volumeIds', isAdvisory: true },
-    setKeys: { since: 'setKeys', isAdvisory: true },
-    parts: { since: 'parts', isList: true },
-    interpreter: { since: 'interpreters' },
-    defaults: { since: 'defaultsKey', isAdvisory: true },
-    secrets: { since: 'secrets', isList: true },
-    secretsStamp: { since: 'secrets' },
+    runtime: REQUIRED,
+    artifact: REQUIRED,
+    artifactBytes: REQUIRED,
+    entry: REQUIRED,
+    command: REQUIRED,
+    env: REQUIRED,
+    resources: { ...REQUIRED, short: { memory: 'memoryMiB', cpu: 'cpuMillis' } },
+    memoryLimitMiB: { short: 'memoryLimit' },
+    ready: {},
+    image: {},
+    egress: { oneOf: EGRESS },
+    port: {},
+    args: { isList: true },
+    startTimeoutMs: { short: 'startTimeout' },
+    scratchMiB: { short: 'scratch' },
+    hostPorts: { isList: true, emptyFlag: 'noHostPorts' },
+    user: {},
+    keepPausedMs: { short: 'keepPaused' },
+    clone: {},
+    allowSharedRandomness: {},
+    signalChildren: {},
+    volumes: { isList: true, emptyFlag: 'noVolumes' },
+    volumeIds: {},
+    setKeys: {},
+    parts: { isList: true },
+    interpreter: {},
+    defaults: {},
+    secrets: { isList: true },
+    secretsStamp: {},
   },
   routing: {
-    timeoutMs: { ...ORIGINAL, short: 'timeout' },
-    queueTimeoutMs: { ...ORIGINAL, short: 'queueTimeout' },
-    concurrency: ORIGINAL,
-    loadBalancing: { ...ORIGINAL, laterValues: { cookie: 'cookieAffinity' } },
-    bufferBodyMiB: { since: 'bufferedBodies', short: 'bufferBody' },
-    affinityHeader: { since: 'headerAffinity' },
-    web: { since: 'tasks' },
-    stopFirst: { since: 'stopFirst' },
+    timeoutMs: { ...REQUIRED, short: 'timeout' },
+    queueTimeoutMs: { ...REQUIRED, short: 'queueTimeout' },
+    concurrency: REQUIRED,
+    loadBalancing: REQUIRED,
+    bufferBodyMiB: { short: 'bufferBody' },
+    affinityHeader: {},
+    web: {},
+    stopFirst: {},
   },
   scaling: {
-    target: ORIGINAL,
-    targetUtilizationPct: ORIGINAL,
-    min: ORIGINAL,
-    max: ORIGINAL,
-    initial: ORIGINAL,
-    activation: ORIGINAL,
-    stableWindowMs: { ...ORIGINAL, short: 'stableWindow' },
-    panicWindowPct: ORIGINAL,
-    panicThresholdPct: ORIGINAL,
-    maxScaleUpRate: ORIGINAL,
-    maxScaleDownRate: ORIGINAL,
-    scaleDownDelayMs: { ...ORIGINAL, short: 'scaleDownDelay' },
-    scaleToZeroGraceMs: { ...ORIGINAL, short: 'scaleToZeroGrace' },
-    burstCapacity: ORIGINAL,
-    placement: { ...ORIGINAL, laterValues: PLACEMENT_CAPABILITIES },
-    selector: ORIGINAL,
-    packaging: { since: 'packagingKey' },
-    release: { since: 'tasks' },
-    releaseTimeoutMs: { since: 'tasks', short: 'releaseTimeout' },
-    processes: { since: 'tasks', isMap: true },
+    target: REQUIRED,
+    targetUtilizationPct: REQUIRED,
+    min: REQUIRED,
+    max: REQUIRED,
+    initial: REQUIRED,
+    activation: REQUIRED,
+    stableWindowMs: { ...REQUIRED, short: 'stableWindow' },
+    panicWindowPct: REQUIRED,
+    panicThresholdPct: REQUIRED,
+    maxScaleUpRate: REQUIRED,
+    maxScaleDownRate: REQUIRED,
+    scaleDownDelayMs: { ...REQUIRED, short: 'scaleDownDelay' },
+    scaleToZeroGraceMs: { ...REQUIRED, short: 'scaleToZeroGrace' },
+    burstCapacity: REQUIRED,
+    placement: { ...REQUIRED, laterValues: PLACEMENT_CAPABILITIES },
+    selector: REQUIRED,
+    packaging: {},
+    release: {},
+    releaseTimeoutMs: { short: 'releaseTimeout' },
+    processes: { isMap: true },
   },
 };
 
@@ -157,54 +156,24 @@ export const REVISION_KEYS: readonly RevisionKey[] = Object.entries(TABLE).flatM
   })),
 );
 
-const isOptional = ({ since }: RevisionKey): boolean => since !== ORIGINAL.since;
-
 /** The keys that came after the first release. */
-export const OPTIONAL_KEYS: readonly RevisionKey[] = REVISION_KEYS.filter(isOptional);
+export const OPTIONAL_KEYS: readonly RevisionKey[] = REVISION_KEYS.filter((key) => key.isRequired !== true);
 
-const VERSIONED_KEYS = REVISION_KEYS.filter((key) => isOptional(key) || key.laterValues !== undefined);
-const WORKER_KEYS = VERSIONED_KEYS.filter(({ part, isAdvisory }) => part === 'sandbox' && !isAdvisory);
-
-/** The keys that an older data plane, or the table file that it wrote, may lack. */
-export const DATA_PLANE_KEYS: readonly RevisionKey[] = VERSIONED_KEYS.filter(
-  ({ part }) => part === 'routing',
-);
+const VERSIONED_KEYS = REVISION_KEYS.filter((key) => (key.since ?? key.laterValues) !== undefined);
 
 export const valueOfKey = (part: object, { name }: RevisionKey): unknown =>
   (part as Readonly<Record<string, unknown>>)[name];
 
-function capabilityOf({ since, laterValues }: RevisionKey, value: unknown): CapabilityName {
-  return value === undefined ? ORIGINAL.since : (laterValues?.[value as string] ?? since);
+/** The keys and values that these parts of a specification use, and that the last release lacks. */
+export function featuresOf(parts: Partial<FunctionSpec>): Feature[] {
+  return VERSIONED_KEYS.flatMap((key) => {
+    const value = valueOfKey(parts[key.part] ?? {}, key);
+    const since = value === undefined ? undefined : (key.laterValues?.[value as string] ?? key.since);
+    return since === undefined ? [] : [{ name: key.name, since }];
+  });
 }
 
-const HANDLER_READINESS: Feature = { name: 'ready', since: 'handlerReadiness' };
-
-/** The key is older than its use for handlers. */
-export function handlerFeatures({
-  runtime,
-  ready,
-}: {
-  readonly runtime?: string | undefined;
-  readonly ready?: string | undefined;
-}): Feature[] {
-  return runtime === 'javascript' && ready !== undefined ? [HANDLER_READINESS] : [];
-}
-
-/** The keys that it uses and that the first release would not understand. */
-export function featuresOf(spec: FunctionSpec, keys: readonly RevisionKey[] = VERSIONED_KEYS): Feature[] {
-  return keys
-    .map((key) => ({ name: key.name, since: capabilityOf(key, valueOfKey(spec[key.part], key)) }))
-    .filter(({ since }) => since !== ORIGINAL.since);
-}
-
-/** The lowest version of a worker that can run it. An older worker would ignore a key, or could not fetch the artifact. */
+/** The lowest version of a worker that can run it. 0: any will do. */
 export function workerVersionOf(sandbox: SandboxSpec): number {
-  let version = hasLargeArtifact(sandbox) ? CAPABILITIES.largeArtifacts.worker : 0;
-  for (const { since } of handlerFeatures(sandbox)) version = Math.max(version, CAPABILITIES[since].worker);
-  for (const key of WORKER_KEYS) {
-    const value = valueOfKey(sandbox, key);
-    if (value === undefined || value === key.inert) continue;
-    version = Math.max(version, CAPABILITIES[capabilityOf(key, value)].worker);
-  }
-  return version;
+  return versionOfFeatures(featuresOf({ sandbox }));
 }

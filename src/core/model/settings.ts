@@ -5,7 +5,7 @@
  *
  * To add a setting, edit these files. The compiler or a test fails until each step is done.
  *
- *   1. This file: add an optional property to `FunctionSettings`, and a row to `SETTINGS`.
+ *   1. This file: add an optional property to `FunctionSettings`, and a row to `SETTINGS` with a new capability (capabilities.ts).
  *   2. api/resources/settings.ts: add its schema, with its text for the manual.
  *   3. The code that reads it, from `RoutedFunction.settings` in a data plane or from `FunctionRecord.settings` in the leader. A restriction
  *      belongs in data-plane/access/gate.ts. test/unit/access/enforcement.test.ts fails unless the row's sample makes a data plane refuse a
@@ -13,14 +13,13 @@
  *   4. data-plane/http/answers.ts, if a refusal needs a new error code.
  *   5. CHANGELOG.md: name it in the section of the next release.
  *
- * Then `npm run docs` rewrites the reference pages, baton.schema.json and the dashboard's list of effects. If the next release has no row
- * in capabilities.ts yet, add one.
+ * Then `npm run docs` rewrites the reference pages, baton.schema.json and the dashboard's list of effects.
  */
 import { canonical } from '../metadata/canonical.ts';
-import { jwtFeatures, type AccessSettings } from './access.ts';
-import { asyncFeatures, type AsyncSettings } from './call.ts';
-import { CAPABILITIES, capabilityOfRelease, type Feature, type Release } from './capabilities.ts';
-import { routeFeatures, type HostRoute } from './host-route.ts';
+import type { AccessSettings } from './access.ts';
+import type { AsyncSettings } from './call.ts';
+import { versionOfFeatures, type CapabilityName, type Feature } from './capabilities.ts';
+import type { HostRoute } from './host-route.ts';
 import type { Hsts } from './https.ts';
 import type { Trigger } from './trigger.ts';
 
@@ -37,7 +36,7 @@ export interface FunctionSettings extends AccessSettings {
   readonly routes?: readonly HostRoute[];
   /** Absent: only where a redirect or a cookie would not work without the prefix. */
   readonly restorePrefix?: boolean;
-  /** Absent: the defaults of the revision decide. */
+  /** Absent: text is compressed. */
   readonly compress?: boolean;
   readonly hsts?: Hsts | false;
   readonly async?: AsyncSettings;
@@ -57,11 +56,8 @@ type SettingEffect = 'restricts-callers' | 'restricts-requests' | 'shapes-http' 
 
 interface Setting<Name extends SettingName> {
   readonly effect: SettingEffect;
-  /**
-   * The first release that knows it. Older replicas and data planes cause a refusal by the setting's name. `settings` is the capability
-   * that brought the first ones.
-   */
-  readonly since: Release | 'settings';
+  /** For a setting that the last release lacks. Its replicas and data planes cause a refusal by the setting's name. */
+  readonly since?: CapabilityName;
   /** A value in canonical form that is not the default, together with the settings that it requires. Tests deploy it. */
   readonly sample: FunctionSettings & Required<Pick<FunctionSettings, Name>>;
   /** This value is the same as none, and is not stored. */
@@ -70,29 +66,24 @@ interface Setting<Name extends SettingName> {
   readonly isLeaderOnly?: true;
   /** A deployment that omits it keeps it. That always holds for a setting that restricts callers. */
   readonly isSticky?: true;
-  /** The inner keys and values in use that came after `since`, and that a released process would misread. */
+  /** The inner keys and values in use that the last release would misread. */
   later?(value: NonNullable<FunctionSettings[Name]>): readonly Feature[];
 }
 
 export const SETTINGS: { readonly [Name in SettingName]: Setting<Name> } = {
   routes: {
     effect: 'shapes-http',
-    since: 'settings',
     sample: { routes: ['shop.example.com', { route: 'shop.example.com/api', stripPrefix: true }] },
     default: [],
-    later: routeFeatures,
   },
   async: {
     effect: 'other',
-    since: 'settings',
     sample: { async: { attempts: 3, backoffMs: 500, onFailure: 'alert' } },
     default: {},
-    later: asyncFeatures,
   },
-  access: { effect: 'restricts-callers', since: 'settings', sample: { access: 'key' }, default: 'public' },
+  access: { effect: 'restricts-callers', sample: { access: 'key' }, default: 'public' },
   jwt: {
     effect: 'restricts-callers',
-    since: 'settings',
     sample: {
       access: 'jwt',
       jwt: {
@@ -101,23 +92,19 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<Name> } = {
         jwksUrl: 'https://login.example.com/keys',
       },
     },
-    later: jwtFeatures,
   },
   callers: {
     effect: 'restricts-callers',
-    since: '0.4',
     sample: { access: 'internal', callers: ['billing', 'shop-*'] },
     default: ['*'],
   },
   oldRevisions: {
     effect: 'restricts-callers',
-    since: '0.10',
     sample: { oldRevisions: 'internal' },
     default: 'public',
   },
   cors: {
     effect: 'restricts-requests',
-    since: 'settings',
     sample: {
       cors: {
         origins: ['https://shop.example.com'],
@@ -131,28 +118,24 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<Name> } = {
   },
   rateLimit: {
     effect: 'restricts-requests',
-    since: 'settings',
     sample: { rateLimit: { requests: 2, windowMs: 60_000, per: 'client' } },
   },
-  maxBody: { effect: 'restricts-requests', since: 'settings', sample: { maxBody: 1_000 } },
-  restorePrefix: { effect: 'shapes-http', since: '0.4', sample: { restorePrefix: true } },
-  compress: { effect: 'shapes-http', since: '0.10', sample: { compress: false } },
+  maxBody: { effect: 'restricts-requests', sample: { maxBody: 1_000 } },
+  restorePrefix: { effect: 'shapes-http', sample: { restorePrefix: true } },
+  compress: { effect: 'shapes-http', sample: { compress: false } },
   hsts: {
     effect: 'shapes-http',
-    since: '0.4',
     sample: { hsts: { maxAge: 600, includeSubDomains: true } },
     default: false,
   },
   triggers: {
     effect: 'other',
-    since: 'settings',
     sample: { triggers: [{ every: '30s', path: '/poll' }] },
     default: [],
     isLeaderOnly: true,
   },
   preview: {
     effect: 'other',
-    since: '0.4',
     sample: { preview: { name: 'pr-12', expiresMs: 5_000, allowCalls: ['auth'] } },
     isSticky: true,
   },
@@ -171,21 +154,20 @@ export function isSticky(name: SettingName): boolean {
   return SETTINGS[name].effect === 'restricts-callers' || SETTINGS[name].isSticky === true;
 }
 
-/** The lowest version of a data plane that knows all of them. 0: there are none. Infinite: one is from a later release. */
+/** The lowest version of a data plane that knows all of them. 0: any will do. Infinite: one is from a later release. */
 export function versionOfSettings(settings: FunctionSettings | undefined): number {
   if (settings === undefined) return 0;
   if (!Object.keys(settings).every(isSettingName)) return Infinity;
-  return Math.max(0, ...featuresOfSettings(settings).map(({ since }) => CAPABILITIES[since].dataPlane));
+  return versionOfFeatures(featuresOfSettings(settings));
 }
 
+/** The settings, and the parts of settings, that the last release lacks. */
 export function featuresOfSettings(settings: FunctionSettings = {}): Feature[] {
-  const names = SETTING_NAMES.filter((name) => settings[name] !== undefined);
-  return [...names.map(featureOf), ...laterFeaturesOf(settings)];
-}
-
-function featureOf(name: SettingName): Feature {
-  const { since } = SETTINGS[name];
-  return { name, since: since === 'settings' ? since : capabilityOfRelease(since) };
+  const named = SETTING_NAMES.flatMap((name) => {
+    const { since } = SETTINGS[name];
+    return since === undefined || settings[name] === undefined ? [] : [{ name, since }];
+  });
+  return [...named, ...laterFeaturesOf(settings)];
 }
 
 /** The parts that a release which knows the setting's name may still misread. */

@@ -42,5 +42,5 @@ const beginsWith: PrefixRule = ({ prefix }, name) => name.startsWith(prefix);
 
 /** For the replicated state machine: a command must have the same outcome on replicas of two releases, and when an old log is replayed. */
 export function prefixRuleAt(clusterVersion: number): PrefixRule {
-  return clusterVersion >= CAPABILITIES.previewOwners.replica ? reaches : beginsWith;
+  return clusterVersion >= CAPABILITIES.previewOwners ? reaches : beginsWith;
 }

@@ -13,7 +13,7 @@
  * whole numbers: 50 mCPU on a machine of 64 cores would not move them.
  */
 import type { Prng } from '../../lib/prng.ts';
-import type { Release } from '../model/capabilities.ts';
+import type { CapabilityName } from '../model/capabilities.ts';
 import type { ResourceSpec } from '../model/resources.ts';
 import { fits, type Candidate, type FitRequest } from './filter.ts';
 import type { Spread } from './spread.ts';
@@ -89,8 +89,8 @@ export type PlacementStrategy =
   'least-allocated' | 'bin-packing' | 'random' | 'round-robin' | 'artifact-locality';
 
 interface Strategy {
-  /** The first release that knows it. An older replica could not decode its name, so it causes a refusal of the deployment. */
-  readonly since: Release;
+  /** For a policy that the last release lacks. Its replicas could not decode the name, so they cause a refusal of the deployment. */
+  readonly since?: CapabilityName;
   /** The worker that it chooses, as Markdown for docs/reference/function-keys.md. */
   readonly description: string;
   /** @returns a worker that fits, or undefined if none does */
@@ -103,22 +103,21 @@ interface Strategy {
  *
  * To add a policy, edit these files. The compiler or a test fails until each step is done.
  *
- *   1. This file: add its name to `PlacementStrategy`, and a row. Most policies pass a score to `search`, as `bin-packing` does.
+ *   1. This file: add its name to `PlacementStrategy`, and a row with a new capability (model/capabilities.ts).
+ *      Most policies pass a score to `search`, as `bin-packing` does.
  *   2. test/unit/placement/placement.test.ts: add the workers that it chooses to `CHOSEN`.
  *   3. CHANGELOG.md: name it in the section of the next release.
  *
- * Then `npm run docs` rewrites the reference pages and baton.schema.json. If the next release has no row in model/capabilities.ts yet, add one.
+ * Then `npm run docs` rewrites the reference pages and baton.schema.json.
  */
 export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
   'least-allocated': {
-    since: '0.1',
     description:
       'The emptiest worker, preferring one whose CPU and memory are used evenly, and one that has the image or a large artifact.',
     choose: leastAllocatedFirst,
   },
 
   'bin-packing': {
-    since: '0.1',
     description: 'The fullest worker that has room.',
     /** From the first worker each time: what is empty at the end of the order stays empty. */
     choose({ workers, request }) {
@@ -127,7 +126,6 @@ export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
   },
 
   random: {
-    since: '0.1',
     description: 'Any worker that has room, with equal chances.',
     /** Draws that do not fit are drawn again, then one of all that fit is taken. */
     choose({ workers, request, random }) {
@@ -141,7 +139,6 @@ export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
   },
 
   'round-robin': {
-    since: '0.1',
     description:
       'The next worker that has room. Each revision has its own position, which starts at a random worker.',
     choose({ workers, request, turn }) {
@@ -153,7 +150,6 @@ export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
   },
 
   'artifact-locality': {
-    since: '0.1',
     description:
       'As `least-allocated`, among the workers that have the artifact unpacked. If none of those has room, among all workers.',
     choose(choice) {

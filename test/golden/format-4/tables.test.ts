@@ -1,7 +1,6 @@
 /** The snapshot and the log of release 0.4 (test/fixtures/format-4) fill and change each table that the release added. */
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
 import { decodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';
 import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
 import { openLog } from '../stored.ts';
@@ -16,7 +15,7 @@ async function states(): Promise<{ before: MetadataState; after: MetadataState }
 
 it("has the cluster's version", async () => {
   const { before, after } = await states();
-  expect(before.clusterVersion).toBe(CAPABILITIES.clusterVersion.replica);
+  expect(before.clusterVersion).toBe(8);
   expect(after.clusterVersion).toBe(before.clusterVersion);
 });
 

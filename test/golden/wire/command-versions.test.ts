@@ -7,9 +7,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { loadSync, type EnumTypeDefinition, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { expect, it } from 'vitest';
-import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
-import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
 
 type Message = MessageTypeDefinition<object, object>;
 interface Field {
@@ -56,54 +54,5 @@ it('each word of a command has its version', () => {
   const lines = readFileSync(here('command-versions.txt'), 'utf8').trimEnd().split('\n');
   const known = new Map(lines.map((line) => [line.slice(line.indexOf(' ') + 1), Number(line.split(' ')[0])]));
   expect([...known.keys()].toSorted()).toEqual(vocabulary('MetadataCommand').toSorted());
-  // The latest capability that has added a word.
-  expect(Math.max(...known.values())).toBe(CAPABILITIES.commandOrder.replica);
-});
-
-it.each([
-  [1, {}],
-  [2, { memoryLimitMiB: 512 }],
-  [2, { ready: '/healthz' }],
-  [9, { ready: '/healthz', runtime: 'javascript', entry: 'main.mjs', command: [] }],
-  [2, { runtime: 'image' }],
-  [2, { egress: 'none' }],
-  [2, { runtime: 'image', args: [] }],
-  [4, { runtime: 'image', args: ['-v'] }],
-  [4, { port: 8080 }],
-  [4, { startTimeoutMs: 30_000 }],
-  [4, { scratchMiB: 600 }],
-  [5, { hostPorts: [] }],
-  [5, { hostPorts: [5432] }],
-  [5, { runtime: 'image', user: 'www-data' }],
-  [5, { bufferBodyMiB: 1 }],
-  [8, { affinityHeader: 'mcp-session-id' }],
-  [12, { stopFirst: true }],
-  [5, { keepPausedMs: 60_000 }],
-  [5, { keepPausedMs: 0 }],
-  [8, { clone: true }],
-  [9, { clone: true, allowSharedRandomness: true }],
-  [11, { signalChildren: false }],
-  [12, { volumes: ['uploads:media'] }],
-  [9, { packaging: '{}' }],
-  [9, { runtime: 'javascript', entry: 'index.mjs', interpreter: 'bin/node' }],
-  [9, { release: 'migrate' }],
-  [9, { processes: { jobs: { command: 'work' } } }],
-  [1, { processes: {} }],
-  [5, { loadBalancing: 'cookie' }],
-  [1, { secrets: [] }],
-  [6, { secrets: ['A'] }],
-])('a command has version %i with %o', (version, more) => {
-  const document = { name: 'a', artifact: 'a'.repeat(64), runtime: 'program', command: ['a'], ...more };
-  const { name, spec } = parseFunctionDocument(document);
-  const put = {
-    ...{
-      kind: 'put-function' as const,
-      requestId: { base: 0, nonce: '1' },
-      ifGeneration: undefined,
-      name,
-      spec,
-    },
-    ...{ origin: '', percent: 100, tag: '', deployment: { epoch: 1, createdMs: 0, keep: 10 } },
-  };
-  expect(commandVersionOf(put)).toBe(version);
+  expect(Math.max(...known.values())).toBeLessThanOrEqual(CURRENT_VERSION);
 });

@@ -117,7 +117,7 @@ export const rollouts: readonly Mutant[] = [
       'after a rollback at scale zero, a failed start brings the revision back (GR5)',
       {
         file: 'src/core/metadata/settled-routes.ts',
-        find: 'clusterVersion >= CAPABILITIES.chosenRoutes.replica',
+        find: 'clusterVersion >= CAPABILITIES.chosenRoutes',
         replace: 'clusterVersion < 0',
       },
     ),

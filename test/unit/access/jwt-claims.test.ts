@@ -5,8 +5,6 @@ import { settingWarnings } from '../../../src/api/resources/spec-warnings.ts';
 import { changedSettings, changesOf } from '../../../src/cli/project/settings.ts';
 import { demandNoStrangers } from '../../../src/control-plane/functions/setting-checks.ts';
 import { judgeClaims } from '../../../src/core/access/jwt-claims.ts';
-import { versionOfSettings } from '../../../src/core/model/settings.ts';
-import { routedSettingsFrom, routedSettingsTo } from '../../../src/wire/settings-codec.ts';
 
 const GITHUB = 'https://token.actions.githubusercontent.com';
 const GOOGLE = 'https://accounts.google.com';
@@ -135,13 +133,4 @@ it('sets and unsets one claim with --set', () => {
     changedSettings({ jwt: { claims: { a: ['1'] } } }, changesOf({ set }))['jwt'];
   expect(after('jwt.claims.b.c=2')).toEqual({ claims: { a: ['1'], 'b.c': '2' } });
   expect(after('jwt.claims.a-')).toEqual({});
-});
-
-it('keeps a function with rules from a data plane that would ignore them', () => {
-  const [plain, ruled] = [{ jwt: ruleOf({}) }, { jwt: ruleOf({ subjects: 'ann' }) }];
-  expect(versionOfSettings(ruled)).toBeGreaterThan(versionOfSettings(plain));
-  expect(routedSettingsTo(plain)).toBe(JSON.stringify(plain));
-  // Release 0.3 sees a name that it does not know.
-  expect(versionOfSettings(JSON.parse(routedSettingsTo(ruled) ?? '') as object)).toBe(Infinity);
-  expect(routedSettingsFrom(routedSettingsTo(ruled))).toEqual({ settings: ruled });
 });

@@ -1,7 +1,5 @@
 import { expect, it } from 'vitest';
 import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
-import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
-import { versionOfSettings } from '../../../src/core/model/settings.ts';
 
 const parsed = (async: unknown): unknown =>
   parseFunctionDocument({ name: 'a', artifact: 'a'.repeat(64), entry: 'index.mjs', async }).settings.async;
@@ -14,14 +12,10 @@ it('the key async takes numbers as text and durations with units, and accepts it
   expect(parsed(canonical)).toEqual(canonical);
 });
 
-it('async: false is short for external: false, which data planes of release 0.3 would ignore', () => {
+it('async: false is short for external: false', () => {
   for (const written of [false, 'false', { external: 'false' }])
     expect(parsed(written)).toEqual({ external: false });
   expect(parsed({ external: true, attempts: 2 })).toEqual({ attempts: 2 });
-  expect(versionOfSettings({ async: { external: false } })).toBe(CAPABILITIES.asyncEntry.dataPlane);
-  expect(versionOfSettings({ routes: [{ route: 'a.test', async: true }] })).toBe(
-    CAPABILITIES.asyncEntry.dataPlane,
-  );
 });
 
 it.each([

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { documentFromWire, writtenToWire } from '../../../src/api/resources/document.ts';
 import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
 import { fitRequestOf } from '../../../src/core/leader/nodes.ts';
-import { CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
+import { CURRENT_VERSION, OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
 import { explainNoRoom, fits, type Candidate } from '../../../src/core/placement/filter.ts';
 import { FunctionDocument } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { sandboxSpecFrom, sandboxSpecTo } from '../../../src/wire/spec-codec.ts';
@@ -31,20 +31,19 @@ it.each([
   expect(() => parseFunctionDocument({ ...base, ...more })).toThrow(message);
 });
 
-it('a worker that would ignore them gets only functions without them', () => {
+it('a worker of the last release gets only functions without newer keys', () => {
   const old: Candidate = {
     capacity: { cpuMillis: 1_000, memoryMiB: 1_000, sandboxes: 1 },
     allocated: { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 },
     availability: 'available',
     labels: [],
     isolates: true,
+    specVersion: OLDEST_PEER_VERSION,
   };
-  const request = fitRequestOf(parseFunctionDocument({ ...base, startTimeoutMs: 30_000 }));
+  const request = { ...fitRequestOf(parseFunctionDocument(base)), specVersion: CURRENT_VERSION };
   expect(explainNoRoom([old], request)).toBe(
     '0 of 1 workers: 1 needs an upgrade for the function’s keys or size',
   );
   expect(fits({ ...old, specVersion: CURRENT_VERSION }, request)).toBe(true);
   expect(fits(old, fitRequestOf(parseFunctionDocument(base)))).toBe(true);
-  const large = fitRequestOf(parseFunctionDocument({ ...base, artifactBytes: 70_000_000 }));
-  expect([fits(old, large), fits({ ...old, specVersion: CURRENT_VERSION }, large)]).toEqual([false, true]);
 });

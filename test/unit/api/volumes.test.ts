@@ -4,8 +4,6 @@ import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
 import { volumeStatus } from '../../../src/api/resources/volumes.ts';
 import { canonicalDocument } from '../../../src/api/resources/written.ts';
 import { changedSettings, changesOf } from '../../../src/cli/project/settings.ts';
-import { versionOfRelease } from '../../../src/core/model/capabilities.ts';
-import { workerVersionOf } from '../../../src/core/model/revision-keys.ts';
 import { allows } from '../../../src/core/model/volume.ts';
 
 const parse = (keys: object) =>
@@ -45,12 +43,6 @@ it('refuses the map that YAML makes of "- a: data"', () => {
 it('refuses pausing', () => {
   expect(() => parse({ volumes: ['a:data'], keepPausedMs: 1_000 })).toThrow(
     'pausing does not work with volumes',
-  );
-});
-
-it('keeps a function off the workers of release 0.7', () => {
-  expect(workerVersionOf(parse({ volumes: ['a:data'] }).spec.sandbox)).toBeGreaterThan(
-    versionOfRelease('0.7.0'),
   );
 });
 

@@ -84,7 +84,7 @@ export class Stage {
   readonly conditions: Map<string, Condition> = new Map();
   /** The ids of processes that report `leaving`. */
   readonly leaving: Set<string> = new Set();
-  /** The settings version of the data plane. Undefined: release 0.2. */
+  /** The settings version of the data plane. Undefined: it enforces no new setting. */
   settingsVersion: number | undefined = undefined;
   /** The data plane is not heard. */
   isCutOff = false;

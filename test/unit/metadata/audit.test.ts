@@ -72,19 +72,8 @@ describe('a command with a record', () => {
     expect(state.tables.audit.records).toHaveLength(1);
   });
 
-  it('has the bytes of 0.3 while a replica runs that release', () => {
-    const command = put('shop');
-    const audited = { ...command, deployment: { ...command.deployment, author: AUTHOR }, audit: recordOf(1) };
-    const bytesAfter = (one: ProposedCommand) =>
-      encodeMetadataSnapshot(apply(new MetadataState(), 7, one).snapshot());
-    expect(bytesAfter(audited)).toEqual(bytesAfter(command));
-  });
-
-  it('is recorded from the start in a new cluster, and leaves a downgrade possible in an upgraded one', () => {
+  it('is recorded from the start in a new cluster', () => {
     expect(after(createToken()).tables.audit.records).toHaveLength(1);
-    const upgraded = apply(apply(new MetadataState(), 7, put('old')), 8, createToken());
-    expect([upgraded.clusterVersion, upgraded.tables.audit.records]).toEqual([0, []]);
-    expect(apply(upgraded, 8, deployment()).tables.audit.records).toHaveLength(1);
   });
 });
 

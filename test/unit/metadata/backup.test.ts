@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { BackupEntry, CreateToken, ProposedCommand } from '../../../src/core/model/metadata.ts';
-import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';
 import { artifactOf, put, route } from './commands.ts';
 
@@ -59,10 +58,6 @@ it('tokens and half-restored functions count in the hash, and outlast a snapshot
   expect(reopened(state).hash()).toBe(state.hash());
   for (const without of [{ tokens: [] }, { restoring: [] }])
     expect(MetadataState.restore({ ...state.snapshot(), ...without }).hash()).not.toBe(state.hash());
-});
-
-it('the entries of a backup need command version 3', () => {
-  expect(entriesOf(original()).map(commandVersionOf)).toEqual([3, 3, 3, 3]);
 });
 
 it.each([0, 1, 2, 3])('a restore that stops after %i entries shows no function, and can begin again', (n) => {

@@ -6,7 +6,6 @@ import type { FunctionRecord } from '../../../src/core/model/function.ts';
 import type { MetadataOutcome, PutFunction, RouteFunction } from '../../../src/core/model/metadata.ts';
 import { functionName, revisionId, type RevisionId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
-import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
 import {
   put,
@@ -233,7 +232,6 @@ describe('a rollback', () => {
     expect(returnsToEarlier(record(), command)).toBe(true);
     expect(returnsToEarlier(record(), put(FN, { version: 4 }))).toBe(false);
     const reversible = { ...command, isReversible: true } as const;
-    expect(commandVersionOf(reversible)).toBe(4);
     const outcome = apply(decodeMetadataCommand(encodeMetadataCommand(reversible)) as Mutation);
     expect(traffic()).toEqual([[1, 100]]);
     expect(apply(command), 'a retry under another leader is the same request').toEqual(outcome);

@@ -1,12 +1,10 @@
 /** A command never undoes one that began later and has succeeded. */
 import { describe, expect, it } from 'vitest';
-import { planProposal } from '../../../src/core/metadata/cluster-version.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
 import type { Ordered, ProposedCommand } from '../../../src/core/model/metadata.ts';
 import type { LatestChoice } from '../../../src/core/model/order.ts';
 import type { FunctionSettings } from '../../../src/core/model/settings.ts';
-import { functionName, replicaId } from '../../../src/lib/ids.ts';
+import { functionName } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import {
   decodeMetadataCommand,
@@ -151,23 +149,4 @@ it('forgets the oldest deletion beyond the limit, whoever has deleted the functi
   apply(state, remove(SHOP));
   const isKept = (name: string): boolean => state.tables.order.of(functionName(name)) !== undefined;
   expect(['f0', 'f1', SHOP].map(isKept)).toEqual([false, true, true]);
-});
-
-it('proposes the order only with a stored version that knows it', () => {
-  const { replica } = CAPABILITIES.commandOrder;
-  const hasOrder = (command: ProposedCommand, oldest: number): boolean => {
-    const members = [replica, oldest].map((known, i) => ({
-      id: replicaId(`r${i}`),
-      version: known,
-      isReachable: true,
-    }));
-    return planProposal(at(LATER, command), deployed(), members).entry.order !== undefined;
-  };
-  // A rollback leaves the chance to downgrade.
-  const rollback = route(SHOP, { routes: 'back' });
-  expect([
-    hasOrder(version(3), replica - 1),
-    hasOrder(rollback, replica),
-    hasOrder(version(3), replica),
-  ]).toEqual([false, false, true]);
 });

@@ -81,7 +81,7 @@ it('keeps the limits that a change does not name', () => {
 it('counts a preview of the function a under the prefix a- only until the cluster has left release 0.4', () => {
   const full = [quota({ functions: 1 }), { ...deploy('a--pr-1', 0), clusterVersion: 8 }];
   expect(errorOf(...full, deploy('a-1', 0))).toContain('it allows 1 functions, and has 1');
-  const upgraded = { ...deploy('a-1', 0), clusterVersion: CAPABILITIES.previewOwners.replica };
+  const upgraded = { ...deploy('a-1', 0), clusterVersion: CAPABILITIES.previewOwners };
   expect(errorOf(...full, upgraded)).toBe('');
   expect(errorOf(...full, upgraded, deploy('a--pr-2', 0))).toBe('');
   expect(errorOf(...full, upgraded, deploy('a-1--pr-2', 0))).toContain('it allows 1 functions, and has 1');

@@ -13,7 +13,6 @@ import {
 } from '../../../src/wire/broadcast-codec.ts';
 import { decodeLookupReply, encodeLookupReply } from '../../../src/wire/data-plane-codec.ts';
 import * as wire from '../../../src/wire/gen/baton/v1/bus.ts';
-import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
 import { routed } from '../dispatch/fixtures.ts';
 import { put, route, type PutOptions } from './commands.ts';
@@ -96,7 +95,6 @@ describe('settings', () => {
     expect(empty.get(F)?.settings).toEqual(SHOP);
     expect(apply(taken, { ...put('g'), settings: SHOP }, ...entries)).toBe('route-taken');
     expect(taken.get(F)).toBeUndefined();
-    expect(entries.map(commandVersionOf)).toEqual([3, 6]);
   });
 
   it('of a later release stop a replica', () => {

@@ -1,6 +1,5 @@
 /** The replicated state stores the routes that last served. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
 import { MetadataState, type Applied } from '../../../src/core/metadata/metadata-state.ts';
 import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
 import { isSettled, type FunctionRecord } from '../../../src/core/model/function.ts';
@@ -14,7 +13,7 @@ import {
 } from '../../../src/wire/metadata-codec.ts';
 import { put, remove, route, type PutOptions } from './commands.ts';
 
-const VERSION = CAPABILITIES.settledRoutes.replica;
+const VERSION = CAPABILITIES.settledRoutes;
 
 let state: MetadataState;
 let clusterVersion: number;
@@ -47,7 +46,6 @@ it('a cluster of 0.5 stores none, and they begin as the replaced routes after it
   apply(route('a', { routes: 'back' }));
   const before = record();
   expect(before).not.toHaveProperty('settled');
-  expect(commandVersionOf(settle(before))).toBe(VERSION);
   clusterVersion = VERSION;
   expect(deploy(3).settled).toEqual({ specIndex: 0, routes: before.routes });
 });

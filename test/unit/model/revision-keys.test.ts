@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { documentFromWire, documentToWire } from '../../../src/api/resources/document.ts';
 import { toFunctionDocument } from '../../../src/api/resources/spec.ts';
 import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
-import { CAPABILITIES, CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
+import { CURRENT_VERSION, OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
 import type { FunctionSpec } from '../../../src/core/model/function.ts';
 import { OPTIONAL_KEYS, type RevisionKey } from '../../../src/core/model/revision-keys.ts';
 import { functionName } from '../../../src/lib/ids.ts';
@@ -35,13 +35,8 @@ function sampleOf(key: RevisionKey): unknown {
   return key.isList === true ? [value] : value;
 }
 
-/** Handlers got this key later than programs; test/unit/sandbox/readiness.test.ts has their version. */
-const NEEDED_BY: Readonly<Record<string, object>> = {
-  ready: { runtime: 'program', entry: '', command: ['serve'] },
-};
-
 const specWith = (key: RevisionKey): FunctionSpec =>
-  oldFunctionSpec({ [key.part]: { ...NEEDED_BY[key.name], [key.name]: sampleOf(key) } });
+  oldFunctionSpec({ [key.part]: { [key.name]: sampleOf(key) } });
 
 describe.each(OPTIONAL_KEYS.map((key) => [key.name, key] as const))('the key %s', (name, key) => {
   const command = { ...put('a'), spec: specWith(key) };
@@ -52,7 +47,7 @@ describe.each(OPTIONAL_KEYS.map((key) => [key.name, key] as const))('the key %s'
   });
 
   it('is proposed only to replicas that know its field', () => {
-    expect(commandVersionOf(command)).toBe(firstVersionOf(key));
+    expect(commandVersionOf(command)).toBe(Math.max(OLDEST_PEER_VERSION, firstVersionOf(key)));
   });
 
   // Only the leader sets these.
@@ -63,31 +58,19 @@ describe.each(OPTIONAL_KEYS.map((key) => [key.name, key] as const))('the key %s'
   });
 });
 
-/** A worker's announced version, and the last version of the fields that it knows: 0.2, 0.3, and every version since. */
-const WORKERS = [
-  { announces: 0, knows: 3 },
-  { announces: 3, knows: 7 },
-  ...Array.from({ length: CURRENT_VERSION - CAPABILITIES.clusterVersion.worker + 1 }, (_, i) => {
-    const version = CAPABILITIES.clusterVersion.worker + i;
-    return { announces: version, knows: version };
-  }),
-];
-
-describe.each(WORKERS)('a worker that announces version $announces', ({ announces, knows }) => {
+describe.each([OLDEST_PEER_VERSION, CURRENT_VERSION])('a worker that announces version %i', (version) => {
   const keys = OPTIONAL_KEYS.filter(({ part }) => part === 'sandbox');
 
   it.each(keys.map((key) => [key.name, key] as const))(
     'gets a sandbox with %s only if it knows the key',
     (name, key) => {
       const stage = new Stage(name === 'secretsStamp' ? { secretsStampOf: () => 100 } : {});
-      stage.worker('w1', { version: announces, isolates: true });
+      stage.worker('w1', { version, isolates: true });
       stage.run(2 * SUSPICION_MS);
       stage.put('a', 1, { sandbox: specWith(key).sandbox });
       stage.run(SUSPICION_MS);
       const creates = stage.commands.filter((command) => command.startsWith('w1 create'));
-      // Deployments get these keys unasked, and must run while the workers are being upgraded.
-      const isImplied = ['defaults', 'volumeIds', 'setKeys'].includes(name);
-      expect(creates).toHaveLength(firstVersionOf(key) <= knows || isImplied ? 1 : 0);
+      expect(creates).toHaveLength(firstVersionOf(key) <= version ? 1 : 0);
     },
   );
 });

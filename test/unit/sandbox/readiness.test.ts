@@ -1,9 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { workerVersionOf } from '../../../src/core/model/revision-keys.ts';
 import { statusAt } from '../../../src/sandbox/process/readiness.ts';
-import { functionSpec } from '../../fixtures/functions.ts';
 
 test.each([
   ['localhost', 200],
@@ -18,11 +16,4 @@ test.each([
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
   expect(await statusAt('127.0.0.1', (server.address() as AddressInfo).port, '/health', 'shop')).toBe(status);
-});
-
-test('a worker of 0.4 runs a program with a ready path, but no such handler', () => {
-  const versions = (['program', 'javascript'] as const).map((runtime) =>
-    workerVersionOf(functionSpec({ sandbox: { runtime, ready: '/healthz' } }).sandbox),
-  );
-  expect(versions).toEqual([0, 9]);
 });

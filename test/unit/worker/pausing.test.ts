@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CreateSandbox, WorkerCommand } from '../../../src/core/model/command.ts';
 import type { SandboxSpec } from '../../../src/core/model/function.ts';
-import { workerVersionOf } from '../../../src/core/model/revision-keys.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import { functionName, functionUid, revisionId, sandboxId, type Digest } from '../../../src/lib/ids.ts';
 import { statusFrom, statusTo } from '../../../src/wire/common-codec.ts';
@@ -271,11 +270,4 @@ it('a leader of an earlier release reads a paused sandbox as gone', () => {
   const statuses = [...new Holder().use('a', 1).core.sandboxes.values()].map(statusTo);
   expect(statuses).toMatchObject([{ state: SandboxState.GONE, paused: true }]);
   expect(statuses.map(statusFrom)).toMatchObject([{ state: 'paused' }]);
-});
-
-it('a worker of an earlier release can run a function only if its keepPausedMs is 0', () => {
-  const versions = [0, 1].map((keepPausedMs) =>
-    workerVersionOf(functionSpec({ sandbox: { keepPausedMs } }).sandbox),
-  );
-  expect(versions).toEqual([0, 2]);
 });

@@ -1,0 +1,20 @@
+/** The refusal of a process that is older than the last release (docs/internals/adr/0015-two-versions-side-by-side.md). */
+import { BatonError } from '../../lib/errors.ts';
+import { CURRENT_VERSION, OLDEST_PEER_VERSION, releaseOfVersion, versionOfRelease } from './capabilities.ts';
+
+const LAST_RELEASE = releaseOfVersion(OLDEST_PEER_VERSION);
+const THIS_RELEASE = releaseOfVersion(CURRENT_VERSION);
+
+/** @param text a version text, such as `0.10.0+g1a2b3c4`. An empty or unreadable one proves nothing. */
+export function isOlderRelease(text: string): boolean {
+  return /^\d+\.\d+\./.test(text) && versionOfRelease(text) < OLDEST_PEER_VERSION;
+}
+
+/** @param subject such as `worker w1`, `this host` or `the cluster` */
+export function olderReleaseError(subject: string): BatonError {
+  return new BatonError(
+    'unsupported',
+    `${subject} runs a release before ${LAST_RELEASE}, which cannot work with baton ${THIS_RELEASE}`,
+    { hint: `upgrade to ${LAST_RELEASE} first, or stop the whole cluster and start it with ${THIS_RELEASE}` },
+  );
+}
