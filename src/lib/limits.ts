@@ -975,6 +975,12 @@ export const limits = {
    * connection, where its deadline would not apply.
    */
   connectionsPerAddress: 16_384,
+  /**
+   * HTTP/2 connections from a data plane to one gRPC server. Another opens when all have reached the server's
+   * limit of concurrent streams.
+   * @exceeded Further calls wait for a stream.
+   */
+  sessionsPerAddress: 256,
   /** Buckets in the autoscaler's window. @exceeded A longer window uses wider buckets. */
   windowBuckets: 600,
   /** Samples kept for `scaleDownDelayMs`. @exceeded A longer delay uses coarser samples. */

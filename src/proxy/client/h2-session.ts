@@ -1,5 +1,5 @@
 /**
- * The one HTTP/2 session with a sandbox, or with another data plane: with prior knowledge (RFC 9113, section 3.3), and never with more
+ * An HTTP/2 session with a sandbox, or with another data plane: with prior knowledge (RFC 9113, section 3.3), and never with more
  * streams than the other side allows. Calls are sent after its SETTINGS have come, which show that it speaks HTTP/2.
  */
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
@@ -7,6 +7,7 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
+import type { UpstreamFailure } from '../../ports/upstream.ts';
 import type { H2Windows } from '../common/h2-windows.ts';
 import { EntrySocket, RETIRED } from './entry-socket.ts';
 import type { ConnectionOptions } from './h1-connection.ts';
@@ -35,18 +36,27 @@ export type SessionOptions = Pick<
   readonly windows: H2Windows;
 };
 
+/** Why a session did not open. */
+export interface SessionFailure {
+  readonly kind: UpstreamFailure;
+  readonly error: Error;
+}
+
 export interface SessionEvents {
-  /** It takes no more calls. Those that run go on. */
-  onRetired(session: H2Session): void;
-  onClosed(session: H2Session): void;
+  /** A stream has ended, or SETTINGS have arrived. */
+  onRoom(): void;
+  /** It takes no more calls. Those that run go on. @param failure undefined if it was open */
+  onRetired(failure: SessionFailure | undefined): void;
+  onClosed(): void;
 }
 
 export class H2Session implements Carrier {
   lastStreamId: number = Number.POSITIVE_INFINITY;
+  /** It has carried a call. */
+  wasUsed = false;
   readonly #socket: Socket | EntrySocket;
   readonly #options: SessionOptions;
   readonly #events: SessionEvents;
-  readonly #waiting = new Set<H2Exchange>();
   #phase: 'connecting' | 'greeting' | 'open' | 'retired' = 'connecting';
   #client: ClientHttp2Session | undefined = undefined;
   /** Read before HTTP/2 began: the answer of a worker's entry. */
@@ -124,9 +134,24 @@ export class H2Session implements Carrier {
     return this.#phase !== 'retired' && this.#client?.closed !== true && this.#client?.destroyed !== true;
   }
 
-  add(exchange: H2Exchange): void {
-    exchange.waitIn(this.#waiting);
-    this.#beginWaiting();
+  /** The other side's limit of concurrent streams, and 0 until its SETTINGS arrive. */
+  get maxStreams(): number {
+    if (this.#phase !== 'open') return 0;
+    return this.client.remoteSettings.maxConcurrentStreams ?? Number.POSITIVE_INFINITY;
+  }
+
+  get hasRoom(): boolean {
+    return this.takesCalls && this.#streams < this.maxStreams;
+  }
+
+  begin(exchange: H2Exchange): void {
+    this.wasUsed = true;
+    this.#streams++;
+    exchange.begin(this).once('close', () => {
+      this.#streams--;
+      this.#events.onRoom();
+      this.#rest();
+    });
   }
 
   reset(stream: ClientHttp2Stream, code: number): void {
@@ -177,22 +202,8 @@ export class H2Session implements Carrier {
       clearTimeout(this.#timer);
       this.#timer = undefined;
     }
-    this.#beginWaiting();
+    this.#events.onRoom();
     this.#rest();
-  }
-
-  #beginWaiting(): void {
-    const most = this.#client?.remoteSettings?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY;
-    for (const exchange of this.#waiting) {
-      if (this.#phase !== 'open' || !this.takesCalls || this.#streams >= most) return;
-      this.#waiting.delete(exchange);
-      this.#streams++;
-      exchange.begin(this).once('close', () => {
-        this.#streams--;
-        this.#beginWaiting();
-        this.#rest();
-      });
-    }
   }
 
   // ---- ends ---------------------------------------------------------------------------------------------------------
@@ -231,24 +242,25 @@ export class H2Session implements Carrier {
 
   #retire(): void {
     if (this.#phase === 'retired') return;
-    const phase = this.#phase;
+    const failure = this.#failure();
     this.#phase = 'retired';
     clearTimeout(this.#timer);
-    this.#events.onRetired(this);
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
-    for (const exchange of waiting) {
-      if (phase === 'open') exchange.again();
-      else if (phase === 'connecting') exchange.fail(connectFailure(this.#error), this.#error);
-      else if (this.#isLate) exchange.fail('timeout', new Error('the sandbox is not responding'));
-      else if (this.#socket.bytesRead > this.#bytesBefore) exchange.fail('unsupported', new Error(NO_HTTP2));
-      else exchange.fail('unsent', this.#error);
-    }
+    this.#events.onRetired(failure);
+  }
+
+  #failure(): SessionFailure | undefined {
+    const error = this.#error;
+    if (this.#phase === 'open') return undefined;
+    if (this.#phase === 'connecting') return { kind: connectFailure(error), error };
+    if (this.#isLate) return { kind: 'timeout', error: new Error('the sandbox is not responding') };
+    if (this.#socket.bytesRead > this.#bytesBefore)
+      return { kind: 'unsupported', error: new Error(NO_HTTP2) };
+    return { kind: 'unsent', error };
   }
 
   #onClosed(): void {
     this.#retire();
-    this.#events.onClosed(this);
+    this.#events.onClosed();
     this.#onHeard();
     this.#toAsk.splice(0).forEach((run) => run());
   }

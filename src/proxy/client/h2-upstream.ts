@@ -1,18 +1,18 @@
-/** The upstream client for gRPC: one HTTP/2 session for each address. */
+/** The upstream client for gRPC: a pool of HTTP/2 sessions for each address. */
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
 import { H2Windows } from '../common/h2-windows.ts';
 import { H2Exchange } from './h2-exchange.ts';
-import { H2Session, type SessionOptions } from './h2-session.ts';
+import { H2Pool, type PoolOptions } from './h2-pool.ts';
+import type { H2Session } from './h2-session.ts';
 
 export class H2Upstream implements Upstream {
-  readonly #options: SessionOptions;
-  /** Those that take calls. */
-  readonly #sessions = new Map<SandboxAddress, H2Session>();
+  readonly #options: PoolOptions;
+  readonly #pools = new Map<SandboxAddress, H2Pool>();
   readonly #all = new Set<H2Session>();
   #isClosed = false;
 
-  constructor(options: Omit<SessionOptions, 'windows'>) {
+  constructor(options: Omit<PoolOptions, 'windows'>) {
     this.#options = { ...options, windows: new H2Windows() };
   }
 
@@ -27,32 +27,35 @@ export class H2Upstream implements Upstream {
   }
 
   forget(address: SandboxAddress): void {
-    this.#sessions.get(address)?.forget();
+    this.#pools.get(address)?.forget();
     // The address may soon be another sandbox's.
-    this.#sessions.delete(address);
+    this.#pools.delete(address);
   }
 
   close(): Promise<void> {
     this.#isClosed = true;
     for (const session of this.#all) session.breakOff();
+    // Otherwise the calls that wait would open new sessions.
+    for (const pool of this.#pools.values()) pool.forget();
     return Promise.resolve();
   }
 
   #enter(exchange: H2Exchange): void {
     if (!exchange.isWaiting) return;
     if (this.#isClosed) return exchange.fail('unsent', new Error('the client is closed'));
-    const { address, headTimeoutMs } = exchange.request;
-    let session = this.#sessions.get(address);
-    if (session?.takesCalls !== true) {
-      session = new H2Session(address, headTimeoutMs, this.#options, {
-        onRetired: (retired) => {
-          if (this.#sessions.get(address) === retired) this.#sessions.delete(address);
-        },
-        onClosed: (closed) => this.#all.delete(closed),
-      });
-      this.#sessions.set(address, session);
-      this.#all.add(session);
-    }
-    session.add(exchange);
+    const { address } = exchange.request;
+    (this.#pools.get(address) ?? this.#createPool(address)).add(exchange);
+  }
+
+  #createPool(address: SandboxAddress): H2Pool {
+    const pool = new H2Pool(address, this.#options, {
+      onOpened: (session) => this.#all.add(session),
+      onClosed: (session) => this.#all.delete(session),
+      onEmpty: () => {
+        if (this.#pools.get(address) === pool) this.#pools.delete(address);
+      },
+    });
+    this.#pools.set(address, pool);
+    return pool;
   }
 }

@@ -22,6 +22,8 @@ import { H2Upstream } from './h2-upstream.ts';
 export interface UpstreamOptions extends ConnectionOptions {
   /** Further exchanges with the same address wait for one to end. */
   readonly connectionsPerAddress: number;
+  /** The same for gRPC calls, once all of these HTTP/2 connections are full. */
+  readonly sessionsPerAddress: number;
   /** Asks the workers of this host for connected sockets, which saves the TLS hop (ADR 87). */
   readonly takesSockets: boolean;
 }
@@ -33,6 +35,7 @@ export const UPSTREAM_DEFAULTS: UpstreamOptions = {
   idleMs: 30_000,
   silentIdleMs: 1_000,
   connectionsPerAddress: limits.connectionsPerAddress,
+  sessionsPerAddress: limits.sessionsPerAddress,
   takesSockets: false,
 };
 

@@ -28,6 +28,7 @@ async function listen(server: Server): Promise<SandboxAddress> {
 }
 
 interface Sandbox {
+  readonly server: Server;
   readonly address: SandboxAddress;
   readonly sessions: readonly ServerHttp2Session[];
   /** Paths that were called, in order. */
@@ -56,7 +57,7 @@ async function sandboxOf(
     onStream(stream, path);
   });
   closing.push(() => sandbox.sessions.forEach((session) => session.destroy()));
-  return { ...sandbox, address: await listen(server) };
+  return { ...sandbox, server, address: await listen(server) };
 }
 
 function open(options: Partial<UpstreamOptions> = {}): SocketUpstream {
@@ -123,9 +124,76 @@ function echo(stream: ServerHttp2Stream): void {
 
 const ECHOED = (target: string): string[] => ['200', `body of ${target}`, 'grpc-status 0', 'done'];
 
-it('all calls to a sandbox share one session, and wait while it has as many as it wants', async () => {
-  const sandbox = await sandboxOf(undefined, 2);
+const callMany = (upstream: SocketUpstream, { address }: Sandbox, count: number): Call[] =>
+  Array.from({ length: count }, (_, i) => call(upstream, address, `/${i}`));
+
+it.each([
+  [100, 1],
+  [3, 3],
+  [1, 7],
+])('with a limit of %i streams, a burst of seven calls runs at once in %i sessions', async (limit, count) => {
+  const sandbox = await sandboxOf(undefined, limit);
+  const calls = callMany(open(), sandbox, 7);
+  await eventually('all calls', LONG_MS, () => sandbox.called.length === 7);
+  sandbox.streams.forEach(echo);
+  await over(...calls);
+  expect(calls.map(({ heard }) => heard)).toEqual(calls.map((_, i) => ECHOED(`/${i}`)));
+  expect(sandbox.sessions).toHaveLength(count);
+});
+
+it('additional sessions close while calls continue on the first', async () => {
+  const sandbox = await sandboxOf((stream, path) => path === '/short' && echo(stream), 2);
+  const upstream = open({ idleMs: 50 });
+  const calls = callMany(upstream, sandbox, 6);
+  await eventually('all calls', LONG_MS, () => sandbox.called.length === 6);
+  sandbox.streams.slice(1).forEach(echo);
+  await over(...calls.slice(1));
+  while (upstream.connections > 1) await over(call(upstream, sandbox.address, '/short'));
+  expect(sandbox.sessions).toHaveLength(3);
+  expect(sandbox.sessions[0]?.closed).toBe(false);
+});
+
+it('with a limit of no streams, calls wait in one session until the server raises it', async () => {
+  const sandbox = await sandboxOf(echo, 0);
+  const calls = callMany(open(), sandbox, 3);
+  await eventually('the settings', LONG_MS, () => sandbox.sessions[0]?.pendingSettingsAck === false);
+  sandbox.sessions[0]?.settings({ maxConcurrentStreams: 3 });
+  await over(...calls);
+  expect(calls[2]?.heard).toEqual(ECHOED('/2'));
+  expect(sandbox.sessions).toHaveLength(1);
+});
+
+it('calls wait if the server rejects another connection, which is tried again later', async () => {
+  const sandbox = await sandboxOf(undefined, 1);
+  let rejected = 0;
+  sandbox.server.maxConnections = 1;
+  sandbox.server.on('drop', () => rejected++);
+  const calls = callMany(open(), sandbox, 3);
+  await eventually('the rejection', LONG_MS, () => rejected > 0 && sandbox.called.length === 1);
+  sandbox.streams.forEach(echo);
+  await eventually('the second call', LONG_MS, () => sandbox.called.length === 2);
+  sandbox.server.maxConnections = 2;
+  await eventually('the third call', LONG_MS, () => sandbox.called.length === 3);
+  sandbox.streams.slice(1).forEach(echo);
+  await over(...calls);
+  expect(calls.map(({ heard }) => heard)).toEqual(['/0', '/1', '/2'].map(ECHOED));
+  expect(rejected).toBeLessThan(3);
+});
+
+it('the waiting calls of a forgotten sandbox open no session to its address', async () => {
+  const sandbox = await sandboxOf(echo, 1);
   const upstream = open();
+  const calls = callMany(upstream, sandbox, 3);
+  await Promise.resolve();
+  upstream.forget(sandbox.address);
+  await over(...calls);
+  expect(calls[2]?.heard).toEqual(ECHOED('/2'));
+  expect(sandbox.sessions).toHaveLength(1);
+});
+
+it('calls wait once the bound on sessions is reached', async () => {
+  const sandbox = await sandboxOf(undefined, 1);
+  const upstream = open({ sessionsPerAddress: 2 });
   const calls = ['/1', '/2', '/3', '/4', '/5'].map((target) => call(upstream, sandbox.address, target));
   calls[3]?.exchange.cancel();
   for (const running of [2, 4]) {
@@ -133,8 +201,8 @@ it('all calls to a sandbox share one session, and wait while it has as many as i
     sandbox.streams.slice(-2).forEach(echo);
   }
   await over(...calls);
-  expect(sandbox.called).toEqual(['/1', '/2', '/3', '/5']);
-  expect(sandbox.sessions).toHaveLength(1);
+  expect(sandbox.called.toSorted()).toEqual(['/1', '/2', '/3', '/5']);
+  expect(sandbox.sessions).toHaveLength(2);
   expect(calls[4]?.heard).toEqual(ECHOED('/5'));
   expect(calls[3]?.heard).toEqual(['done']);
 });
