@@ -1,5 +1,5 @@
 /** Volumes without jails, under each OCI runtime, and under `baton dev`. */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import {
   mkdirSync,
@@ -23,7 +23,20 @@ const { canIsolate } = await examineHost({ runtime: 'crun' });
 const runtimes = ['crun', 'runc', 'runsc'].filter(
   (name) => canIsolate && spawnSync(name, ['--version']).status === 0,
 );
-const NAMES = ['media', 'db', 'data', 'tmp', 'fixed', 'image', 'counter', 'seed', 'json', 'many', 'other'];
+const NAMES = [
+  'media',
+  'db',
+  'data',
+  'tmp',
+  'fixed',
+  'image',
+  'counter',
+  'seed',
+  'json',
+  'many',
+  'other',
+  'disks',
+];
 const FILES = {
   'app/media/logo': 'logo',
   'app/wal.py': `import os, sqlite3
@@ -116,6 +129,29 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
     expect(readFileSync(folder.at('counter/count'), 'utf8')).toBe('x');
     renameSync(folder.at('counter/.baton-volume'), folder.at('marker'));
     expect(await run('counter', 'true')).toMatch(/volume counter.* marker .baton-volume is missing/);
+  });
+
+  it.runIf(hasJails)('reports a disk inside a volume while it keeps jails from starting', async () => {
+    const inner = folder.at('disks/big files');
+    const problems = async (): Promise<string> =>
+      (await cluster.run('status')).stdout
+        .split('\n')
+        .filter((line) => line.includes(inner))
+        .join('\n');
+    await cluster.json('deploy', folder.at('counter.mjs'), '--name=disks', '--volume=disks:state');
+    mkdirSync(inner);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', inner]);
+    try {
+      const cause = `is unavailable: jails cannot see the disk at ${inner}; unmount it`;
+      await until('the cause', async () => (await problems()).includes('disks cannot start'));
+      expect(await problems()).toContain(cause);
+      expect(await run('disks', 'true')).toContain(cause);
+    } finally {
+      execFileSync('umount', [inner]);
+    }
+    await until('the repair', async () => (await problems()) === '');
+    expect((await cluster.baton('invoke', 'disks')).stdout).toContain('x');
+    await cluster.json('delete', 'disks');
   });
 
   it.runIf(!hasJails)('refuses an absolute path', async () => {

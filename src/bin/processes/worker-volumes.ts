@@ -20,10 +20,11 @@ interface WorkerVolumes {
 export async function followVolumes(
   configFile: string,
   first: VolumeSettings,
+  hasJails: boolean,
   logger: Logger,
 ): Promise<WorkerVolumes> {
   const file = join(dirname(configFile), VOLUMES_FILE);
-  const watch = new VolumeWatch(systemClock);
+  const watch = new VolumeWatch(systemClock, hasJails);
   let ofKey = first;
   let ofFile: VolumeSettings = {};
   const apply = (): Promise<void> => {

@@ -71,7 +71,10 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
   const identity = identityOf(file, { sandboxes: file.host && (file.listenHost ?? '0.0.0.0') }, logger);
   const artifacts = artifactHttp(file.tokens.worker, identity, REPLICA_CONNECTIONS);
   const reload = new WorkerReload(file, logger);
-  const volumes = await followVolumes(path, file.volumes, logger);
+  // When the worker exits, systemd kills the shell that would remove the cgroups and rules of its jails.
+  const endDelay = delayTermination();
+  const jails = await jailsFor(file, logger);
+  const volumes = await followVolumes(path, file.volumes, jails.runtime !== undefined, logger);
   const lists = followServers(path, file, loadWorkerFile, logger, (next) => {
     reload.onFile(next);
     volumes.onKey(next.volumes);
@@ -89,9 +92,6 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
     logger,
   );
   const loopback = file.fleet === undefined ? undefined : await LoopbackServer.listen();
-  // When the worker exits, systemd kills the shell that would remove the cgroups and rules of its jails.
-  const endDelay = delayTermination();
-  const jails = await jailsFor(file, logger);
   const selves =
     loopback === undefined ? [await aloneIn(file, identity, logger, reload, jails)] : fleetOf(file, loopback);
   const own = loopback === undefined ? bus : sharedBus(bus, systemClock, isUrgent);

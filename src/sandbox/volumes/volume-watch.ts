@@ -1,8 +1,9 @@
-/** Checks the marker and the free space of each volume of a worker, with one check of a volume at a time. */
+/** Checks the marker, the mounts and the free space of each volume of a worker, with one check of a volume at a time. */
 import { VOLUME_ID, VOLUME_MARKER, type VolumeOffer } from '../../core/model/volume.ts';
 import { explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Clock } from '../../ports/system.ts';
+import { innerDiskFault } from './inner-disk.ts';
 import { inspectVolume } from './scripts.ts';
 
 const HUNG_MS = 10_000;
@@ -19,10 +20,12 @@ export class VolumeWatch {
   /** A new list after each change. */
   offers: readonly VolumeOffer[] = [];
   readonly #clock: Clock;
+  readonly #hasJails: boolean;
   readonly #watched = new Map<string, Watched>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, hasJails: boolean) {
     this.#clock = clock;
+    this.#hasJails = hasJails;
   }
 
   /** Resolves when the new ones have been checked, which is never for one that hangs. */
@@ -60,7 +63,8 @@ export class VolumeWatch {
     const overdue = this.#clock.after(HUNG_MS, () => report({ fault: 'its disk does not respond' }));
     try {
       const found = await inspectVolume(volume.path, volume.id);
-      report(VOLUME_ID.test(found.id) ? found : { fault: `its marker ${VOLUME_MARKER} has no valid id` });
+      if (!VOLUME_ID.test(found.id)) report({ fault: `its marker ${VOLUME_MARKER} has no valid id` });
+      else report({ ...found, fault: this.#hasJails ? innerDiskFault(volume.path) : '' });
     } catch (error) {
       report({ fault: explain(error) });
     }
