@@ -4,6 +4,7 @@
  */
 import { createReadStream } from 'node:fs';
 import { TextDecoder } from 'node:util';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { BatonError } from '../../src/lib/errors.ts';
 
 const CHUNK_BYTES = 1_048_576;
@@ -119,7 +120,7 @@ async function* textsOf(path: string): AsyncGenerator<string, void> {
   try {
     for await (const chunk of createReadStream(path, { highWaterMark: CHUNK_BYTES })) {
       const bytes = chunk as Buffer;
-      decoder ??= new TextDecoder(encodingOf(bytes));
+      decoder ??= new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8');
       const lines = (rest + decoder.decode(bytes, { stream: true })).split(LINE_END);
       rest = lines.pop() ?? '';
       ended += lines.length;
@@ -131,13 +132,6 @@ async function* textsOf(path: string): AsyncGenerator<string, void> {
     throw new BatonError('invalid-argument', `${path}: cannot be read`, { cause });
   }
   yield* rest.split(LINE_END);
-}
-
-/** By the byte order mark, or the zeros of ASCII in UTF-16. */
-function encodingOf([first = 0, second = 0]: Buffer): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
-  return 'utf-8';
 }
 
 /** Quotes are doubled within quotes. */

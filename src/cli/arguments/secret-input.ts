@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import type { Secret, SecretInput } from '../../api/client/client.ts';
-import { decodeText } from '../../config/text.ts';
+import { decodeExactly } from '../../config/text.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { parseVariables } from '../files/env-file.ts';
 import { usage } from './flags.ts';
@@ -18,7 +18,6 @@ export interface ValueFlags {
 
 const EMPTY_FILE = '/dev/null';
 const PATH = /^(?:(?:\.{1,2}|~)\/.*|[\w./-]+\.[a-z]{2,6}|(?:\/[a-z._-]+){2,})$/;
-const BYTE_ORDER_MARKS = ['efbbbf', 'fffe', 'feff'];
 
 /** @param stored the function's secrets; the first of a key is the one that a new value replaces */
 export async function readSecrets(
@@ -81,12 +80,10 @@ function demandReplaceable(key: string, text: string, earlier: Secret | undefine
     );
 }
 
-/** Drops a byte order mark, and the line end that echo and editors add to a single line. A value of several lines stays as it is. */
-function variableOf(bytes: Buffer, source: string): Uint8Array {
-  const hasMark = BYTE_ORDER_MARKS.some((mark) => bytes.toString('hex', 0, 3).startsWith(mark));
-  const text = hasMark && !bytes.includes('\0\0\0') ? Buffer.from(decodeText(bytes, source)) : bytes;
-  if (text.length === 0 || text.indexOf('\n') !== text.length - 1) return text;
-  return text.subarray(0, text.at(-2) === 0x0d ? -2 : -1);
+/** Drops the line end that echo and editors add to a single line. A value of several lines keeps all of them. */
+function variableOf(bytes: Uint8Array, source: string): Uint8Array {
+  const text = decodeExactly(bytes, source, 'save it as UTF-8, or pass --as-file to store its bytes');
+  return Buffer.from(text.indexOf('\n') === text.length - 1 ? text.replace(/\r?\n$/, '') : text);
 }
 
 /** Lines that arrive together with the first were pasted, and belong to the value. */

@@ -1,6 +1,6 @@
 /** `baton https enable|disable` and `baton cert list|set|renew|delete` (docs/functions/domains.md#https). */
 import type { ReplyOf } from '../../api/client/client.ts';
-import { decodeText } from '../../config/text.ts';
+import { decodeLeniently } from '../../config/text.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Context } from '../context.ts';
 import { usage } from '../arguments/flags.ts';
@@ -269,12 +269,8 @@ async function readPem(flag: string, file: string): Promise<string> {
   if (bytes.length === 0) throw usage(flag, `${file} is empty`, 'pass a PEM file');
   if (bytes.length > MAX_FILE_BYTES)
     throw usage(flag, `${file} is over 1 MiB, and a chain may have 64 KiB`, 'pass a PEM file');
-  try {
-    return decodeText(bytes, file);
-  } catch {
-    // The cluster explains how to convert a binary file.
-    return Buffer.from(bytes).toString('latin1');
-  }
+  // Only the PEM blocks count, and the cluster explains how to convert a binary file.
+  return decodeLeniently(bytes);
 }
 
 function demandConfirmed(

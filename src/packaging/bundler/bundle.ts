@@ -40,8 +40,8 @@ const COMMONJS = [
   'globalThis.__dirname = import.meta.dirname;',
 ].join('');
 const NOT_FOUND = /^Could not resolve "(.+)"$/;
-/** A byte order mark of UTF-16, which neither esbuild nor Node reads. */
-const UTF_16 = /^Unexpected "\\x(?:ff|fe)"/;
+/** esbuild reports a byte that is not UTF-8 as a syntax error. */
+const UNDECODABLE = /^Unexpected "\\x[89a-f]/;
 const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*/;
 const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
 
@@ -158,7 +158,8 @@ function refusal(
   const { location, text, detail } = problem;
   const place =
     location === null ? '' : ` (${basename(location.file)}:${location.line}:${location.column + 1})`;
-  if (UTF_16.test(text)) return invalidPath(`${shown}: not valid UTF-8${place}`, 'save the file as UTF-8');
+  if (UNDECODABLE.test(text))
+    return invalidPath(`${shown}: not valid UTF-8${place}`, 'save the file as UTF-8');
   const absent = NOT_FOUND.exec(text)?.[1] ?? '';
   if (absent.startsWith('cloudflare:'))
     return invalidPath(

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { parse as parseJson, printParseErrorCode, type ParseError } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
-import { readTextFile } from '../../config/text.ts';
+import { readSourceText, readTextFile } from '../../config/text.ts';
 import { SCHEDULED_PATH } from '../../lib/formats.ts';
 import { isMap } from '../../lib/objects.ts';
 import { listed } from '../files/file-choice.ts';
@@ -72,7 +72,7 @@ export function wranglerFile(directory: string): string | undefined {
 
 /** For detection, which must not refuse a file that the deployment will not use. @throws BatonError `invalid-argument` if it cannot be parsed */
 export function wranglerEntries(shown: string, file: string): { hasMain: boolean; hasAssets: boolean } {
-  const content = contentOf(join(shown, basename(file)), file);
+  const content = contentOf(join(shown, basename(file)), file, readSourceText(file));
   const has = (key: string): boolean => isMap(content) && content[key] !== undefined;
   return { hasMain: has('main'), hasAssets: has('assets') || has('pages_build_output_dir') };
 }
@@ -116,8 +116,7 @@ export function builtWrangler(shown: string, file: string): Wrangler {
   return readWrangler(shown, existsSync(built) ? built : file);
 }
 
-function contentOf(name: string, file: string): unknown {
-  const text = readTextFile(file);
+function contentOf(name: string, file: string, text: string = readTextFile(file)): unknown {
   const refusal = (line: number, what: string): Error =>
     invalidPath(`${name}, line ${line}: ${what}`, 'correct the file and deploy again');
   if (file.endsWith('.toml'))

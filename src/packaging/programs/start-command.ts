@@ -6,7 +6,7 @@ import { listeningModule } from '../node/listening-module.ts';
 import { MODULE_EXTENSIONS } from '../node/manifest.ts';
 import { workspaceOf } from '../files/project-root.ts';
 import { pythonEnvironment } from '../python/python.ts';
-import { shellWord, headOf, invalidPath } from '../files/source.ts';
+import { shellWord, headOf, headTextOf, invalidPath } from '../files/source.ts';
 import { isSingleProgram, mayNeedBash, programsIn, rewritten } from './shell-line.ts';
 import { preferringBash } from '../../lib/text.ts';
 
@@ -14,7 +14,6 @@ import { preferringBash } from '../../lib/text.ts';
 const SYSTEM = new Set(['node', 'npm', 'npx', 'sh', 'bash', 'env', 'python', 'python3']);
 /** pip writes the second form where the path is long or has a space. */
 const PYTHON_SCRIPT = /^#!(?:.*python|\/bin\/sh\n'''exec')/;
-const BYTE_ORDER_MARK = '\u00EF\u00BB\u00BF';
 
 /** The programs of a packaged environment are on the PATH, and workers have none of these tools. */
 export function withoutPythonManager(line: string): string {
@@ -120,10 +119,10 @@ export function demandInterpreter(shown: string, file: string): void {
   const refuse = (why: string, hint: string): never => {
     throw invalidPath(`${shown}: its first line ${why}`, hint);
   };
-  if (line.startsWith(`${BYTE_ORDER_MARK}#!`))
+  if (!line.startsWith('#!') && headTextOf(file, head.length).startsWith('#!'))
     refuse(
       'begins with a byte order mark, so its interpreter is not found',
-      `remove it: perl -pi -e 's/^\\xEF\\xBB\\xBF//' ${shown}`,
+      'save it as UTF-8 without the mark',
     );
   if (line.startsWith('#!') && line.endsWith('\r'))
     refuse(

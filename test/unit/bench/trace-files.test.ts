@@ -53,7 +53,6 @@ describe('the format of 2021', () => {
     ['UTF-8 with a byte order mark', `\uFEFF${TEXT}`],
     ['UTF-16, little end first', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
     ['UTF-16, big end first', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
-    ['UTF-16 without a mark', Buffer.from(TEXT, 'utf16le')],
     ['line ends of Windows', TEXT.replaceAll('\n', '\r\n')],
     ['line ends of old Macs', TEXT.replaceAll('\n', '\r')],
     ['no last line end', TEXT.trimEnd()],

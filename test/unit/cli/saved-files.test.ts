@@ -1,10 +1,12 @@
 /** Text files as editors, Windows and word processors save them: each is read as it was meant, or refused by name. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { readSecrets } from '../../../src/cli/arguments/secret-input.ts';
 import { functionsIn } from '../../../src/cli/project/functions-file.ts';
 import { changesOf } from '../../../src/cli/project/settings.ts';
+import { mayHoldSecrets } from '../../../src/packaging/files/secrets.ts';
 
 const GREETING = 'Grüße, 10 €';
 const DOCUMENT = `name: hello\npath: ./hello.js\nenv:\n  GREETING: ${GREETING}\n  VERSION: 1.10\n`;
@@ -24,16 +26,29 @@ const READ: readonly Saved[] = [
   ['UTF-8 with a byte order mark', (text) => `\ufeff${text}`],
   ['UTF-16 LE with a byte order mark', (text) => utf16(`\ufeff${text}`, false)],
   ['UTF-16 BE with a byte order mark', (text) => utf16(`\ufeff${text}`, true)],
-  ['UTF-16 LE', (text) => utf16(text, false)],
-  ['UTF-16 BE', (text) => utf16(text, true)],
   ['the line ends of Windows', (text) => text.replaceAll('\n', '\r\n')],
   ['the line ends of an old Macintosh', (text) => text.replaceAll('\n', '\r')],
   ['no end of the last line', (text) => text.trimEnd()],
-  [
-    'a byte order mark at each line, from files that were joined',
-    (text) => text.replaceAll(/^(?=\S)/gm, '\ufeff'),
-  ],
   ['spaces at the ends of lines', (text) => text.replaceAll('\n', '  \n')],
+];
+
+const notText = (line: number): string => `line ${line}: not UTF-8 text — save it as plain text in UTF-8`;
+const UNDECODABLE: readonly (readonly [...Saved, string])[] = [
+  ['in Windows-1252', (text) => windows1252(`# one\r\n# zwölf\r\n${text}`), notText(2)],
+  ['in UTF-16 LE without a mark', (text) => utf16(text.replace(GREETING, 'hi'), false), notText(1)],
+  ['in UTF-16 BE without a mark', (text) => utf16(text, true), notText(1)],
+  ['in UTF-16 that is cut off', (text) => utf16(`\ufeff#\n# ${text}`, false).subarray(0, 9), notText(2)],
+  [
+    'in UTF-8 to which PowerShell has appended UTF-16',
+    (text) => Buffer.concat([Buffer.from('#\n'), utf16(text, false)]),
+    notText(2),
+  ],
+  [
+    'in UTF-32',
+    (text) => Buffer.from(Uint32Array.from(`\ufeff${text}`, (character) => character.charCodeAt(0)).buffer),
+    notText(1),
+  ],
+  ['in a document of Word', () => 'PK\u0003\u0004\u0014\0', notText(1)],
 ];
 
 let folder: string;
@@ -66,14 +81,11 @@ describe('a function document', () => {
   });
 
   it.each<readonly [...Saved, string]>([
-    ['in Windows-1252', windows1252, 'line 4: not valid UTF-8 — save the file as UTF-8'],
+    ...UNDECODABLE,
     [
-      'in UTF-32',
-      (text) =>
-        Buffer.from(
-          Uint32Array.from(Array.from(`\ufeff${text}`, (character) => character.charCodeAt(0))).buffer,
-        ),
-      'line 1: not valid UTF-16LE — save the file as UTF-8',
+      'with the byte order mark of a second file',
+      (text) => text.replace('env', '\ufeffenv'),
+      'line 3: an invisible character (U+FEFF) — replace it, or put the text in quotes',
     ],
     [
       'with non-breaking spaces',
@@ -94,12 +106,6 @@ describe('a function document', () => {
       'with the line separators of a word processor',
       (text) => text.replaceAll('\n', '\u2028'),
       'line 1: an invisible character (U+2028) — replace it, or put the text in quotes',
-    ],
-    ['as rich text', (text) => `{\\rtf1\\ansi ${text}}`, 'a rich text document — save it as plain text'],
-    [
-      'in a document of Word',
-      () => 'PK\u0003\u0004\u0014',
-      'an archive, or a Word or Excel document — save it as plain text',
     ],
     [
       'with typographic quotes',
@@ -131,6 +137,10 @@ describe('a file of variables', () => {
   it.each([
     ...READ,
     [
+      'the byte order marks of joined files',
+      (text) => text.replaceAll(/^(?=\S)/gm, '\ufeff'),
+    ] satisfies Saved,
+    [
       'non-breaking spaces around values',
       (text) => text.replaceAll('=', '=\u00a0').replaceAll('\u00a0"', '"'),
     ] satisfies Saved,
@@ -139,7 +149,7 @@ describe('a file of variables', () => {
   });
 
   it.each<readonly [...Saved, string]>([
-    ['in Windows-1252', windows1252, 'line 1: not valid UTF-8 — save the file as UTF-8'],
+    ...UNDECODABLE,
     [
       'with typographic quotes',
       (text) => text.replaceAll('"', '“'),
@@ -147,5 +157,33 @@ describe('a file of variables', () => {
     ],
   ])('is refused %s', async (_how, save, message) => {
     expect(await refusal(read(save(VARIABLES)))).toBe(message);
+  });
+
+  it('is recognized among a project’s files, also if it was joined from files with marks', () => {
+    writeFileSync(file, '\ufeffSMTP_USER=x\r\n\ufeffSMTP_PASSWORD=x\r\n');
+    expect(mayHoldSecrets(file, statSync(file), [])).toBe(true);
+  });
+});
+
+describe('a secret', () => {
+  const read = async (saved: Buffer | string, asFile = false): Promise<Buffer> => {
+    writeFileSync(file, saved);
+    const [secret] = await readSecrets('KEY', { fromFile: file, asFile }, []);
+    return Buffer.from(secret?.value ?? []);
+  };
+
+  it.each([
+    ['a byte order mark', `\ufeff${GREETING}\n`, GREETING],
+    ['PowerShell’s UTF-16', utf16(`\ufeff${GREETING}\r\n`, false), GREETING],
+    ['several lines', '\ufeffone\r\ntwo\r\n', 'one\r\ntwo\r\n'],
+    ['a replacement character of its own', 'a\ufffdb', 'a\ufffdb'],
+  ])('is read with %s', async (_how, saved, value) => {
+    expect(await read(saved)).toEqual(Buffer.from(value));
+  });
+
+  it.each(UNDECODABLE)('is refused as a variable %s, and unchanged as a file', async (_how, save) => {
+    const saved = Buffer.from(save(GREETING));
+    expect(await refusal(read(saved))).toMatch(/^line \d: not UTF-8 text — .* --as-file/);
+    expect(await read(saved, true)).toEqual(saved);
   });
 });
