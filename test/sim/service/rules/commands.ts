@@ -1,0 +1,144 @@
+/** The rules about commands: their outcomes are true, and their effects last. */
+import {
+  during,
+  seconds,
+  span,
+  type AppHistory,
+  type Choice,
+  type Command,
+  type History,
+} from '../history.ts';
+import { choosesCode, commandOf, hasSucceeded, isDeployment, respondedMs, servingAt } from './code.ts';
+import { roomFor, secondsOf, streamingAt, workingAt } from './room.ts';
+import { SLACK_MS, type Rule } from './rule.ts';
+
+const describe = ({ kind, versions, fromMs }: Command): string =>
+  `the ${kind} of ${versions.join(' and ')} at ${seconds(fromMs)}`;
+
+/** Exemption `overtaken`. */
+const isAlone = (app: AppHistory, command: Command): boolean =>
+  during(app.commands, command.fromMs, command.toMs).every(
+    (other) => other === command || other.toMs === command.fromMs || other.fromMs === command.toMs,
+  );
+
+/** Whether a sandbox of this code, with the command's secret, has run during the command. */
+const hasRun = (app: AppHistory, { fromMs, toMs, secret }: Command, version: string): boolean =>
+  during(app.runs, fromMs, toMs).some(
+    (run) => run.version === version && (secret ?? run.secret) === run.secret,
+  );
+
+export const exit0: Rule = function* (_history, app) {
+  for (const command of app.commands.filter((one) => hasSucceeded(one) && isAlone(app, one))) {
+    const { kind, fromMs, toMs, versions, outcome } = command;
+    const isAtZero = during(app.runs, toMs).length === 0;
+    // Exemption `untried`.
+    if (kind === 'restart' || (kind === 'untried' && isAtZero)) continue;
+    const missing = versions.filter((version) => !hasRun(app, command, version));
+    if (kind === 'secret' && app.runs.some((run) => run.secret === command.secret)) continue;
+    const starts = app.starts.filter(
+      ({ atMs, version }) => fromMs <= atMs && atMs <= toMs - SLACK_MS && missing.includes(version),
+    );
+    // Exemption `slow`: a start that is still under way, or has no room yet, is only a warning.
+    const hasFailed =
+      starts.length > 0 && starts.every(({ flaw }) => flaw === 'broken' || flaw === 'failsOnce');
+    const isWarned = outcome === 'warned';
+    if (isWarned ? hasFailed : !app.canStart(missing, span(toMs)) && missing.length > 0)
+      yield { atMs: toMs, text: `${describe(command)} exits with 0, and its code has not started` };
+  }
+};
+
+/** Whether the command's sandboxes fit at this time. Exemption `twice`. */
+function hasRoom(history: History, app: AppHistory, command: Command, atMs: number): boolean {
+  const { fromMs, versions, kind } = command;
+  const working = workingAt(app, atMs);
+  if (app.has('stopFirst') && working.length + during(app.streams, atMs).length > 0) return false;
+  const held = new Set([...working, ...streamingAt(history, app, atMs, fromMs)]).size;
+  const streaming = new Set(during(app.streams, atMs).map(({ by }) => by)).size;
+  const before = Math.max(app.chosenAt(fromMs).length, servingAt(app, fromMs)?.length ?? 0);
+  const beside = (isDeployment(command) && !app.has('stopFirst')) || kind === 'split' ? before : 0;
+  const own = Math.max(held, Math.min(streaming, before)) + beside;
+  return roomFor(history, app, atMs, fromMs) >= own + versions.length;
+}
+
+export const refused: Rule = function* (history, app) {
+  for (const command of app.commands.filter((one) => !hasSucceeded(one) && isAlone(app, one))) {
+    const { kind, fromMs, toMs, versions, text } = command;
+    const flaws = app.flawsOf(versions, command);
+    // Exemption `trial`.
+    const failsTrial = (kind === 'deploy' || kind === 'secret') && flaws.includes('failsOnce');
+    const failures = flaws.filter((flaw) => flaw === 'failsOnce').length;
+    if (failsTrial || failures > 1 || !app.canStart(versions, command)) continue;
+    if (during(history.faults, fromMs, toMs).some((fault) => fault.kind !== 'failover')) continue;
+    if (secondsOf(fromMs, toMs).every((atMs) => hasRoom(history, app, command, atMs)))
+      yield { atMs: toMs, text: `${describe(command)} fails: ${text}` };
+  }
+};
+
+export const takeover: Rule = function* (history, app) {
+  for (const command of app.commands.filter((one) => one.outcome === 'done' && isAlone(app, one))) {
+    const { kind, fromMs, toMs, versions, secret } = command;
+    const rivals = app.commands.filter((one) => one !== command && one.fromMs >= toMs);
+    const untilMs = Math.min(...rivals.map((one) => one.fromMs));
+    for (const request of app.requests) {
+      const { by } = request;
+      if (by === undefined || request.fromMs <= toMs || request.toMs >= untilMs) continue;
+      const since = span(fromMs, request.toMs);
+      // Exemption `fallback`.
+      const isHindered =
+        app.flawsOf(versions, since).length > 0 ||
+        history.apps.length > 1 ||
+        during(history.faults, fromMs, request.toMs).length > 0;
+      const mayFallBack =
+        isDeployment(command) && isHindered && !hasRespondedBy(app, versions, request.fromMs - SLACK_MS);
+      const isStale =
+        (choosesCode(command) && !versions.includes(by.version) && !mayFallBack) ||
+        (kind === 'secret' && by.secret !== secret) ||
+        (kind === 'restart' && by.fromMs < fromMs);
+      if (isStale)
+        return yield {
+          atMs: request.toMs,
+          text: `after ${describe(command)}, ${by.sandbox} (${by.version}) responds`,
+        };
+    }
+  }
+};
+
+const hasRespondedBy = (app: AppHistory, versions: readonly string[], atMs: number): boolean =>
+  app.requests.some(({ by, toMs }) => toMs <= atMs && by !== undefined && versions.includes(by.version));
+
+/** Returns from when on the code before this choice must not start again. Infinity: it may. */
+function finalMs(app: AppHistory, choice: Choice): number {
+  const command = commandOf(app, choice);
+  if (command === undefined) return Infinity;
+  const servedMs = respondedMs(app, choice);
+  if (isDeployment(command)) return servedMs;
+  const startedMs = choice.versions.map(
+    (version) =>
+      app.runs.find(
+        (run) =>
+          run.version === version &&
+          run.fromMs >= choice.fromMs &&
+          during(app.commands, run.fromMs).every(({ kind }) => kind !== 'secret'),
+      )?.fromMs ?? Infinity,
+  );
+  const atMs = Math.min(servedMs, Math.max(...startedMs), hasSucceeded(command) ? command.toMs : Infinity);
+  return atMs + SLACK_MS < choice.toMs ? atMs : Infinity;
+}
+
+export const replaced: Rule = function* (_history, app) {
+  for (const choice of app.choices) {
+    const sinceMs = finalMs(app, choice);
+    for (const { atMs, version } of app.starts) {
+      if (atMs <= sinceMs + SLACK_MS) continue;
+      const users = [
+        ...during(app.choices, choice.fromMs + 1, atMs),
+        ...during(app.commands, atMs - SLACK_MS, atMs),
+      ];
+      if (!users.some(({ versions }) => versions.includes(version)))
+        return yield {
+          atMs,
+          text: `${version} starts, although ${choice.versions.join(' and ')} replaced it at ${seconds(sinceMs)}`,
+        };
+    }
+  }
+};

@@ -1,0 +1,72 @@
+/** The room that a function may expect: all slots, less those that the guarantees leave to others. */
+import { during, neighboursOf, span, TIMES, type AppHistory, type History, type Run } from '../history.ts';
+import { servingAt } from './code.ts';
+import { SLACK_MS } from './rule.ts';
+
+/** A function that has responded within this time is in use. */
+const IN_USE_MS = 10_000;
+
+/** Exemption `noRoom`. */
+export function slotsAt({ scenario: { features, slots }, faults }: History, atMs: number): number {
+  const missing = during(faults, atMs - SLACK_MS, atMs).filter(({ kind }) => kind !== 'failover').length;
+  const workers = Math.max(0, (features.includes('twoWorkers') ? 2 : 1) - missing);
+  return slots * (features.includes('quota') ? Math.min(1, workers) : workers);
+}
+
+/** Returns the sandboxes that work on a queued call or a long request. Exemption `running`. */
+export const workingAt = (app: AppHistory, atMs: number): Run[] =>
+  app.jobs
+    .flatMap(({ attempts }) => during(attempts, atMs).map(({ by }) => by))
+    .filter(({ toMs }) => atMs < toMs);
+
+/** Returns since when nothing has made the function scale up or replace sandboxes. */
+function quietSinceMs({ faults }: History, app: AppHistory, atMs: number): number {
+  const stirs = [...app.bursts, ...app.commands, ...faults, ...app.runs.map(({ fromMs }) => span(fromMs))];
+  return Math.max(0, ...stirs.filter(({ fromMs }) => fromMs <= atMs).map(({ toMs }) => toMs));
+}
+
+/**
+ * Returns the sandboxes whose streams may still keep them. Their grace period begins when their room is first
+ * needed, or earlier if the load has fallen. Exemption `grace`.
+ */
+export function streamingAt(history: History, app: AppHistory, atMs: number, neededMs: number): Run[] {
+  const surplusMs = quietSinceMs(history, app, atMs) + app.calmMs;
+  return during(app.streams, atMs)
+    .filter(({ method, sentMs, fromMs, by }) => {
+      const graceMs = Math.min(Math.max(neededMs, by.fromMs), Math.max(surplusMs, fromMs)) + TIMES.graceMs;
+      return atMs < graceMs || (method === 'POST' && atMs < sentMs + app.timeoutMs);
+    })
+    .map(({ by }) => by);
+}
+
+/** Returns the number of slots that the function need not give to a neighbour who has waited since `neededMs`. */
+function keptBy(history: History, app: AppHistory, atMs: number, neededMs: number): number {
+  const revisions = Math.max(app.chosenAt(atMs).length, servingAt(app, atMs)?.length ?? 0);
+  const streams = during(app.streams, atMs);
+  const responses = during(app.requests, atMs - IN_USE_MS, atMs).flatMap(({ by, toMs }) =>
+    by !== undefined && toMs <= atMs ? by : [],
+  );
+  const working = workingAt(app, atMs);
+  const held = new Set([...working, ...streamingAt(history, app, atMs, neededMs)]);
+  // Exemptions `min` and `busy`. In a quota, functions take turns, after the grace period of their streams.
+  const keepsLast = history.scenario.features.includes('quota')
+    ? streams.some(({ by }) => atMs < Math.max(neededMs, by.fromMs) + TIMES.graceMs)
+    : streams.length + responses.length + working.length > 0;
+  if (!keepsLast && app.min === 0) return held.size;
+  // The sandboxes that get the new requests may be others than those that are held.
+  const latest = app.requests.findLast(({ by, toMs }) => by !== undefined && toMs <= atMs)?.by;
+  const isLatestHeld =
+    latest !== undefined && held.has(latest) && app.chosenAt(atMs).includes(latest.version);
+  return held.size + revisions - Number(isLatestHeld);
+}
+
+/** Returns the slots for a function that has needed one since `neededMs`, including those of its own sandboxes. */
+export const roomFor = (history: History, app: AppHistory, atMs: number, neededMs: number): number =>
+  neighboursOf(history, app).reduce(
+    (room, other) => room - keptBy(history, other, atMs, neededMs),
+    slotsAt(history, atMs),
+  );
+
+/** Returns each second of the span. */
+export const secondsOf = (fromMs: number, toMs: number): number[] =>
+  Array.from({ length: Math.floor((toMs - fromMs) / 1_000) + 1 }, (_, i) => fromMs + 1_000 * i);

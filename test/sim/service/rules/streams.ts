@@ -1,0 +1,86 @@
+/** The rule about streams. Each function here returns the earliest time of one permitted reason to end a stream. */
+import {
+  during,
+  neighboursOf,
+  seconds,
+  TIMES,
+  type AppHistory,
+  type History,
+  type Span,
+  type Stream,
+} from '../history.ts';
+import { isWorkerLost } from './requests.ts';
+import { DRIFT, SLACK_MS, type Rule } from './rule.ts';
+
+/** Callers have waited at least this long when a stream is cut for them, because the cut comes as late as it can. */
+const PATIENCE_MS = TIMES.queueTimeoutMs / 4;
+
+/** Returns the first time from `sinceMs` on that lies in one of the spans. */
+const firstMs = (spans: readonly Span[], sinceMs: number): number =>
+  Math.min(...spans.filter(({ toMs }) => toMs >= sinceMs).map(({ fromMs }) => Math.max(fromMs, sinceMs)));
+
+/** A sandbox that gets new callers is in service. */
+const inServiceMs = (app: AppHistory, { by, toMs }: Stream): number =>
+  app.requests.findLast((one) => one.by === by && !one.hasSession && one.toMs <= toMs)?.fromMs ?? by.fromMs;
+
+/** A command or a drain replaces the sandbox. A failed command stays stored, and may take effect later. */
+function replacedMs({ faults }: History, app: AppHistory, stream: Stream): number {
+  const { by } = stream;
+  const changes = [...app.commands, ...faults.filter(({ kind }) => kind !== 'failover')];
+  const unchosen = app.choices.filter(({ versions }) => !versions.includes(by.version));
+  const failed = app.commands.filter(({ outcome }) => outcome !== 'done');
+  const causes = [...changes, ...unchosen, ...failed.map(({ fromMs }) => ({ fromMs, toMs: Infinity }))];
+  return Math.max(firstMs(causes, by.fromMs), inServiceMs(app, stream));
+}
+
+/** A neighbour waits for room. */
+function neededMs(history: History, app: AppHistory, { by }: Stream): number {
+  const needs = neighboursOf(history, app).flatMap((other): Span[] =>
+    other.min > 0 ? other.choices : [...other.requests, ...other.jobs, ...other.commands],
+  );
+  return firstMs(needs, by.fromMs);
+}
+
+/** The sandbox is one of several, and gets no new callers. */
+function surplusMs(app: AppHistory, stream: Stream): number {
+  const others = app.runs.filter((run) => run !== stream.by);
+  return Math.max(firstMs(others, stream.by.fromMs), inServiceMs(app, stream));
+}
+
+/** Callers wait for the sandbox's successor, and no queued call holds the sandbox anyway. Exemption `successor`. */
+function isInTheWay(history: History, app: AppHistory, stream: Stream): boolean {
+  const { toMs, by } = stream;
+  const isHeld = app.jobs.some(
+    ({ kind, attempts }) =>
+      kind === 'queued' && during(attempts, toMs + SLACK_MS).some((one) => one.by === by),
+  );
+  const isAwaited = during(app.requests, toMs).some(({ fromMs }) => fromMs <= toMs - PATIENCE_MS);
+  const isLeaving = Math.min(replacedMs(history, app, stream), neededMs(history, app, stream)) <= toMs;
+  return isLeaving && isAwaited && !isHeld;
+}
+
+function earliestEndMs(history: History, app: AppHistory, stream: Stream): number {
+  const stoppedMs = Math.min(replacedMs(history, app, stream), neededMs(history, app, stream));
+  const graceMs = app.has('stopFirst') ? TIMES.queueTimeoutMs / 4 : TIMES.graceMs;
+  const graceEndMs = Math.min(stoppedMs, surplusMs(app, stream)) + graceMs;
+  // Exemption `cut`.
+  if (stream.method === 'POST') return Math.max(stoppedMs, graceEndMs, stream.sentMs + app.timeoutMs);
+  // Exemption `subscription`.
+  const follows = app.has('sessions') || app.has('max') || app.has('stopFirst');
+  const yields = app.commands.some(({ kind, fromMs }) => kind !== 'split' && fromMs <= stream.toMs);
+  if (follows) return stoppedMs;
+  return yields && during(app.runs, stream.toMs).length === 1 ? stoppedMs : graceEndMs;
+}
+
+export const uncut: Rule = function* (history, app) {
+  for (const stream of app.streams) {
+    const { method, fromMs, toMs: atMs, end } = stream;
+    if (end === undefined || end === 'left' || isWorkerLost(history, atMs - SLACK_MS, atMs)) continue;
+    const which = `the ${method} stream of ${seconds(fromMs)}`;
+    if ((end === 'closed') !== (method === 'GET'))
+      yield { atMs, text: `${which} ends ${end === 'closed' ? 'without' : 'with'} an error` };
+    const earliestMs = earliestEndMs(history, app, stream) - DRIFT * app.timeoutMs - 1_000;
+    if (atMs < earliestMs && !isInTheWay(history, app, stream))
+      yield { atMs, text: `${which} is cut, and may run until ${seconds(earliestMs)}` };
+  }
+};
