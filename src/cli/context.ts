@@ -58,6 +58,7 @@ export class Context {
   /** The artifacts that this command has deployed, by digest. */
   readonly uploads: Map<string, { readonly sentBytes: number; readonly totalBytes: number }> = new Map();
   readonly warnings: LastWarnings;
+  readonly #printedOnce = new Set<string>();
   #selected: Target | undefined;
   #local: { readonly text: string; readonly cluster: LocalCluster } | undefined;
   #isRefreshed = false;
@@ -118,6 +119,11 @@ export class Context {
   progress = (line: string): void => {
     if (!this.warnings.hold(line)) this.terminal.err(`${line}\n`);
   };
+
+  progressOnce(line: string): void {
+    if (!this.#printedOnce.has(line)) this.progress(line);
+    this.#printedOnce.add(line);
+  }
 
   /** For commands that start and stop processes on this machine. They use the directory, whatever the default context is. */
   demandLocal(): void {

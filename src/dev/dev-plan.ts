@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { buildKeysOf, type BuildFlags } from '../cli/project/build-keys.ts';
 import { defaultName } from '../cli/project/default-name.ts';
 import { dotenvFiles, readDotenv } from '../cli/project/dotenv.ts';
-import { functionsIn, type Described } from '../cli/project/functions-file.ts';
+import { DEFAULTS_NOTICE, functionsIn, type Described } from '../cli/project/functions-file.ts';
 import { importProject, lambdaFileAt } from '../cli/lambda-project/import.ts';
 import { merge } from '../cli/layers/merge.ts';
 import { placeholderWarnings } from '../cli/warnings/placeholders.ts';
@@ -89,7 +89,8 @@ export class DevPlan {
         ];
       }
     });
-    this.#notes = [...(imported?.notices ?? []), ...images, ...taken];
+    const ignored = described.some((one) => one.statesDefaults) ? [DEFAULTS_NOTICE] : [];
+    this.#notes = [...(imported?.notices ?? []), ...ignored, ...images, ...taken];
     // Also those of functions that --name leaves out.
     const project =
       target.kind === 'project' && name !== undefined && !imported

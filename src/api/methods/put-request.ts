@@ -29,7 +29,8 @@ export function parsePutRequest(request: api.PutFunctionRequest, context: CallCo
   if (origin.length > limits.originChars)
     throw invalidField('origin', `longer than ${limits.originChars} characters`, 'shorten it, or omit it');
   demandOnlySettings(request.function);
-  const document = documentFromWire(request.function);
+  // The key `defaults` has no effect, so any value is valid.
+  const document = documentFromWire({ ...request.function, defaults: undefined });
   const { name, spec, settings, traffic, tag } = parseFunctionDocument(document, 'function.');
   const canary = planOf(request);
   if (canary !== undefined && traffic !== 100)

@@ -41,7 +41,8 @@ export function canonicalDocument(written: unknown, where = '', others: readonly
     ...schema.properties,
     ...Object.fromEntries([...SETTING_NAMES, ...others].map((key) => [key, {}])),
   };
-  return canonicalMap(written, keys, where);
+  // The key has no effect, so any value is valid.
+  return canonicalMap({ ...written, defaults: undefined }, keys, where);
 }
 
 function canonicalMap(written: Entries, keys: Readonly<Record<string, KeySchema>>, where: string): Entries {
