@@ -4,7 +4,7 @@ import { withQuery, type api } from '../lib/api.ts';
 import { usePoll } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
 import { Badge, Card, Table, Time } from './layout.tsx';
-import { Await, Empty, Notice } from './states.tsx';
+import { Await, Empty } from './states.tsx';
 
 const ROWS = 10;
 const MORE_ROWS = 500;
@@ -17,13 +17,8 @@ export function Audit({ name }: { name?: string }): VNode {
   return (
     <Card title="Audit list">
       <Await of={audit}>
-        {({ rows, truncated, recording }) => (
+        {({ rows, truncated }) => (
           <>
-            {!recording && (
-              <Notice tone="warn">
-                Changes are recorded from the next deployment while all replicas are running.
-              </Notice>
-            )}
             {rows.length === 0 ? (
               <Empty icon="clock" title="No recorded changes" />
             ) : (

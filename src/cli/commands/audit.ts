@@ -71,8 +71,4 @@ async function list(
   context.rows(reply.rows, columns.map(escaping), 'no matching changes', reply);
   if (reply.full)
     context.progress(`the list keeps ${limits.auditRecords} changes, so older ones may be missing`);
-  if (!reply.recording)
-    context.progress(
-      'changes are not recorded yet: that begins with the next deployment while all replicas are running',
-    );
 }

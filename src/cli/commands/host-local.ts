@@ -9,6 +9,7 @@ import { joinHost, processorWarning } from '../../hosting/host/join.ts';
 import { leaveHost } from '../../hosting/host/leave.ts';
 import type { Surroundings } from '../../hosting/host/machine.ts';
 import { servicesOf } from '../../hosting/host/manager.ts';
+import { demandRecentCluster, demandRecentHost } from '../../hosting/host/older-hosts.ts';
 import { configFile, hostPaths } from '../../hosting/host/paths.ts';
 import { memberRecord, receivedFile, recordFile, type HostRecord } from '../../hosting/host/record.ts';
 import { recoverHost } from '../../hosting/host/recover.ts';
@@ -169,7 +170,7 @@ function addMemberCommands(host: UserCommand): void {
     .addHelpText('after', LEAVE_HELP)
     .option('--force', 'skip the drain; also leave as the last replica, or if the cluster does not respond')
     .runs((context, { force }: ForceFlag) =>
-      onThisHost(context, async (at) => {
+      onAnyHost(context, async (at) => {
         const left = await leaveHost(at, force === true);
         const kept = left.kept.length === 0 ? '' : `; your own files remain: ${left.kept.join(', ')}`;
         context.value(left, () =>
@@ -253,10 +254,13 @@ function addInternalCommands(host: UserCommand): void {
     );
   host
     .command('check-release', { hidden: true })
-    .description('check the settings with this release, and give it its NATS server and binaries')
+    .description(
+      'check the versions and the settings with this release, and give it its NATS server and binaries',
+    )
     .runs((context) =>
       onThisHost(context, async (at) => {
         const record = memberRecord(at.paths);
+        await demandRecentCluster(at.paths, record);
         checkSettings(at.paths, record);
         if (record.isReplica) await bringInNats(at, packageRoot());
         await bringInNpm(at, packageRoot());
@@ -265,8 +269,16 @@ function addInternalCommands(host: UserCommand): void {
     );
 }
 
+/** As {@link onAnyHost}, but refuses a host that is older than the last release. */
+function onThisHost(context: Context, work: (at: Surroundings) => Promise<void>): Promise<void> {
+  return onAnyHost(context, (at) => {
+    demandRecentHost(at.paths);
+    return work(at);
+  });
+}
+
 /** The first Ctrl-C ends the work in good order, and a second one at once. */
-async function onThisHost(context: Context, work: (at: Surroundings) => Promise<void>): Promise<void> {
+async function onAnyHost(context: Context, work: (at: Surroundings) => Promise<void>): Promise<void> {
   const { dir, server } = context.flags;
   if (server !== undefined) throw usage('--server', 'this command works on this machine only', 'remove it');
   if (dir === '') throw usage('--dir', 'is empty', 'name the host’s directory, or omit the flag');

@@ -10,11 +10,20 @@ export function isOlderRelease(text: string): boolean {
   return /^\d+\.\d+\./.test(text) && versionOfRelease(text) < OLDEST_PEER_VERSION;
 }
 
-/** @param subject such as `worker w1`, `this host` or `the cluster` */
-export function olderReleaseError(subject: string): BatonError {
+/**
+ * @param subject such as `worker w1`, `this host` or `the cluster`
+ * @param ways.canStop false on hosts of `baton host`, which are upgraded only while their cluster runs
+ */
+export function olderReleaseError(
+  subject: string,
+  { canStop }: { readonly canStop: boolean } = { canStop: true },
+): BatonError {
+  const hint = canStop
+    ? `upgrade to ${LAST_RELEASE} first, or stop the whole cluster and start it with ${THIS_RELEASE}`
+    : `first upgrade all hosts to ${LAST_RELEASE}, each with its own baton host upgrade`;
   return new BatonError(
     'unsupported',
     `${subject} runs a release before ${LAST_RELEASE}, which cannot work with baton ${THIS_RELEASE}`,
-    { hint: `upgrade to ${LAST_RELEASE} first, or stop the whole cluster and start it with ${THIS_RELEASE}` },
+    { hint },
   );
 }

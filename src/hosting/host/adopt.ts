@@ -12,6 +12,7 @@ import type { X509Certificate } from 'node:crypto';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { ApiClient, type ClusterStatus, type JoinHostReply } from '../../api/client/client.ts';
 import { hostAddress } from '../../api/client/credentials.ts';
+import { isOlderRelease, olderReleaseError } from '../../core/model/older-release.ts';
 import { assert } from '../../lib/assert.ts';
 import { isBatonError, isTransient } from '../../lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
@@ -272,15 +273,10 @@ export function demandListed(
     ...status.dataPlanes.filter(({ live }) => live),
     ...status.workers.filter(({ state }) => state !== 'dead'),
   ];
-  for (const { id, certificate } of running) {
+  for (const { id, version = '' } of running) {
     if (!ids.includes(id))
       throw cannotAdopt(`${id} runs, but is not in the directory`, 'add its host’s files there, or stop it');
-    // Earlier releases do not report it.
-    if (certificate === undefined)
-      throw cannotAdopt(
-        `${id} runs an older release`,
-        'first upgrade it (docs/operate/upgrade.md#upgrade-static-files)',
-      );
+    if (isOlderRelease(version)) throw olderReleaseError(id);
   }
 }
 

@@ -14,6 +14,7 @@ import { demandSameClock, demandUnused } from './checks.ts';
 import { clientFor, grpcAt } from './cluster-link.ts';
 import { publicKeysOf } from './keys.ts';
 import type { Surroundings } from './machine.ts';
+import { demandRecentReplica } from './older-hosts.ts';
 import { demandReachedByCluster, demandReachingCluster } from './reachability.ts';
 import { receivedFile, updateRecord, type HostRecord } from './record.ts';
 import { alreadySetUp, setUp, type Enrolment } from './setup.ts';
@@ -47,6 +48,8 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
       const own = await demandSameClock(server, signal);
       seen = own.seen;
       const { pem } = await fetchAuthority(grpcAt(server), fingerprint);
+      const client = clientFor([server], pem);
+      await demandRecentReplica(client).finally(() => client.close());
       const address = given ?? before?.address ?? own.local;
       demandReachable(address, server);
       return { address, replicas: [server], authority: pem };

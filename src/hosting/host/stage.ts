@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { isOlderRelease } from '../../core/model/older-release.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { jsonText, remove } from './files.ts';
 import { run, withProgress, type Surroundings } from './machine.ts';
@@ -61,8 +62,8 @@ async function unpack(file: string, directory: string): Promise<void> {
 function demandBaton(source: string, given: string): void {
   if (manifestOf(source).name !== 'baton' || !existsSync(join(source, 'dist/src/bin/baton.js')))
     throw notAPackage(`${given} is not a built package of baton`);
-  if (!existsSync(join(source, 'deploy/systemd/host')))
-    throw notAPackage(`${given} is a release without baton host`);
+  if (isOlderRelease(manifestOf(source).version ?? ''))
+    throw notAPackage(`${given} is older than the preceding release, so it cannot work with this one`);
 }
 
 /** Uses those that the package has; then those of the current release, if it names the same; and otherwise the registry. */

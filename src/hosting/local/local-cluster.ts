@@ -26,6 +26,7 @@ import {
 } from './launch.ts';
 import { whileLocked } from '../lock.ts';
 import { hasOutdatedQueue, memberOf, membersOf, type Member } from './members.ts';
+import { demandRecentReplicas } from './older-processes.ts';
 import { processOf, stopProcess } from '../processes.ts';
 import { loadPublicPorts } from './public-ports.ts';
 import { addSources, loadQueueFile } from './queue-file.ts';
@@ -197,6 +198,7 @@ async function startAll(
   // A mistake in the file must not stop any process.
   loadQueueFile(directory);
   const exists = hasCluster(directory);
+  if (exists) await demandRecentReplicas(directory, loadLocalCluster(directory));
   const restore = exists ? await reconfigure(directory, options, progress) : undefined;
   const isResizing = exists && (await beginResize(directory, options.resize ?? {}, progress));
   if (restore !== undefined) await stopWorkers(directory, launch, restore);
@@ -279,6 +281,7 @@ export async function start(
 ): Promise<ClusterView> {
   const cluster = openCluster(directory);
   const members = ids.map((id) => memberOf(directory, cluster, id));
+  await demandRecentReplicas(directory, cluster);
   const needsServer = members.some(({ kind }) => kind === 'nats');
   const path = needsServer ? (await provision('nats-server', progress)).path : 'nats-server';
   const launch: Launch = { progress, signal: NEVER, started: [] };

@@ -2,6 +2,7 @@
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Command } from 'commander';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ApiClient, writtenToWire } from '../../../src/api/client/client.ts';
 import { run } from '../../../src/cli/program.ts';
@@ -9,14 +10,14 @@ import { DEFAULTS_NOTICE } from '../../../src/cli/project/functions-file.ts';
 import { LAST_DEFAULTS, mainRevision, type Revision } from '../../../src/core/model/function.ts';
 import { DevPlan } from '../../../src/dev/dev-plan.ts';
 import { functionName } from '../../../src/lib/ids.ts';
-import { startReplica, type TestReplica } from '../api/replica.ts';
+import { startCompletingReplica, type TestReplica } from '../api/replica.ts';
 
 const DOCUMENT = { name: 'api', runtime: 'program', command: ['./serve'], artifact: 'a'.repeat(64) };
 let replica: TestReplica;
 let folder: string;
 
 beforeEach(async () => {
-  replica = await startReplica();
+  replica = await startCompletingReplica();
   folder = realpathSync(mkdtempSync(join(tmpdir(), 'baton-defaults-')));
   write('api.py', '');
 });
@@ -75,7 +76,7 @@ it.each([['deploy'], ['deploy', '--plan'], ['deploy', '--plan', '--preview', 'pr
 
 it('baton dev reports the key', async () => {
   const path = write('baton.yaml', 'path: api.py\ndefaults: 0.8\n');
-  const plan = new DevPlan({ path, command: [] }, {});
+  const plan = new DevPlan(new Command().argument('<path>').parse([path], { from: 'user' }), {});
   await plan.read();
   expect(plan.notes).toEqual([DEFAULTS_NOTICE]);
 });
@@ -91,6 +92,7 @@ it('--set accepts any value, and the flag --defaults fails before anything chang
 it('the API accepts any value', async () => {
   const response = await fetch(`${replica.http}/v1/functions/api`, {
     method: 'PUT',
+    headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ ...DOCUMENT, defaults: [0.5] }),
   });
   expect(response.status, await response.text()).toBe(200);

@@ -2282,7 +2282,7 @@ export interface ListAuditReply {
   readonly truncated: boolean;
   /** The list has reached its limit, so older rows may have been discarded. */
   readonly full: boolean;
-  /** False: changes are not recorded until the first deployment after all replicas were upgraded. */
+  /** Always true. */
   readonly recording: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
