@@ -36,6 +36,7 @@ export const listAudit: Call<'listAudit'> = {
       rows,
       truncated: rows.length < matching.length,
       full: records.length >= limits.auditRecords,
+      // UPGRADE(0.11): without it, that command line warns that nothing is recorded.
       recording: true,
     };
   },

@@ -37,8 +37,8 @@ export async function demandRecentCluster(paths: HostPaths, record: HostRecord):
 }
 
 /**
- * A client without an API token cannot read versions. But this call is new in 0.11: an older replica reports
- * that it lacks the call, and a later one that the token is missing.
+ * UPGRADE(0.11): a client without an API token cannot read versions. But that release added this call, so an
+ * older replica reports that it lacks the call, and any other that the token is missing.
  */
 export async function demandRecentReplica(client: ApiClient): Promise<void> {
   const outcome = await client.call('beginCommand', { isDeployment: false }).catch((error: unknown) => error);

@@ -90,6 +90,7 @@ it('a cluster that cannot be made says why, and not that there is none to stop',
 describe('a change of several functions that fails on the way', () => {
   it('says what was deleted', async () => {
     vi.spyOn(ApiClient.prototype, 'call').mockRejectedValue(new BatonError('forbidden', 'no right to read'));
+    vi.spyOn(ApiClient.prototype, 'beginCommand').mockResolvedValue(undefined);
     vi.spyOn(ApiClient.prototype, 'deleteFunction').mockImplementation((name) =>
       name === 'typo'
         ? Promise.reject(new BatonError('not-found', 'no function typo'))
