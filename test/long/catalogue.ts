@@ -9,6 +9,7 @@
  *   test:responses            generated responses reach Node, curl, Go and Python, also behind nginx and Go's proxy, as they do without
  *                             baton. The gate compares about 200
  *   test:endpoints            more histories of the endpoint stream
+ *   test:service              more histories in which no command and no open stream takes a function down
  *   test:frameworks           projects of the tested frameworks are made from the registries, deployed and called
  *   test:leaks                jails and clones leave nothing behind
  *   test:neighbours           the cost of a jail's blocked operations to other functions
@@ -32,7 +33,7 @@ export function longParts(): ReadonlyMap<string, Command> {
   for (const { group } of mutants)
     parts.set(`mutants/${group}`, { script: ['sim:mutants', '--', '--group', group] });
   parts.set('logic', { vitest: ['--project', 'long-logic'] });
-  for (const name of ['recovery', 'endpoints', 'callers', 'http', 'responses'])
+  for (const name of ['recovery', 'endpoints', 'callers', 'http', 'responses', 'service'])
     parts.set(`properties/${name}`, { script: [`test:${name}`], takesSeed: true });
   parts.set('sim', { script: ['sim'], takesSeed: true });
   parts.set('demo', { script: ['demo'] });
