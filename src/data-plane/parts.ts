@@ -167,6 +167,7 @@ export class Parts {
         ports.clusterTime?.onBeacon(beacon.wallMs);
         this.#dispatcher.distances.learn(beacon.checks?.rows ?? []);
         this.#dispatcher.onStarting(beacon.starting?.revisions ?? [], clock.now());
+        this.#dispatcher.onOverdue(beacon.overdue?.sandboxes);
         this.#peers.onBeacon(beacon);
       },
       onCertificates: (digest) => this.publicListeners?.certificates.onDigest(digest),
@@ -398,6 +399,8 @@ export class Parts {
         return void this.#ports.clock.after(effect.afterMs, () => effect.ticket.payload.reply.close());
       case 'cut':
         return effect.ticket.payload.reply.cut();
+      case 'break-off':
+        return effect.ticket.payload.breakOff(effect.ticket);
       case 'demand':
         return this.#demand.add(effect.revision);
       case 'drained':

@@ -379,6 +379,8 @@ export const limits = {
   processorWaitMs: 120_000,
   /** Time for a program to load behind its open port. @exceeded Its trial fails, or it is replaced. */
   loadMs: 300_000,
+  /** Grace period of a stream whose sandbox is to stop, by default. @exceeded It ends once it is older than its `timeout`. */
+  streamGraceMs: 300_000,
   /**
    * Time for an ejected sandbox to recover.
    * @exceeded The sandbox is replaced.

@@ -95,7 +95,7 @@ export interface Exchange {
   readonly abandon?: (() => void) | undefined;
   /** Before the response: it still waits for a connection, so `cancel` leaves the request and its body untouched. */
   isUnsent?(): boolean;
-  /** The peer is lost. Resets the connection, and fails the request as `unreachable`, or the body of its response. */
+  /** The peer is lost, or must stop. Resets the connection, and fails the request as `unreachable`, or the body of its response. */
   breakOff?(error: Error): void;
 }
 

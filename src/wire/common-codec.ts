@@ -79,6 +79,7 @@ export function endpointFrom(endpoint: wire.Endpoint): Endpoint {
     address: endpoint.address,
     owner: sandboxOwnerFrom(endpoint.owner),
     ...(endpoint.isSurplus === true && { isSurplus: true }),
+    ...(endpoint.isWanted === true && { isWanted: true }),
   };
 }
 

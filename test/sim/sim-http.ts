@@ -13,6 +13,7 @@ import type {
   UpstreamRequest,
 } from '../../src/ports/upstream.ts';
 import type { Prng } from '../../src/lib/prng.ts';
+import type { BodyPipe } from '../../src/proxy/common/body-pipe.ts';
 import type { SimProcess } from './process.ts';
 import { streamedBody } from './sim-stream.ts';
 
@@ -218,6 +219,9 @@ class SimExchange implements Exchange {
   /** Undefined: the request has reached no sandbox. */
   #isBlocked: boolean | undefined = undefined;
   /** It was cancelled, and lasts until the sandbox reacts. */
+  /** The body of a response that takes its time. */
+  #streamed: BodyPipe | undefined = undefined;
+  #isBrokenOff = false;
   #isAbandoned = false;
   /** A cancel waits for the end of the sandbox's work. */
   #lingers = false;
@@ -294,12 +298,13 @@ class SimExchange implements Exchange {
   }
 
   #stream(served: Served, headers: HeaderList, lastsMs: number): void {
-    const hasStopped = (): boolean => this.#target.kind === 'nobody';
+    const hasStopped = (): boolean => this.#isBrokenOff || this.#target.kind === 'nobody';
     const onOver = (): void => {
       served.leave();
       this.#finish(true);
     };
     const body = streamedBody({ clock: this.#clock, lastsMs, hasStopped, onOver });
+    this.#streamed = body;
     if (this.#over || this.#isAbandoned) body.cancel();
     else this.#handlers.onResponse(200, headers, body);
   }
@@ -372,7 +377,11 @@ class SimExchange implements Exchange {
   }
 
   breakOff(error: Error): void {
-    this.#fail('unreachable', false, error);
+    if (this.#streamed === undefined) return this.#fail('unreachable', false, error);
+    if (this.#over) return;
+    this.#streamed.fail(error);
+    this.#isBrokenOff = true;
+    this.#finish(false);
   }
 
   abandon(): void {

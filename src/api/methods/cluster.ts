@@ -8,6 +8,7 @@ import { replicaId } from '../../lib/ids.ts';
 import { holdsWithin, within } from '../../lib/waiting.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { avoidedProblem, strandedProblem } from '../resources/avoided-problems.ts';
+import { heldProblem } from '../resources/held-problems.ts';
 import { certificateView, earliestInCluster } from '../resources/certificate-views.ts';
 import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluster-views.ts';
 import { allScales, sumOf } from '../resources/function-views.ts';
@@ -87,6 +88,7 @@ export const getStatus: Call<'getStatus'> = {
             ...backend.leading().stranded(mayShow).map(strandedProblem),
           ]
         : [],
+      ofHeld: (leads ? backend.leading().held() : []).filter((row) => mayShow(row.function)).map(heldProblem),
       ofSpread: leads ? backend.leading().unspread(mayShow, MAX_PROBLEMS).map(spreadProblem) : [],
       ofMemory: leads ? memoryProblems(backend.leading().memory(mayShow)) : [],
       isQueueWell: queue?.state === 'ok',

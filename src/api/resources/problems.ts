@@ -30,6 +30,7 @@ export interface ProblemFacts {
   readonly ofHosts: readonly api.Problem[];
   readonly ofVolumes?: readonly api.Problem[];
   readonly ofAvoided?: readonly api.Problem[];
+  readonly ofHeld?: readonly api.Problem[];
   readonly ofUpkeep?: readonly api.Problem[];
   readonly ofSpread?: readonly api.Problem[];
   readonly ofMemory?: readonly api.Problem[];
@@ -53,6 +54,7 @@ export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'prob
     ...facts.ofHosts,
     ...(facts.ofVolumes ?? []),
     ...(facts.ofAvoided ?? []),
+    ...(facts.ofHeld ?? []),
     ...(facts.ofUpkeep ?? []),
     ...(facts.ofHttps ?? []),
     ...(facts.ofProcesses ?? []),

@@ -24,6 +24,7 @@ const KINDS = [
   'volume',
   'unreported',
   'avoided',
+  'held',
   'receiver',
   'backup',
 ];
@@ -92,8 +93,8 @@ export function problemSeries({ problems, queue, failingTriggers, replicas, lead
   return family(
     /**
      * [problems](../operate/monitoring.md#status) of the kinds `disk`, `clock`, `connection`, `queue`, `issuer`, `host`, `receiver`, `backup`,
-     * `trigger`, `replica`, `spread`, `memory`, `headroom`, `volume`, `unreported`, `avoided`, `port`, `certificate` and `process`; up to 1
-     * s old per 1,000 workers; may be absent in a term's first 15 s.
+     * `trigger`, `replica`, `spread`, `memory`, `headroom`, `volume`, `unreported`, `avoided`, `held`, `port`, `certificate` and `process`;
+     * up to 1 s old per 1,000 workers; may be absent in a term's first 15 s.
      * @alert above 0
      */
     'baton_problems',

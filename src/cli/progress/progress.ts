@@ -13,6 +13,7 @@ import type { Context } from '../context.ts';
 import { byteCount } from '../terminal/quantities.ts';
 import { printable, type Terminal } from '../terminal/terminal.ts';
 import { upload } from '../deploy/upload.ts';
+import { namingHolds } from './holds.ts';
 
 const EVERY_MS = 2_000;
 const LACKS_PACKAGE = /No module named|Cannot find (?:module|package)|: not found|: No such file/;
@@ -93,7 +94,7 @@ export async function deploying<T>(
       );
     }
     show('starting');
-    return put();
+    return namingHolds(context, client, name, put());
   };
   try {
     const result = await attempt(earlier !== undefined).catch((error: unknown) => {

@@ -210,6 +210,7 @@ export class Publisher implements LeaderService {
       missingVolumes: missing.length === 0 ? undefined : { rows: missing },
       computing: computing.length === 0 ? undefined : { revisions: computing },
       starting: starting.length === 0 ? undefined : { revisions: starting },
+      overdue: { sandboxes: leader.overdueSandboxes() },
       complete: leader.isReconstructed,
       http: self.http,
       grpc: self.grpc,

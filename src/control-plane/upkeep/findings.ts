@@ -40,6 +40,7 @@ const TIMING: Readonly<Record<string, Partial<Finding>>> = {
   // Sandboxes return to a host only after it has been up for a minute.
   spread: { patienceMs: 5 * MINUTE_MS },
   memory: { patienceMs: MINUTE_MS },
+  held: { patienceMs: MINUTE_MS },
   headroom: { patienceMs: 5 * MINUTE_MS },
   versions: { patienceMs: limits.mixedVersionsMs },
   // A new leader must see the functions fail there again.

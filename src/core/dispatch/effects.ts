@@ -21,6 +21,8 @@ export type DispatchEffect<T> =
   | { readonly kind: 'close'; readonly ticket: Ticket<T>; readonly afterMs: number }
   /** End this response with an error, because its sandbox is about to stop. It may be repeated. */
   | { readonly kind: 'cut'; readonly ticket: Ticket<T> }
+  /** End this exchange at once with an error, whatever its response, because callers wait for its sandbox's room. It may be repeated. */
+  | { readonly kind: 'break-off'; readonly ticket: Ticket<T> }
   /** The queue has begun or grown: send a demand message to the leader. */
   | { readonly kind: 'demand'; readonly revision: RevisionId }
   /** A withdrawn endpoint has no more requests in flight. */

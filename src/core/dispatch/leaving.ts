@@ -1,28 +1,39 @@
 /**
- * Endpoints that are leaving the service: surplus ones, and withdrawn ones that still have requests in flight. The leader stops a sandbox
- * that no data plane reports as in use.
+ * Endpoints that are leaving the service: surplus ones, wanted ones, and withdrawn ones that still have requests in flight. The leader stops
+ * a sandbox that no data plane reports as in use.
  *
- *   LV1  an endpoint is in use while one of its requests keeps it (streams.ts);
+ *   LV1  an endpoint is in use while one of its requests keeps it (streams.ts). For a wanted one, only lasting requests count;
  *   LV2  a response that the sandbox's stop could make look complete is cut first. Its endpoint is in use until it has ended;
  *   LV3  a surplus endpoint with sessions stays in use briefly after each request, because long polling has gaps;
  *   LV4  a withdrawn endpoint's following subscriptions are closed, and all its subscriptions if its successor waits for its room.
- *        They stay open if the leader takes the withdrawal back in time.
+ *        They stay open if the leader takes the withdrawal back in time;
+ *   LV5  if the leader lists a withdrawn endpoint as overdue, its subscriptions are closed and its other streams are broken off, unless a
+ *        queued call or a request without a response holds it anyway.
  */
 import type { SandboxUse } from '../model/data-plane-report.ts';
+import { stopGraceMs } from '../model/function.ts';
 import type { DispatchEffect } from './effects.ts';
 import type { EndpointState } from './endpoint.ts';
 import type { RevisionDispatch } from './revision-dispatch.ts';
-import { FOLLOW_MS, isCutByDataPlane, keepsUntilMs, type Departure } from './streams.ts';
+import {
+  FOLLOW_MS,
+  holdOf,
+  isCutByDataPlane,
+  isLasting,
+  isSubscribed,
+  keepsUntilMs,
+  type Departure,
+} from './streams.ts';
 import type { Ticket } from './ticket.ts';
 
 /** How long a surplus endpoint with sessions stays in use after a request, because long polling has gaps (LV3). */
 const SESSION_GAP_MS = 1_000;
 const SWEEP_MS = 250;
 
-interface OpenRequest<T> {
-  readonly ticket: Ticket<T>;
+interface Leaving<T> {
   readonly state: EndpointState;
   readonly departure: Departure;
+  readonly tickets: Ticket<T>[];
 }
 
 export class LeavingEndpoints<T> {
@@ -30,6 +41,8 @@ export class LeavingEndpoints<T> {
   readonly #closed = new WeakSet<Ticket<T>>();
   readonly #streamGraceMs: number;
   readonly #revisionOf: (state: EndpointState) => RevisionDispatch<T>;
+  /** LV5, as of the last beacon. Undefined: the leader's release lists none. */
+  overdue: readonly string[] | undefined = [];
   /** When {@link sweep} is due; Infinity: no endpoint is withdrawn. */
   nextMs: number = Infinity;
 
@@ -38,17 +51,18 @@ export class LeavingEndpoints<T> {
     this.#streamGraceMs = streamGraceMs;
   }
 
-  /** Call this when the leader has published the endpoint, as surplus or not. */
+  /** Call this whenever the leader has published the endpoint. */
   onPut(state: EndpointState, nowMs: number): void {
-    if (state.endpoint.isSurplus !== true) return this.delete(state);
-    const surplusMs = this.#departures.get(state)?.surplusMs ?? nowMs;
-    this.#departures.set(state, { surplusMs, withdrawnMs: undefined });
+    const { isSurplus = false, isWanted = false } = state.endpoint;
+    if (!isSurplus && !isWanted) return this.delete(state);
+    const sinceMs = this.#departures.get(state)?.sinceMs ?? nowMs;
+    this.#departures.set(state, { sinceMs, withdrawnMs: undefined, isWanted });
   }
 
   /** If a new leader withdraws it again, the grace of its streams does not begin anew. */
   onWithdrawn(state: EndpointState, nowMs: number): void {
-    const { surplusMs, withdrawnMs = nowMs } = this.#departures.get(state) ?? {};
-    this.#departures.set(state, { surplusMs, withdrawnMs });
+    const { sinceMs = nowMs, withdrawnMs = nowMs, isWanted = false } = this.#departures.get(state) ?? {};
+    this.#departures.set(state, { sinceMs, withdrawnMs, isWanted });
     this.nextMs = Math.min(this.nextMs, nowMs + SWEEP_MS);
   }
 
@@ -57,28 +71,27 @@ export class LeavingEndpoints<T> {
   }
 
   inUse(nowMs: number): SandboxUse[] {
-    const open = this.#openRequests();
-    const inUse = this.#keptBy(open, nowMs);
-    for (const { ticket, state } of open) if (isCutByDataPlane(ticket.stream)) inUse.add(state);
-    for (const [state, { withdrawnMs }] of this.#departures)
-      if (withdrawnMs === undefined && nowMs < state.sessionRequestMs + SESSION_GAP_MS) inUse.add(state);
-    return Array.from(inUse, ({ endpoint, inFlight }) => ({
-      sandbox: endpoint.sandbox,
-      inFlight: Math.max(1, inFlight),
-    }));
+    return this.#leaving().flatMap((leaving) => this.#useOf(leaving, nowMs) ?? []);
   }
 
-  /** Closes the subscriptions of withdrawn endpoints that get no grace (LV4), and cuts the responses of those that nothing keeps (LV2). */
+  /** Ends the streams of withdrawn endpoints whose time has come (LV2, LV4, LV5). */
   sweep(effects: DispatchEffect<T>[], nowMs: number): void {
     if (nowMs < this.nextMs) return;
-    const open = this.#openRequests().filter(({ departure }) => departure.withdrawnMs !== undefined);
-    this.nextMs = open.length === 0 ? Infinity : nowMs + SWEEP_MS;
-    const kept = this.#keptBy(open, nowMs);
-    for (const { ticket, state, departure } of open) {
-      const isInTheWay = ticket.stream === 'subscription' && state.ending?.isAwaited === true;
-      const isDue = nowMs >= (departure.withdrawnMs ?? Infinity) + FOLLOW_MS;
-      if (isDue && (ticket.stream === 'following' || isInTheWay)) this.#closeOnce(ticket, 0, effects);
-      if (isCutByDataPlane(ticket.stream) && !kept.has(state)) effects.push({ kind: 'cut', ticket });
+    this.nextMs = Infinity;
+    for (const leaving of this.#leaving()) {
+      const { state, departure, tickets } = leaving;
+      if (departure.withdrawnMs === undefined) continue;
+      this.nextMs = nowMs + SWEEP_MS;
+      const isOverdue = this.#isOverdue(leaving, nowMs);
+      const isKept = this.#keeping(leaving, nowMs).length > 0;
+      const haveCallersMoved = nowMs >= departure.withdrawnMs + FOLLOW_MS;
+      for (const ticket of tickets) {
+        if (isSubscribed(ticket.stream)) {
+          const getsNoGrace = ticket.stream === 'following' || state.ending?.isAwaited === true;
+          if (isOverdue || (getsNoGrace && haveCallersMoved)) this.#closeOnce(ticket, 0, effects);
+        } else if (isOverdue) effects.push({ kind: 'break-off', ticket });
+        else if (isCutByDataPlane(ticket.stream) && !isKept) effects.push({ kind: 'cut', ticket });
+      }
     }
   }
 
@@ -94,22 +107,46 @@ export class LeavingEndpoints<T> {
     effects.push({ kind: 'close', ticket, afterMs });
   }
 
-  #openRequests(): OpenRequest<T>[] {
-    const open: OpenRequest<T>[] = [];
+  #leaving(): Leaving<T>[] {
+    const all = new Map<EndpointState | undefined, Leaving<T>>();
+    for (const [state, departure] of this.#departures) all.set(state, { state, departure, tickets: [] });
     for (const { dispatched } of new Set(Array.from(this.#departures.keys(), this.#revisionOf)))
-      for (const ticket of dispatched) {
-        const state = ticket.endpoint;
-        const departure = state && this.#departures.get(state);
-        if (state !== undefined && departure !== undefined) open.push({ ticket, state, departure });
-      }
-    return open;
+      for (const ticket of dispatched) all.get(ticket.endpoint)?.tickets.push(ticket);
+    return [...all.values()];
   }
 
-  /** The endpoints that are still in use because one of these requests keeps them (LV1). */
-  #keptBy(open: readonly OpenRequest<T>[], nowMs: number): Set<EndpointState> {
-    const keeping = open.filter(
-      ({ ticket, departure }) => nowMs < keepsUntilMs(ticket, departure, this.#streamGraceMs),
-    );
-    return new Set(keeping.map(({ state }) => state));
+  /** Undefined: the endpoint is not in use. */
+  #useOf(leaving: Leaving<T>, nowMs: number): SandboxUse | undefined {
+    const { state, departure, tickets } = leaving;
+    const use = { sandbox: state.endpoint.sandbox, inFlight: Math.max(1, state.inFlight) };
+    const keeping = this.#keeping(leaving, nowMs);
+    if (departure.withdrawnMs === undefined && !departure.isWanted)
+      return keeping.length > 0 || nowMs < state.sessionRequestMs + SESSION_GAP_MS ? use : undefined;
+    const lasts = keeping.some((ticket) => isLasting(ticket, departure, this.#graceMsOf(ticket), nowMs));
+    if (departure.withdrawnMs === undefined) return lasts ? use : undefined;
+    if (keeping.length === 0) return tickets.some(({ stream }) => isCutByDataPlane(stream)) ? use : undefined;
+    const holds = keeping.map((ticket) => holdOf(ticket, nowMs));
+    const heldBy = holds.includes('call') ? 'call' : holds.find((hold) => hold !== undefined);
+    return { ...use, ...(heldBy !== undefined && { heldBy }), ...(lasts && { isLasting: true }) };
+  }
+
+  /** The requests that keep the endpoint's sandbox from stopping (LV1). */
+  #keeping(leaving: Leaving<T>, nowMs: number): Ticket<T>[] {
+    const { departure, tickets } = leaving;
+    if (this.#isOverdue(leaving, nowMs)) return [];
+    return tickets.filter((ticket) => nowMs < keepsUntilMs(ticket, departure, this.#graceMsOf(ticket)));
+  }
+
+  #isOverdue({ state, departure, tickets }: Leaving<T>, nowMs: number): boolean {
+    if (departure.withdrawnMs === undefined || this.overdue?.includes(state.endpoint.sandbox) !== true)
+      return false;
+    return tickets.every((ticket) => holdOf(ticket, nowMs) === undefined);
+  }
+
+  /** With `stopFirst`, callers may wait for the sandbox's exit, so a stream that is never cut for them gets a short grace period. */
+  #graceMsOf({ routing, calls }: Ticket<T>): number {
+    // UPGRADE(0.11): a leader of that release has no stream cut for waiting callers.
+    const isNeverOverdue = calls > 0 || this.overdue === undefined;
+    return routing?.stopFirst === true && isNeverOverdue ? stopGraceMs(routing) : this.#streamGraceMs;
   }
 }

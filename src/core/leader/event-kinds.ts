@@ -56,7 +56,7 @@ export const EVENT_KINDS = [
    * @subject sandbox
    */
   'surplus',
-  /** A sandbox that was scaled away serves again, in place of a new one. @subject sandbox */
+  /** A sandbox that was scaled away, or withdrawn for another function, serves again. @subject sandbox */
   'returned',
   /** The sandbox was removed from all data planes. @subject sandbox */
   'withdrawn',

@@ -167,7 +167,8 @@ export class LeaderState {
   endpointOf(placed: Placed): Endpoint {
     const { id, revision, worker, address, owner } = placed;
     const endpoint = { sandbox: id, revision, worker: worker.id, address, owner };
-    return placed.state === 'surplus' ? { isSurplus: true, ...endpoint } : endpoint;
+    if (placed.state === 'surplus') return { isSurplus: true, ...endpoint };
+    return this.sandboxes.wanted.has(placed) ? { isWanted: true, ...endpoint } : endpoint;
   }
 
   liveDataPlanes(): DataPlaneNode[] {

@@ -53,6 +53,8 @@ export interface Beacon {
   readonly computing?: { readonly revisions: readonly RevisionId[] } | undefined;
   /** Revisions whose requests wait for a slow cold start. Undefined: none. */
   readonly starting?: { readonly revisions: readonly RevisionId[] } | undefined;
+  /** Withdrawn sandboxes whose streams must end now, because callers wait for their room. Undefined: the leader is of release 0.11. */
+  readonly overdue?: { readonly sandboxes: readonly SandboxId[] } | undefined;
   /** Reconstruction has ended: snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */

@@ -79,6 +79,11 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     else this.exchange.cancel();
   }
 
+  /** Closes its connection at once. Unlike a cut of the response's body, this costs other requests nothing in advance. */
+  breakOff(why: string): void {
+    this.exchange?.breakOff?.(new Error(why));
+  }
+
   respond(): void {
     const response = this.#response;
     this.#response = undefined;

@@ -57,5 +57,7 @@ export interface OpenRequest {
   /** The ticket has left the queue, with a slot or for this owner. */
   grant(ticket: Ticket<OpenRequest>, owner?: RevisionOwner): void;
   reject(ticket: Ticket<OpenRequest>, reason: RejectReason): void;
+  /** Ends the ticket's exchange with an error, because callers wait for its sandbox's room. */
+  breakOff(ticket: Ticket<OpenRequest>): void;
   step(event: AttemptEvent): void;
 }

@@ -13,10 +13,10 @@ export class InterruptibleBody implements ByteSource, ByteSink {
     this.#source = source;
   }
 
-  /** @param error undefined: the caller sees a normal end */
-  interrupt(error?: Error): void {
+  /** @param how an error, or the trailers of a normal end */
+  interrupt(how?: Error | Trailers): void {
     if (!this.isOpen) return;
-    const finish = (): void => (error === undefined ? this.end() : this.fail(error));
+    const finish = (): void => (how instanceof Error ? this.fail(how) : this.end(how));
     this.cancel();
     if (this.#sink === undefined) this.#onStart = finish;
     else finish();

@@ -2,7 +2,7 @@
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { Send } from '../../core/requests/ended-request.ts';
 import type { RequestTimes } from '../../core/timing/request-times.ts';
-import type { ByteSource } from '../../ports/byte-stream.ts';
+import type { ByteSource, Trailers } from '../../ports/byte-stream.ts';
 import type { Gone, HeaderList } from '../../ports/http-front.ts';
 import type { Clock } from '../../ports/system.ts';
 import { BODY_FAILURES, respondError, type ErrorReason } from '../http/answers.ts';
@@ -28,6 +28,11 @@ export interface Response {
 }
 
 const CUT = 'the response was cut off: its sandbox had to stop, and the response had outlasted its timeout';
+/** UNAVAILABLE, after which a client calls again. */
+const GRPC_CUT: Trailers = [
+  ['grpc-status', '14'],
+  ['grpc-message', CUT],
+];
 
 export class Reply {
   readonly #context: ReplyContext;
@@ -88,7 +93,7 @@ export class Reply {
   cut(): void {
     if (this.#stream?.isOpen !== true) return;
     if (this.#answered) this.#options.observed.bodyBroke(CUT);
-    this.#stream.interrupt(new Error(CUT));
+    this.#stream.interrupt(this.#options.request.isGrpc === true ? GRPC_CUT : new Error(CUT));
   }
 
   fail(reason: ErrorReason, message?: string): void {

@@ -12,6 +12,7 @@ import type { StreamEnd } from '../../../chaos/verifiers/sessions.ts';
 import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
 import { headerOf } from '../../../src/data-plane/http/headers.ts';
 import { CallCluster, locationOf } from '../calls/cluster.ts';
+import type { SimOptions } from '../options.ts';
 import type { SimReply } from '../sim-sandboxes.ts';
 import { LAST_CHUNK } from '../sim-stream.ts';
 
@@ -22,8 +23,8 @@ export class SimulatedCluster implements SessionsCluster {
   #requests = 0;
   #versions = 0;
 
-  constructor(seed: number) {
-    this.calls = new CallCluster(seed, { startMs: 100 });
+  constructor(seed: number, options: Partial<SimOptions> = {}) {
+    this.calls = new CallCluster(seed, { startMs: 100, ...options });
     const { world } = this.calls;
     world.streamGraceMs = TIMES.graceMs;
     world.sandboxes.script = (_name, { target, address }) => ({

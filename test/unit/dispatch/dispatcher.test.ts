@@ -115,7 +115,7 @@ describe('endpoints', () => {
     bench.dispatcher.putEndpoint(endpoint('s-8', { revision: 8 }), 0);
     expect(bench.said()).toEqual(['b→s-8']);
     bench.dispatcher.withdrawEndpoint(sandboxId('s-7'), 0);
-    expect(bench.dispatcher.withdrawing(0)).toEqual([{ sandbox: 's-7', inFlight: 1 }]);
+    expect(bench.dispatcher.withdrawing(0)).toEqual([{ sandbox: 's-7', inFlight: 1, heldBy: 'request' }]);
     bench.dispatcher.done(a, 0);
     expect(bench.said()).toEqual(['drained s-7', 'forget unix:/run/s-7.sock']);
     expect(bench.dispatcher.withdrawing(0)).toEqual([]);

@@ -45,6 +45,7 @@ export interface RecordOptions {
   readonly balancing?: LoadBalancing;
   readonly queueTimeoutMs?: number;
   readonly timeoutMs?: number;
+  readonly stopFirst?: boolean;
   readonly bufferBodyMiB?: number;
   readonly affinityHeader?: string;
   readonly defaults?: string;
@@ -92,6 +93,7 @@ export function spec(options: RecordOptions = {}): FunctionSpec {
       concurrency: options.concurrency ?? 0,
       loadBalancing: options.balancing ?? 'two-choices',
       ...(options.bufferBodyMiB !== undefined && { bufferBodyMiB: options.bufferBodyMiB }),
+      ...(options.stopFirst !== undefined && { stopFirst: options.stopFirst }),
       ...(options.affinityHeader !== undefined && { affinityHeader: options.affinityHeader }),
     },
     sandbox: {
@@ -178,6 +180,7 @@ export class Bench {
       viaPeer?: boolean;
       ahead?: boolean;
       affinity?: string;
+      isBackground?: boolean;
     } = {},
   ): Ticket<string> {
     return this.dispatcher.submit(
@@ -188,6 +191,7 @@ export class Bench {
         viaPeer: options.viaPeer ?? false,
         peerIsAhead: options.ahead ?? false,
         affinity: options.affinity,
+        isBackground: options.isBackground ?? false,
       },
       this.nowMs,
     );
@@ -215,6 +219,8 @@ function describeEffect(effect: DispatchEffect<string>): string {
       return `${effect.ticket.payload} closed`;
     case 'cut':
       return `${effect.ticket.payload} cut`;
+    case 'break-off':
+      return `${effect.ticket.payload} broken off`;
     case 'demand':
       return `demand ${effect.revision}`;
     case 'drained':

@@ -18,14 +18,15 @@
  *   PR3  The room of busy sandboxes is promised to the waiting revision: no other start may use it
  *        (promises.ts). Their own revision still has load, and would otherwise take it back.
  *   PR4  A victim with a long request exits late. So a revision without any sandbox claims a further one each
- *        second, and uses the first room that is free.
+ *        second, and uses the first room that is free. While one is exiting, further surplus sandboxes are
+ *        spared for most of `queueTimeout`, because each of them would lose its streams at once.
  *   PR5  No busy sandbox stops for requests that have queued for less than half a second, because that queue
  *        may end by itself. A sandbox that has only just started goes only for another revision's first one,
  *        or for a minimum.
  *   PR6  Sandboxes that work off a backlog of asynchronous calls also give way where no request waits: to a
  *        revision's minimum, and to the first sandbox of a deployment. A backlog may last for hours.
  */
-import type { QuotaNode, RevisionNode } from '../nodes.ts';
+import type { Preemption, QuotaNode, RevisionNode } from '../nodes.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
@@ -116,7 +117,15 @@ function nextNeed(s: LeaderState, node: RevisionNode, shortage: Shortage): Need 
   if (promised.length < Math.min(starts, sandboxes))
     return { share: has + promised.length + 1, ...need, kind };
   const isLate = kind === 'requests' && has === 0 && promised.every(({ atMs }) => s.nowMs - atMs >= LATE_MS);
-  return isLate ? { isRepeated: true, ...need, kind } : need;
+  if (!isLate) return need;
+  const isExiting = promised.some((one) => mayExitInTime(s, node, one));
+  return { isRepeated: true, isSpared: ({ state }) => isExiting && state === 'surplus', ...need, kind };
+}
+
+/** Whether the victims have got SIGTERM, and the revision's requests can still wait for their exit (PR4). */
+function mayExitInTime(s: LeaderState, { spec }: RevisionNode, { atMs, sandboxes }: Preemption): boolean {
+  const isStopped = sandboxes.every(({ state }) => state === 'draining');
+  return isStopped && s.nowMs - atMs < (2 * spec.routing.queueTimeoutMs) / 3;
 }
 
 /**

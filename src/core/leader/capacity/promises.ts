@@ -71,11 +71,26 @@ export function endPromises(s: LeaderState): void {
   for (const [node, claims] of s.capacity.preemptions) {
     if (s.scaling.postponed.has(node.id) || s.agenda.arrived.has(node.id)) continue;
     const isWaiting = s.revisions.peek(node.id) === node && node.obstacle?.kind === 'room';
-    const open = claims.filter(({ sandboxes }) => isWaiting && !haveExited(s, sandboxes));
-    for (const claim of claims) if (!open.includes(claim)) promise(claim, -1);
-    if (open.length === 0) edit(s.capacity).preemptions.delete(node);
-    else edit(s.capacity).preemptions.set(node, open);
+    keepOnly(s, node, claims, ({ sandboxes }) => isWaiting && !haveExited(s, sandboxes));
   }
+}
+
+/** Ends the promises that count on the exit of this sandbox. Call this when it returns to service. */
+export function endPromisesOf(s: LeaderState, placed: Placed): void {
+  for (const [node, claims] of s.capacity.preemptions)
+    keepOnly(s, node, claims, ({ sandboxes }) => !sandboxes.includes(placed));
+}
+
+function keepOnly(
+  s: LeaderState,
+  node: RevisionNode,
+  claims: readonly Preemption[],
+  isOpen: (claim: Preemption) => boolean,
+): void {
+  const open = claims.filter(isOpen);
+  for (const claim of claims) if (!open.includes(claim)) promise(claim, -1);
+  if (open.length === 0) edit(s.capacity).preemptions.delete(node);
+  else edit(s.capacity).preemptions.set(node, open);
 }
 
 /** Whether all of these sandboxes have ended, so that their room is free. */

@@ -4,7 +4,7 @@
  * Fields without a comment are copies from the last `DataPlaneReport` (core/model/data-plane-report.ts).
  */
 import type { DataPlaneId, FunctionUid, RevisionId, SandboxId } from '../../../lib/ids.ts';
-import type { NestedCall, RevisionLoad, Suspicion } from '../../model/data-plane-report.ts';
+import type { NestedCall, RevisionLoad, SandboxUse, Suspicion } from '../../model/data-plane-report.ts';
 import { NO_FENCE, NO_INCARNATION, type Fence, type Incarnation } from '../../model/fence.ts';
 import type { ProcessInfo } from '../../model/process-info.ts';
 import { Reachability } from './checked.ts';
@@ -53,8 +53,10 @@ export class DataPlaneNode {
   readonly reportedAt: number = 0;
   /** Set when it falls silent: for each revision that it served, what all data planes had in flight then. */
   readonly lastServed: ReadonlyMap<RevisionId, number> = new Map();
-  /** Its open requests in each withdrawn or surplus sandbox. */
+  /** Its open requests in each withdrawn, surplus or wanted sandbox. */
   readonly withdrawing: ReadonlyMap<SandboxId, number> = new Map();
+  /** The rows of those that its report says more about than this count. */
+  readonly holds: ReadonlyMap<SandboxId, SandboxUse> = new Map();
   /** Its open requests in each ready sandbox that has a long-running request. */
   readonly busy: ReadonlyMap<SandboxId, number> = new Map();
   readonly nested: readonly NestedCall[] = [];

@@ -22,6 +22,7 @@ export function edit(
   | 'graceMs'
   | 'readySinceMs'
   | 'callers'
+  | 'bootMs'
   | 'withdrawSeq'
   | 'scaledAwayMs'
   | 'mayPause'

@@ -17,7 +17,7 @@
  * (surplus.ts).
  */
 import { assert, AssertionError } from '../../../lib/assert.ts';
-import type { SandboxOwner, SandboxStatus } from '../../model/sandbox.ts';
+import { bootMsOf, type SandboxOwner, type SandboxStatus } from '../../model/sandbox.ts';
 import { HELD, type Task } from '../../model/task.ts';
 import { decideAfterReport, watchScale } from '../agenda/agenda.ts';
 import { isEnding, type Placed, type PlacedTask, type RevisionNode, type Sandbox } from '../nodes.ts';
@@ -90,10 +90,12 @@ export function noteOwner(placed: Placed, { owner }: SandboxStatus): void {
   edit(placed).owner = owner;
 }
 
-/** Records the address of a ready sandbox, and the time at which it first became ready. */
-export function noteReady(placed: Sandbox, { address }: SandboxStatus, sinceMs: number): void {
+/** Records the address of a ready sandbox, the time at which it first became ready, and how long that took. */
+export function noteReady(placed: Sandbox, { address, startStages }: SandboxStatus, sinceMs: number): void {
   edit(placed).readySinceMs ??= sinceMs;
-  if (placed.kind === 'server') edit(placed).address = address;
+  if (placed.kind !== 'server') return;
+  edit(placed).address = address;
+  edit(placed).bootMs ||= bootMsOf(startStages);
 }
 
 type Origin = Pick<Placed, 'id' | 'worker' | 'quotas'> & {
@@ -122,6 +124,7 @@ export function addServer(s: LeaderState, known: Origin & Known): Placed {
     isOwn: known.state === 'pending',
     isOptional: known.isOptional ?? false,
     callers: known.callers ?? 0,
+    bootMs: 0,
     withdrawSeq: 0,
     scaledAwayMs: undefined,
     mayPause: false,
@@ -195,6 +198,8 @@ function removeServer(s: LeaderState, placed: Placed): void {
   if (node !== undefined) edit(node).placed.delete(placed);
   edit(s.sandboxes).surplus.delete(placed);
   edit(s.sandboxes).withdrawing.delete(placed);
+  edit(s.sandboxes).wanted.delete(placed);
+  edit(s.sandboxes).awaited.delete(placed);
   edit(s.sandboxes).confirmed.delete(placed);
   edit(s.sandboxes).moving.delete(placed);
   for (const kind of MARKS) unmark(s, placed, kind);

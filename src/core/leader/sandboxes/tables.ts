@@ -54,6 +54,13 @@ export class SandboxTables {
   readonly surplus: ReadonlySet<Placed> = new Set();
   /** Sandboxes whose endpoint is withdrawn, and whose requests may not have ended yet (withdrawal.ts). */
   readonly withdrawing: ReadonlySet<Placed> = new Set();
+  /** Sandboxes that another function's need has withdrawn, and that were put back into service (wanted.ts). */
+  readonly wanted: ReadonlySet<Placed> = new Set();
+  /**
+   * Ending sandboxes for whose room callers of their own function have waited (awaited.ts): when their
+   * streams are to be cut, and when a caller last waited.
+   */
+  readonly awaited: ReadonlyMap<Placed, { readonly dueMs: number; readonly seenMs: number }> = new Map();
   /** Frozen sandboxes that a start can resume (pausing.ts). They are not in `placed`. */
   readonly paused: Readable<PausedIndex, 'of' | 'all'> = new PausedIndex();
   /** Processes from which workers fork a revision's sandboxes. They are not in `placed` either. */

@@ -48,9 +48,16 @@ export function withdraw(s: LeaderState, placed: Placed, why: string, reason: St
     s.command(placed.worker, { kind: 'kill', sandbox: placed.id });
     return;
   }
+  // The grace period that began with another function's wait does not shorten that of a deployment.
+  if (reason !== 'surplus') endWant(s, placed);
   withdrawEndpoint(s, placed, reason === 'yielded' ? { isAwaited: true } : undefined);
   transition(s, placed, 'withdrawing');
   edit(placed).mayPause = reason === 'surplus';
+}
+
+/** Makes a wanted sandbox (wanted.ts) an ordinary one again. Call this only while it is in service. */
+export function endWant(s: LeaderState, placed: Placed): void {
+  if (edit(s.sandboxes).wanted.delete(placed) && s.writer.has(placed.id)) s.writer.put(s.endpointOf(placed));
 }
 
 /** Removes the sandbox's endpoint, and notes the batch that data planes must acknowledge. */

@@ -13,6 +13,7 @@ import { capacityOf } from '../../autoscaler/kpa.ts';
 import { isDoubted } from '../cluster/suspicions.ts';
 import type { Lack, RevisionNode } from '../nodes.ts';
 import { describeFailures, isSuspect, withNextTry } from '../placing/failures.ts';
+import { heldBy } from '../sandboxes/awaited.ts';
 import { countStopping } from '../sandboxes/counts.ts';
 import type { Bound } from '../scaling/bounds.ts';
 import { decisionOf } from '../scaling/sleep.ts';
@@ -72,6 +73,8 @@ export function waitedFor(s: LeaderState, node: RevisionNode, starting: number):
   const limit = limitOf(s, node);
   const parts = limit === undefined ? [] : [limit];
   if (starting > 0) parts.push(`waiting for ${starting === 1 ? '1 start' : `${starting} starts`}`);
+  const held = node.percent > 0 ? heldBy(s, node.record) : undefined;
+  if (held !== undefined) parts.push(held);
   const obstacle = obstacleOf(s, node);
   if (obstacle !== undefined) parts.push(obstacle);
   else if (isSuspect(s, node)) parts.push(withNextTry(s, node, describeFailures(node)));

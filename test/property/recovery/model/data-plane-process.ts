@@ -383,6 +383,7 @@ export class DataPlaneProcess implements ExchangingDataPlane {
         return this.reportSoon();
       case 'close':
       case 'cut':
+      case 'break-off':
       case 'forget':
         return;
       default:

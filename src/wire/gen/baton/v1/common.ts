@@ -432,7 +432,11 @@ export interface Endpoint {
     | SandboxOwner
     | undefined;
   /** It stays only for its open requests and their sessions. The digest leaves this out, because earlier data planes ignore it. */
-  readonly isSurplus?: boolean | undefined;
+  readonly isSurplus?:
+    | boolean
+    | undefined;
+  /** Another function waits for its room, and it serves during the grace period of its streams. The digest leaves this out too. */
+  readonly isWanted?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3557,6 +3561,7 @@ function createBaseEndpoint(): Endpoint {
     address: "",
     owner: undefined,
     isSurplus: undefined,
+    isWanted: undefined,
     _unknownFields: {},
   };
 }
@@ -3580,6 +3585,9 @@ export const Endpoint: MessageFns<Endpoint> = {
     }
     if (message.isSurplus !== undefined) {
       writer.uint32(64).bool(message.isSurplus);
+    }
+    if (message.isWanted !== undefined) {
+      writer.uint32(72).bool(message.isWanted);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3651,6 +3659,14 @@ export const Endpoint: MessageFns<Endpoint> = {
             }
 
             message.isSurplus = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isWanted = reader.bool();
             continue;
           }
         }

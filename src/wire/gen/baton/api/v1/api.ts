@@ -290,7 +290,7 @@ export interface DiskUse {
 }
 
 export interface Problem {
-  /** disk, clock, connection, queue, issuer, host, unreported, avoided, port, certificate, process, spread, memory, headroom, volume, receiver, backup, key or source. */
+  /** disk, clock, connection, queue, issuer, host, unreported, avoided, held, port, certificate, process, spread, memory, headroom, volume, receiver, backup, key or source. */
   readonly kind: string;
   /** critical: calls or deployments fail, or data is at risk. Otherwise warning. */
   readonly severity: string;

@@ -1,0 +1,126 @@
+/**
+ * Decides when the streams of an ending sandbox are cut for the callers of its own function. That happens if
+ * no sandbox of the function serves, and the next one cannot start before this one has exited: because of
+ * `stopFirst`, or for lack of room. The callers and the streams may be at different data planes, so the
+ * leader decides, and lists the sandbox as overdue in its beacons (core/dispatch/leaving.ts).
+ *
+ *   CW1  A sandbox is overdue only while a synchronous request waits, and only from the last moment that
+ *        leaves time for the exit and the next start within the request's `queueTimeout`.
+ *   CW2  Callers who give up and try again count as one wait, unless they pause for a whole `queueTimeout`.
+ *        Otherwise impatient ones would never be served.
+ *   CW3  It is not overdue while a queued call or a request without a response holds it, at any data plane.
+ *        The cut would then gain nothing.
+ *   CW4  Data planes report the age of their queues, so a new leader continues the wait.
+ */
+import { holdText } from '../../../lib/holds.ts';
+import type { FunctionName, SandboxId } from '../../../lib/ids.ts';
+import type { Hold } from '../../model/data-plane-report.ts';
+import type { FunctionRecord } from '../../model/function.ts';
+import { isForSecrets } from '../capacity/last-sandbox.ts';
+import { fitRequestOf, isEnding, type Placed, type RevisionNode } from '../nodes.ts';
+import type { SoleTrial } from '../rollouts/tables.ts';
+import type { LeaderState } from '../state.ts';
+import { edit } from './edit.ts';
+
+/** For the messages between the cut and the next endpoint, and for a start that is slower than the last. */
+const MARGIN_MS = 2_000;
+/** Short responses end within this time, however long the callers have waited already. */
+const LEAST_MS = 1_500;
+/** A revision with requests is decided four times a second, so a wait that was not seen for this long is over. */
+const SEEN_MS = 750;
+/** Bounds the size of a beacon. */
+const MAX_LISTED = 256;
+
+/** Notes the sandboxes for whose exit the revision's callers wait. Call this after each decision about it. */
+export function noteAwaited(s: LeaderState, node: RevisionNode): void {
+  if (node.requestsSinceMs === undefined || node.obstacle === undefined) return;
+  for (const placed of endingOf(s, node.record)) {
+    if (!isInTheWay(s, node.record, placed)) continue;
+    const waitedMs = Math.max(0, ...s.liveDataPlanes().map(({ loads }) => loads.get(node.id)?.waitedMs ?? 0));
+    const dueMs = s.nowMs + Math.max(LEAST_MS, patienceMs(s, node, placed) - waitedMs);
+    const known = s.sandboxes.awaited.get(placed);
+    const isSameWait = known !== undefined && s.nowMs - known.seenMs < node.spec.routing.queueTimeoutMs;
+    edit(s.sandboxes).awaited.set(placed, {
+      dueMs: isSameWait ? Math.min(known.dueMs, dueMs) : dueMs,
+      seenMs: s.nowMs,
+    });
+  }
+}
+
+/** Returns the function's sandboxes if all of them are ending, and otherwise none. */
+function endingOf(s: LeaderState, record: FunctionRecord): Placed[] {
+  const nodes = s.revisions.touchedOf(record);
+  for (const { placed } of nodes) for (const one of placed) if (!isEnding(one)) return [];
+  return nodes.flatMap(({ placed }) => [...placed]);
+}
+
+/** Whether the exit of this sandbox would help a start of its function. */
+function isInTheWay(s: LeaderState, record: FunctionRecord, { worker }: Placed): boolean {
+  if (soleTrialsOf(s, record).length > 0) return true;
+  return s.revisions.touchedOf(record).some((node) => {
+    const { obstacle } = node;
+    if (obstacle?.kind !== 'room') return obstacle?.kind === 'stop-first';
+    return obstacle.quota !== undefined || worker.couldTake(fitRequestOf(node));
+  });
+}
+
+/** Returns the function's test starts that have stopped its sandbox (rollouts/stop-first.ts). */
+const soleTrialsOf = (s: LeaderState, { uid }: FunctionRecord): SoleTrial[] =>
+  [...s.rollouts.soleTrials.values()].filter(({ plan, isStopping }) => plan.uid === uid && isStopping);
+
+/** Returns how long the revision's requests can wait before the sandbox's streams must be cut (CW1). */
+function patienceMs(s: LeaderState, { spec, record }: RevisionNode, placed: Placed): number {
+  const { queueTimeoutMs } = spec.routing;
+  // A sandbox that may take longer to exit, such as its whole `timeout`, rarely does.
+  const exitMs = Math.min(placed.graceMs, queueTimeoutMs / 3);
+  // If the room is promised to another function, that one has its turn first.
+  const taker = placed.roomFor === undefined ? undefined : s.revisions.peek(placed.roomFor);
+  const turns = taker === undefined || taker.record.uid === record.uid ? 1 : 2;
+  // The trial of new secrets is not adopted, so another start follows it.
+  const startsTwice =
+    turns === 2 || soleTrialsOf(s, record).some(({ plan }) => isForSecrets(record, plan.number));
+  return queueTimeoutMs - turns * exitMs - (startsTwice ? 2 : 1) * placed.bootMs - MARGIN_MS;
+}
+
+/** Returns the sandboxes whose streams data planes must end now, for a beacon. */
+export function overdueSandboxes(s: LeaderState): SandboxId[] {
+  const overdue: SandboxId[] = [];
+  for (const [placed, { dueMs, seenMs }] of s.sandboxes.awaited)
+    if (s.nowMs >= dueMs && s.nowMs - seenMs < SEEN_MS && holdOn(s, placed) === undefined)
+      overdue.push(placed.id);
+  return overdue.slice(0, MAX_LISTED);
+}
+
+function holdOn(s: LeaderState, { id }: Placed): Hold | undefined {
+  const holds = s.liveDataPlanes().map((dataPlane) => dataPlane.holds.get(id)?.heldBy);
+  return holds.includes('call') ? 'call' : holds.find((hold) => hold !== undefined);
+}
+
+/**
+ * Names the work that delays the function's next sandbox, for `baton status` and for a waiting command.
+ * @returns undefined if a sandbox serves or starts, or no start waits for one that is in use
+ */
+export function heldBy(s: LeaderState, record: FunctionRecord): string | undefined {
+  if (s.sandboxes.withdrawing.size === 0) return undefined;
+  const isInUse = ({ id }: Placed): boolean =>
+    s.liveDataPlanes().some(({ withdrawing }) => withdrawing.has(id));
+  const held = endingOf(s, record).filter((one) => isInUse(one) && isInTheWay(s, record, one));
+  const placed = held.find((one) => holdOn(s, one) !== undefined) ?? held[0];
+  const node = placed && s.revisions.peek(placed.revision);
+  return placed && node && holdText(holdOn(s, placed) ?? 'stream', node.revision.number);
+}
+
+export interface HeldRow {
+  readonly function: FunctionName;
+  /** The result of {@link heldBy}. */
+  readonly wait: string;
+}
+
+/** Returns the functions whose next sandbox waits for the work in a stopping one. */
+export function heldRows(s: LeaderState): HeldRow[] {
+  const records = Array.from(s.sandboxes.withdrawing, ({ revision }) => s.revisions.peek(revision)?.record);
+  return [...new Set(records)].flatMap((record) => {
+    const wait = record && heldBy(s, record);
+    return record === undefined || wait === undefined ? [] : { function: record.name, wait };
+  });
+}

@@ -1,0 +1,15 @@
+/**
+ * The text for a start that waits for the work in its function's stopping sandbox. The leader lists it among the waits of the function's
+ * scale, and the command line finds it there.
+ */
+const WORK = {
+  call: 'a queued call',
+  request: 'a request without a response',
+  stream: 'an open stream',
+} as const;
+const PLACE = 'in a stopping sandbox';
+
+export const holdText = (work: keyof typeof WORK, revision: number): string =>
+  `waiting for ${WORK[work]} ${PLACE} of revision ${revision}`;
+
+export const isHoldText = (text: string): boolean => text.includes(PLACE);
