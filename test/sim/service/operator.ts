@@ -31,7 +31,9 @@ export class Operator {
     this.#app = app;
   }
 
+  /** The cluster's first secret needs all replicas, so it is set before any is killed. */
   async create(): Promise<void> {
+    await this.#setSecret('good');
     await this.#cluster.deploy(this.#app.name, this.#cluster.keysOf(this.#app, `v${++this.#versions}`));
     await this.#readChoice();
   }
@@ -116,12 +118,9 @@ export class Operator {
 
   async #send({ kind, versions, secret = '' }: Command): Promise<Warnings> {
     const { name } = this.#app;
-    const requestId = `0-${name}-${++this.#requests}`;
     if (kind === 'restart') return this.#call('restartFunction', { name });
-    if (kind === 'secret') {
-      const secrets = [{ key: SECRET_KEY, asFile: false, value: Buffer.from(secret) }];
-      return this.#call('setSecrets', { name, requestId, secrets, stage: false, trial: true });
-    }
+    if (kind === 'secret') return this.#setSecret(secret);
+    const requestId = this.#nextRequestId();
     const isDeployment = kind === 'deploy' || kind === 'untried';
     const common = { requestId, begunAt: (await this.#call('beginCommand', { isDeployment })).begunAt };
     const numbers = versions.map((version) => this.#numbers.get(version) ?? 0);
@@ -133,6 +132,16 @@ export class Operator {
     const keys = this.#cluster.keysOf(this.#app, versions.join());
     const document = writtenToWire({ name, artifact: ARTIFACT, entry: 'index.mjs', ...keys });
     return this.#call('putFunction', { ...common, function: document, trial: kind === 'deploy' });
+  }
+
+  #setSecret(value: string): Promise<Warnings> {
+    const secrets = [{ key: SECRET_KEY, asFile: false, value: Buffer.from(value) }];
+    const request = { name: this.#app.name, requestId: this.#nextRequestId(), secrets };
+    return this.#call('setSecrets', { ...request, stage: false, trial: true });
+  }
+
+  #nextRequestId(): string {
+    return `0-${this.#app.name}-${++this.#requests}`;
   }
 
   /** Repeats the request after a change of leader, as the command line does. */

@@ -69,7 +69,7 @@ function earliestEndMs(history: History, app: AppHistory, stream: Stream): numbe
   const follows = app.has('sessions') || app.has('max') || app.has('stopFirst');
   const yields = app.commands.some(({ kind, fromMs }) => kind !== 'split' && fromMs <= stream.toMs);
   if (follows) return stoppedMs;
-  return yields && during(app.runs, stream.toMs).length === 1 ? stoppedMs : graceEndMs;
+  return yields && during(app.runs, stream.toMs).length === 1 ? Math.min(stoppedMs, graceEndMs) : graceEndMs;
 }
 
 export const uncut: Rule = function* (history, app) {
