@@ -119,10 +119,9 @@ export class Callers {
     const { body } = await this.#send('POST', `?job=${this.#app.jobs.push(job) - 1}`);
     body?.start({ write: () => true, end: () => undefined, fail: () => undefined });
     job.toMs = this.#cluster.nowMs;
-    for (const attempt of job.attempts) attempt.toMs = Math.min(attempt.toMs, job.toMs);
   }
 
-  /** Closes all connections, and cancels the queued calls that are not running. */
+  /** Closes all connections but those of jobs, and cancels the queued calls that are not running. */
   leave(): void {
     const { nowMs } = this.#cluster;
     this.#round++;
@@ -171,6 +170,8 @@ export class Callers {
         resolve({ request, headers, body });
       };
       const leave = (): void => {
+        // A sandbox may work on without its caller, so a job's caller stays.
+        if (query.includes('job')) return;
         end([]);
         disconnect?.();
       };

@@ -139,7 +139,10 @@ export class ServiceCluster extends CallCluster {
     app.starts.push({ atMs: this.nowMs, version, flaw });
     this.world.tell(`${app.name}: revision ${number} (${version}) loads${flaw ? `: ${flaw}` : ''}`);
     this.world.sandboxes.loadMs = flaw === 'slow' ? TIMES.slowStartMs : 0;
-    if (flaw === 'hangs') return new Promise(() => undefined);
+    if (flaw === 'hangs')
+      return this.sleep(TIMES.startTimeoutMs).then(() => {
+        throw new Error(`the function did not listen within ${TIMES.startTimeoutMs} ms`);
+      });
     return flaw === 'broken' || flaw === 'failsOnce' ? Promise.reject(new Error('exit 1')) : undefined;
   }
 

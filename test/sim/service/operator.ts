@@ -152,6 +152,7 @@ export class Operator {
       const reply = await Promise.race([service?.call(method, request as never, false), killed]).catch(
         (error: unknown) => {
           if (!isTransient(error) || error.code === 'timeout') throw error;
+          this.#tell(`${method} is repeated: ${explain(error)}`);
         },
       );
       if (reply !== undefined) return reply;

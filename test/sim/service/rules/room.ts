@@ -33,8 +33,11 @@ export function streamingAt(history: History, app: AppHistory, atMs: number, nee
   const surplusMs = quietSinceMs(history, app, atMs) + app.calmMs;
   return during(app.streams, atMs)
     .filter(({ method, sentMs, fromMs, by }) => {
-      const graceMs = Math.min(Math.max(neededMs, by.fromMs), Math.max(surplusMs, fromMs)) + TIMES.graceMs;
-      return atMs < graceMs || (method === 'POST' && atMs < sentMs + app.timeoutMs);
+      const firstNeededMs = Math.max(neededMs, by.fromMs);
+      const graceEndMs = Math.min(firstNeededMs, Math.max(surplusMs, fromMs)) + TIMES.graceMs;
+      // The sandbox takes new streams only until the earlier ones have had their time.
+      const lastSentMs = firstNeededMs + Math.max(TIMES.graceMs, app.timeoutMs) + SLACK_MS;
+      return atMs < graceEndMs || (method === 'POST' && atMs < Math.min(sentMs, lastSentMs) + app.timeoutMs);
     })
     .map(({ by }) => by);
 }

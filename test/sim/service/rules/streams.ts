@@ -13,7 +13,7 @@ import { isWorkerLost } from './requests.ts';
 import { DRIFT, SLACK_MS, type Rule } from './rule.ts';
 
 /** Callers have waited at least this long when a stream is cut for them, because the cut comes as late as it can. */
-const PATIENCE_MS = TIMES.queueTimeoutMs / 4;
+const PATIENCE_MS = TIMES.queueTimeoutMs / 3;
 
 /** Returns the first time from `sinceMs` on that lies in one of the spans. */
 const firstMs = (spans: readonly Span[], sinceMs: number): number =>
@@ -61,8 +61,7 @@ function isInTheWay(history: History, app: AppHistory, stream: Stream): boolean 
 
 function earliestEndMs(history: History, app: AppHistory, stream: Stream): number {
   const stoppedMs = Math.min(replacedMs(history, app, stream), neededMs(history, app, stream));
-  const graceMs = app.has('stopFirst') ? TIMES.queueTimeoutMs / 4 : TIMES.graceMs;
-  const graceEndMs = Math.min(stoppedMs, surplusMs(app, stream)) + graceMs;
+  const graceEndMs = Math.min(stoppedMs, surplusMs(app, stream)) + TIMES.graceMs;
   // Exemption `cut`.
   if (stream.method === 'POST') return Math.max(stoppedMs, graceEndMs, stream.sentMs + app.timeoutMs);
   // Exemption `subscription`.
