@@ -47,7 +47,7 @@ export const exit0: Rule = function* (_history, app) {
   }
 };
 
-/** Whether the command's sandboxes fit at this time. Exemption `twice`. */
+/** Whether the command's sandboxes fit at this time. Exemptions `twice` and `unawaited`. */
 function hasRoom(history: History, app: AppHistory, command: Command, atMs: number): boolean {
   const { fromMs, versions, kind } = command;
   const working = workingAt(app, atMs);
@@ -90,10 +90,12 @@ export const takeover: Rule = function* (history, app) {
         during(history.faults, fromMs, request.toMs).length > 0;
       const mayFallBack =
         isDeployment(command) && isHindered && !hasRespondedBy(app, versions, request.fromMs - SLACK_MS);
+      // Exemption `restarted`.
+      const mayReturn = during(history.faults, fromMs, request.toMs).some((one) => one.kind === 'failover');
       const isStale =
         (choosesCode(command) && !versions.includes(by.version) && !mayFallBack) ||
         (kind === 'secret' && by.secret !== secret) ||
-        (kind === 'restart' && by.fromMs < fromMs);
+        (kind === 'restart' && by.fromMs < fromMs && !mayReturn);
       if (isStale)
         return yield {
           atMs: request.toMs,

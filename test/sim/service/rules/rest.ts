@@ -13,7 +13,7 @@ export const restsByMs = ({ apps, leftMs }: History): number =>
 const revisionsOf = (app: AppHistory, atMs: number): number =>
   Math.max(app.chosenAt(atMs).length, ...app.choices.slice(0, -1).map(({ versions }) => versions.length));
 
-/** Whether the chosen code must have taken over. It gets no further stop after its command has failed. */
+/** Whether the chosen code must have taken over. Exemption `givenUp`. */
 function mustServe(history: History, app: AppHistory, atMs: number): boolean {
   const choice = app.choices.at(-1);
   const command = choice && commandOf(app, choice);

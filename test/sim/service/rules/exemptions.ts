@@ -1,0 +1,36 @@
+/**
+ * The sentences of docs/start/guarantees.md that permit an exception to a rule. The comment at each exception names
+ * one of these keys. exemptions.test.ts checks that the sentences stand there, and that the keys match.
+ */
+export const EXEMPTIONS: Readonly<Record<string, string>> = {
+  noRoom: 'Without room, requests get 503. A lost or drained worker has none',
+  split: 'a traffic split needs room for each of its revisions',
+  min: 'Another function keeps the room of its `min`.',
+  busy: 'On full workers, it also keeps its last sandbox while that is in use.',
+  grace:
+    'The five minutes begin when a function first waits for that room, unless the sandbox was surplus before. Later streams do not extend them, but have their own `timeout`.',
+  running: 'Queued calls and requests without a response keep their sandbox until their `timeout`',
+  commands: 'A further command begins the minute again',
+  failover: 'A new leader begins the five minutes again.',
+  twice: 'A deployment without `stopFirst` needs room beside the sandbox that is in use.',
+  unawaited:
+    "While no request waits, a command that needs a sandbox's room waits for its streams, also with `stopFirst`. It may end meanwhile, with a warning or an error.",
+  successor:
+    "If requests wait for the room of their function's old sandbox, baton cuts that sandbox's streams as late as still serves those requests within `queueTimeout`.",
+  cut: "A deployment, a drain or another function's need for room cuts off a stream after five minutes, if it is also older than its `timeout`",
+  subscription:
+    'It happens after two seconds with `max: 1`, `stopFirst` or session affinity, or if the next sandbox needs the room.',
+  lostWorker: 'Streams are reset, and asynchronous calls start late or run again.',
+  trial: 'A failed trial changes nothing.',
+  givenUp: 'After that, no serving sandbox stops for this code until a new command.',
+  stays: 'Its last sandbox stays if it could not start again.',
+  final: 'If the chosen code ceases to start after that, the function is down.',
+  slow: 'A start that takes over four seconds may end the command with a warning and exit code 0.',
+  untried: '`--no-trial` does not wait for a function at zero',
+  fallback:
+    "If a deployment's start fails or takes over five seconds while no sandbox serves, the code that served before starts too.",
+  secret: 'New secrets have no fallback, because baton does not keep the earlier values.',
+  overtaken: 'A command that chooses the serving code never undoes one that began later and has succeeded.',
+  restarted:
+    'A sandbox that `baton restart` has replaced, and that still has open requests, can return to service.',
+};
