@@ -4,13 +4,13 @@
  * `stopFirst`, or for lack of room. The callers and the streams may be at different data planes, so the
  * leader decides, and lists the sandbox as overdue in its beacons (core/dispatch/leaving.ts).
  *
- *   CW1  A sandbox is overdue only while a synchronous request waits, and only from the last moment that
+ *   OV1  A sandbox is overdue only while a synchronous request waits, and only from the last moment that
  *        leaves time for the exit and the next start within the request's `queueTimeout`.
- *   CW2  Callers who give up and try again count as one wait, unless they pause for a whole `queueTimeout`.
+ *   OV2  Callers who give up and try again count as one wait, unless they pause for a whole `queueTimeout`.
  *        Otherwise impatient ones would never be served.
- *   CW3  It is not overdue while a queued call or a request without a response holds it, at any data plane.
+ *   OV3  It is not overdue while a queued call or a request without a response holds it, at any data plane.
  *        The cut would then gain nothing.
- *   CW4  Data planes report the age of their queues, so a new leader continues the wait.
+ *   OV4  Data planes report the age of their queues, so a new leader continues the wait.
  */
 import { holdText } from '../../../lib/holds.ts';
 import type { FunctionName, SandboxId } from '../../../lib/ids.ts';
@@ -68,7 +68,7 @@ function isInTheWay(s: LeaderState, record: FunctionRecord, { worker }: Placed):
 const soleTrialsOf = (s: LeaderState, { uid }: FunctionRecord): SoleTrial[] =>
   [...s.rollouts.soleTrials.values()].filter(({ plan, isStopping }) => plan.uid === uid && isStopping);
 
-/** Returns how long the revision's requests can wait before the sandbox's streams must be cut (CW1). */
+/** Returns how long the revision's requests can wait before the sandbox's streams must be cut (OV1). */
 function patienceMs(s: LeaderState, { spec, record }: RevisionNode, placed: Placed): number {
   const { queueTimeoutMs } = spec.routing;
   // A sandbox that may take longer to exit, such as its whole `timeout`, rarely does.
