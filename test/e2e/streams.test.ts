@@ -163,6 +163,26 @@ describe('a stream of a sandbox that is withdrawn', () => {
     expect(await job.end).toBe('cut');
   });
 
+  it('with stopFirst is ended in time for a caller, and the deployment names it until then', async () => {
+    const flags = ['--stop-first', '--set', 'queueTimeout=10s'];
+    await deploy('single', 'old', 600_000, ...flags);
+    const file = await stream('single/file');
+    const deployed = cluster.run(
+      'deploy',
+      join(directory, 'single.mjs'),
+      '--env',
+      'N=2',
+      ...flags,
+      '--timeout',
+      '10m',
+    );
+    const wait = 'waiting for an open stream in a stopping sandbox of revision 1';
+    await until('the wait', async () => (await cluster.run('status')).stdout.includes(wait));
+    expect((await stream('single/events')).first).toBe('old');
+    expect(await file.end).toBe('cut');
+    expect((await deployed).stderr).toContain(wait);
+  });
+
   it('is UNAVAILABLE to a caller of gRPC, also if it has no answer yet', async () => {
     writeGrpcProgram(join(directory, 'main.cjs'), GRPC_PROGRAM);
     const version = async (n: number): Promise<void> => {

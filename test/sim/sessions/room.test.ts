@@ -197,6 +197,23 @@ describe('in a quota of one', () => {
     },
   );
 
+  scenario('a neighbour’s deployment above the quota costs no stream its grace', async (room) => {
+    await share(room);
+    const stream = await room.stream('GET');
+    await room.pause(10_000);
+    for (let n = 0; n < 4; n++) void room.open({ name: neighbour, method: 'POST', lastsMs: HOUR_MS });
+    await room.put({}, neighbour, true);
+    await room.pause(10_000);
+    expect(await room.ask()).toBeLessThan(1_000);
+    await room.pause(GRACE_MS / 2);
+    expect(await room.isOpen(stream)).toBe(true);
+    await room.calls.until(
+      'the quota',
+      () => room.sandboxes(name) + room.sandboxes(neighbour) === 1,
+      2 * GRACE_MS,
+    );
+  });
+
   scenario('a long queued call does not take its function down either', async (room) => {
     await share(room, { timeoutMs: 600_000 });
     const call = room.call(name, 2 * GRACE_MS);

@@ -15,7 +15,7 @@
  *   QT3  A new leader counts the sandboxes that it finds. During reconstruction that count may be too low, so
  *        it stops none, and starts only a revision's first.
  *   QT4  After that, sandboxes above a quota are withdrawn. The revisions with the most sandboxes lose first,
- *        and minimums last.
+ *        and minimums last. A last sandbox with a stream stays for that stream's grace period.
  *   QT5  A sandbox that was started above the quota because other functions waited for it (chains.ts) stays
  *        while it is in use. No revision loses its last sandbox or its minimum for it. Otherwise the links of
  *        a chain of calls that is longer than its quota would stop each other.
@@ -37,6 +37,7 @@ import { inOrderOfKeeping } from '../placing/spreading.ts';
 import { take } from '../room.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
 import { unmark } from '../sandboxes/marks.ts';
+import { isInGrace } from '../sandboxes/wanted.ts';
 import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import type { QuotaRow } from '../types.ts';
@@ -166,12 +167,15 @@ function trim(s: LeaderState, quota: QuotaNode): void {
     const isKept = tier <= LAST_TIER;
     const resource = quota.exceeded(isKept ? unchained : rest);
     if (resource === undefined) return;
-    if (chained.includes(placed)) continue;
+    if (chained.includes(placed) || (isKept && isInGrace(s, placed))) continue;
     if (placed === surge || (resource !== 'sandboxes' && placed.resources[resource] === 0)) continue;
     take(rest, placed.resources, -1);
     take(unchained, placed.resources, -1);
     const why = `its prefix is above the ${RESOURCE_NAMES[resource]} quota of ${quota.prefix}`;
-    withdraw(s, placed, why);
+    // The last sandbox of a function in use returns to service if a stream keeps it (sandboxes/wanted.ts).
+    const mayReturn = tier === LAST_TIER && node.percent > 0 && node.load > 0 && quota.couldTake(placed);
+    if (mayReturn) edit(placed).roomFor = node.id;
+    withdraw(s, placed, why, mayReturn ? 'surplus' : 'unwanted');
     watchScale(s, node.id);
   }
 }

@@ -49,8 +49,9 @@ function mustServeOn(s: LeaderState, placed: Placed): boolean {
   return s.liveDataPlanes().some(({ holds }) => holds.get(placed.id)?.isLasting === true);
 }
 
-/** Whether the neighbour has got no room yet, or another function without a sandbox waits in its quota. */
+/** Whether the neighbour has got no room yet, or a quota is exceeded or keeps a function without a sandbox. */
 function isRoomOwed(s: LeaderState, { roomFor, quotas }: Placed): boolean {
+  if (quotas.some((quota) => quota.exceeded(quota.used) !== undefined)) return true;
   if (quotas.some(({ waiting }) => [...waiting.values()].some(({ has }) => has === 0))) return true;
   const neighbour = roomFor === undefined ? undefined : s.revisions.peek(roomFor);
   if (neighbour === undefined) return false;
