@@ -144,9 +144,12 @@ export class LeavingEndpoints<T> {
   }
 
   /** With `stopFirst`, callers may wait for the sandbox's exit, so a stream that is never cut for them gets a short grace period. */
-  #graceMsOf({ routing, calls }: Ticket<T>): number {
+  #graceMsOf({ routing, calls, endpoint }: Ticket<T>): number {
+    if (routing?.stopFirst !== true) return this.#streamGraceMs;
+    // A deleted function's sandbox delays a new function of that name.
+    const isDeleted = endpoint !== undefined && this.#revisionOf(endpoint).routing === undefined;
     // UPGRADE(0.11): a leader of that release has no stream cut for waiting callers.
-    const isNeverOverdue = calls > 0 || this.overdue === undefined;
-    return routing?.stopFirst === true && isNeverOverdue ? stopGraceMs(routing) : this.#streamGraceMs;
+    const isUnlisted = this.overdue === undefined;
+    return calls > 0 || isDeleted || isUnlisted ? stopGraceMs(routing) : this.#streamGraceMs;
   }
 }

@@ -137,6 +137,18 @@ describe('with stopFirst', () => {
     expect(await room.ask()).toBeLessThan(QUEUE_MS);
   });
 
+  scenario(
+    'the stream of a deleted function does not delay a new one of that name for its grace',
+    async (room) => {
+      const keys = { ...JOBS, timeoutMs: 5_000 };
+      await room.put(keys);
+      await room.stream();
+      await room.calls.delete(name);
+      await room.put(keys);
+      expect(await room.ask()).toBeLessThan(QUEUE_MS / 2);
+    },
+  );
+
   scenario('a new leader continues the wait of a caller', async (room) => {
     await room.put(JOBS);
     await withdrawn(room, () => room.put(JOBS));
