@@ -270,7 +270,7 @@ export const limits = {
   queueWindowGrownBytes: 4_194_304,
   /** Size of a small record of the queue. @exceeded A larger one waits with the large ones. */
   smallRecordBytes: 16_384,
-  /** Request body; also the result. @exceeded A request gets 413 `too-large`. A result is truncated and marked. */
+  /** Request body; also the result. @exceeded A request gets 413 `too-large`. Reading a result gives 410 `result-not-kept`. */
   callBodyBytes: 1_048_576,
   /**
    * Waiting and running calls of a function, within half of the cluster’s room that other functions leave, or nine tenths with the setting.

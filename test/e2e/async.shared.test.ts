@@ -64,12 +64,19 @@ it('accepts a call on a routed host, and replays its result there', async () => 
   expect((await post('/', 'eight', headers)).status).toBe(422);
 });
 
-it('takes a body of 1 MiB, truncates a larger result, and refuses a larger body', async () => {
-  const result = await located(
-    await post('/async-function/async-job/large', 'x'.repeat(MIB)),
-    '/result?wait=50s',
-  );
-  expect([result.body.length, result.headers['x-baton-truncated']]).toEqual([MIB, '1']);
+it('takes a body of 1 MiB, gives an error for a larger result, and refuses a larger body', async () => {
+  const accepted = await post('/async-function/async-job/large', 'x'.repeat(MIB));
+  const result = await located(accepted, '/result?wait=50s');
+  expect([result.status, result.headers['x-baton-error']]).toEqual([410, 'result-not-kept']);
+  const { id } = JSON.parse(accepted.body) as Row;
+  const call = JSON.parse(await run('calls', 'show', id, '--json')) as object;
+  expect(call).toMatchObject({
+    state: 'succeeded',
+    attempts: 1,
+    resultError: expect.stringContaining('too large to keep') as string,
+  });
+  expect(call).not.toHaveProperty('result');
+  expect(await run('calls', 'show', id)).toContain('error: the result was too large to keep');
   for (const headers of [{}, { 'transfer-encoding': 'chunked' }] as Record<string, string>[])
     expect((await post('/async-function/async-job', 'x'.repeat(MIB + 1), headers)).status).toBe(413);
 });

@@ -7,7 +7,7 @@ import { href } from '../lib/router.ts';
 import { Body } from '../parts/body.tsx';
 import { ActionButton, Card, Facts, PageHead, statusTone } from '../parts/layout.tsx';
 import { CallLogs } from '../parts/logs.tsx';
-import { Await, ErrorNotice } from '../parts/states.tsx';
+import { Await, ErrorNotice, Notice } from '../parts/states.tsx';
 import { Waterfall, type Span } from '../parts/waterfall.tsx';
 import { CallState, useRetry } from './calls.tsx';
 
@@ -45,6 +45,11 @@ export function CallPage({ id }: { id: string }): VNode {
             {call.requestContent && (
               <Card title="Request">
                 <Body {...call.requestContent} truncated={false} of="Request" />
+              </Card>
+            )}
+            {call.resultError && (
+              <Card title="Result">
+                <Notice tone="warn">Error: {call.resultError}.</Notice>
               </Card>
             )}
             {call.result && (

@@ -1,5 +1,5 @@
 /** API calls for asynchronous calls. Callers submit these to a data plane, not to the API. */
-import { isCallId, type CallContent, type CallHead } from '../../core/model/call.ts';
+import { isCallId, RESULT_NOT_KEPT, type CallContent, type CallHead } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { hasRole, reaches } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -68,7 +68,7 @@ export const getCall: Call<'getCall'> = {
       ...view,
       request: request && `${request.method} ${request.target}`,
       requestContent: request && shownContent(request),
-      result: response && shownContent(response),
+      result: response === undefined || head.isTruncated ? undefined : shownContent(response),
     };
   },
 };
@@ -245,6 +245,7 @@ function callView(head: CallHead): api.AsyncCall {
     status,
     error,
     truncated: isTruncated,
+    resultError: isTruncated ? RESULT_NOT_KEPT : undefined,
     history: [...head.history],
     requestContent: undefined,
     result: undefined,

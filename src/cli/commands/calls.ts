@@ -1,5 +1,6 @@
 /** `baton calls`: lists and manages asynchronous calls (docs/functions/jobs.md#asynchronous-calls). */
 import type { AsyncCall } from '../../api/client/client.ts';
+import { RESULT_NOT_KEPT } from '../../core/model/call.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { functionName, isLabel } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
@@ -47,7 +48,11 @@ const columns: readonly Column<AsyncCall>[] = [
   { title: 'ATTEMPTS', value: ({ attempts }) => attempts },
   { title: 'AGE', value: ({ createdAt }) => ageText(Date.now() - Date.parse(createdAt)) },
   { title: 'DUE', value: dueText },
-  { title: 'ERROR', value: ({ error }) => printable(error) || undefined },
+  {
+    title: 'ERROR',
+    value: ({ error, truncated }) =>
+      printable(error) || (truncated ? 'its result was too large to keep' : undefined),
+  },
 ];
 
 export function addCallsCommands(program: UserCommand): void {
@@ -153,7 +158,6 @@ async function retryFailed(context: Context, name: string): Promise<void> {
 
 function callText(call: AsyncCall): string {
   const { result, requestContent: sent } = call;
-  const marks = [result?.encoding === 'base64' && 'in base64', call.truncated && 'truncated'].filter(Boolean);
   const fields = {
     id: call.id,
     function: call.function,
@@ -165,7 +169,11 @@ function callText(call: AsyncCall): string {
     ended: call.endedAt,
     status: call.status || undefined,
     error: call.error || undefined,
-    result: marks.join(', ') || undefined,
+    result: call.truncated
+      ? `error: ${RESULT_NOT_KEPT}`
+      : result?.encoding === 'base64'
+        ? 'in base64'
+        : undefined,
   };
   const lines = Object.entries(fields).flatMap(([label, value]) =>
     value === undefined ? [] : [`${`${label}:`.padEnd(10)}${value}`],

@@ -4,7 +4,7 @@ import type { CorsRule } from '../model/access.ts';
 type Header = readonly [name: string, value: string];
 
 /** Scripts need these to handle baton's own errors and asynchronous calls. */
-const ALWAYS_EXPOSED = ['x-call-id', 'x-baton-error', 'retry-after', 'location', 'x-baton-truncated'];
+const ALWAYS_EXPOSED = ['x-call-id', 'x-baton-error', 'retry-after', 'location'];
 const SUBDOMAINS = /^[a-z0-9-]+(?:\.[a-z0-9-]+)*$/;
 
 export function allowsOrigin({ origins }: CorsRule, origin: string): boolean {

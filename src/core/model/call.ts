@@ -226,3 +226,7 @@ export interface CallsReport {
   /** Such a report has no other content. */
   readonly wantedOutput?: OutputRequest | undefined;
 }
+
+/** The reason why no reader gets the body of a call with `isTruncated`. Records of earlier releases still hold its beginning. */
+export const RESULT_NOT_KEPT: string =
+  'the result was too large to keep: the queue stores up to 1 MiB, and no body while it is 90 % full; let the function store it elsewhere, and return its address';

@@ -3,7 +3,14 @@ import type { StoredCall } from '../../calls/records.ts';
 import { statusOf } from '../../calls/status.ts';
 import { SharedBudget } from '../../core/calls/shared-budget.ts';
 import { isExpired } from '../../core/calls/transitions.ts';
-import { asyncPolicy, isCallId, isOpen, uidOfCall, type CallId } from '../../core/model/call.ts';
+import {
+  asyncPolicy,
+  isCallId,
+  isOpen,
+  RESULT_NOT_KEPT,
+  uidOfCall,
+  type CallId,
+} from '../../core/model/call.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { limits } from '../../lib/limits.ts';
 import { durationOf } from './call-headers.ts';
@@ -155,8 +162,12 @@ function replay(reply: Reply, { head, content: { response } }: StoredCall): void
   if (isOpen(head))
     return reply.refuse('no-result', `the call is still ${head.state}; add ?wait=30s to wait for its end`);
   if (response === undefined) return reply.refuse('no-result', `the call has no result: ${head.error}`);
-  const marks: [string, string][] = head.isTruncated ? [['x-baton-truncated', '1']] : [];
+  if (head.isTruncated)
+    return reply.refuse(
+      'result-not-kept',
+      `the call has ${head.state} with status ${response.status}, but ${RESULT_NOT_KEPT}`,
+    );
   // The function's caching headers are about another URL, and a cache would not apply the access rules.
   const headers = response.headers.filter(([name]) => name !== 'cache-control');
-  reply.send('call-status', response.status, [...headers, ...marks, NO_STORE], response.body);
+  reply.send('call-status', response.status, [...headers, NO_STORE], response.body);
 }

@@ -11,7 +11,7 @@ const NOT_STORED: ReadonlySet<string> = new Set(['content-length', 'trailer', 'x
 export interface ResponseHandlers {
   /** The headers have arrived, and the body follows. */
   onHead(): void;
-  /** The body has passed the limit, and its rest is discarded. */
+  /** The body has passed the limit, and is discarded. */
   onOverflow(): void;
   onEnd(response: CallResponse, isTruncated: boolean): void;
   /** The body broke off. */
@@ -55,8 +55,11 @@ export class StoredRequest implements InboundRequest {
         const room = limits.callBodyBytes - bytes;
         bytes += chunk.length;
         if (room < 0) return true;
-        chunks.push(Buffer.from(chunk.subarray(0, room)));
-        if (chunk.length > room) handlers.onOverflow();
+        if (chunk.length <= room) chunks.push(Buffer.from(chunk));
+        else {
+          chunks.length = 0;
+          handlers.onOverflow();
+        }
         return true;
       },
       end: () =>

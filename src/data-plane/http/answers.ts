@@ -201,6 +201,12 @@ export type ErrorReason =
    */
   | 'no-result'
   /**
+   * The asynchronous call has ended, but the body of its response exceeded 1 MiB, or the queue was 90 % full. The call keeps its state.
+   * @retry No. A new call would run the function again.
+   * @remedy Let the function store a large result elsewhere, and return its address. For a full queue, run `baton calls usage`.
+   */
+  | 'result-not-kept'
+  /**
    * The asynchronous call cannot be cancelled, because it has succeeded or failed.
    * @retry No.
    * @remedy Read its result.
@@ -283,6 +289,7 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   ),
   'unknown-call': answer(404, UNIMPLEMENTED, 'call not found; its result may have expired'),
   'no-result': answer(409, INTERNAL, 'the call has no result'),
+  'result-not-kept': answer(410, INTERNAL, 'the result was too large to keep'),
   'call-ended': answer(409, INTERNAL, 'the call has already ended'),
 };
 

@@ -1,6 +1,8 @@
 /** The behaviour of asynchronous calls (docs/functions/jobs.md#asynchronous-calls), in a simulated cluster without random faults. */
 import { expect, it } from 'vitest';
+import { RESULT_NOT_KEPT } from '../../../src/core/model/call.ts';
 import { headerOf } from '../../../src/data-plane/http/headers.ts';
+import { limits } from '../../../src/lib/limits.ts';
 import { CallCluster, locationOf, type Answer, type Sent } from './cluster.ts';
 
 function scenario(name: string, script: (cluster: CallCluster) => Promise<void>, storeBytes?: number): void {
@@ -312,3 +314,23 @@ it("asynchronous calls: a data plane that starts in an idle cluster keeps to the
     expect(answers.at(-1)?.text).toContain('leader.maxBacklog');
   });
 });
+
+scenario(
+  'a result of 1 MiB is whole, and a larger one is an error of a call that has succeeded',
+  async (cluster) => {
+    await cluster.deploy('job');
+    let bytes = 0;
+    cluster.world.sandboxes.script = () => ({ body: () => 'x'.repeat(bytes) });
+    const resultOf = async (size: number): Promise<{ id: string; answer: Answer }> => {
+      bytes = size;
+      const id = await cluster.submit('job');
+      return { id, answer: await cluster.send(`${locationOf(id)}/result?wait=15s`) };
+    };
+    expect((await resultOf(limits.callBodyBytes)).answer.text).toHaveLength(limits.callBodyBytes);
+    const { id, answer } = await resultOf(limits.callBodyBytes + 1);
+    expect(refusalOf(answer)).toBe('410 result-not-kept');
+    const ended = { state: 'succeeded', attempts: 1, resultError: RESULT_NOT_KEPT };
+    expect(await cluster.status(id)).toMatchObject(ended);
+    expect(await cluster.api('getCall', { id })).toMatchObject({ ...ended, result: undefined });
+  },
+);

@@ -120,5 +120,5 @@ it.each([
 it('lets a page read the Location of a call', async () => {
   const ask = await planeWith({ cors });
   const response = await ask('/async-function/ant', 'POST', [['origin', ORIGIN]]);
-  expect(response['access-control-expose-headers']).toContain('location, x-baton-truncated');
+  expect(response['access-control-expose-headers']).toContain('retry-after, location');
 });

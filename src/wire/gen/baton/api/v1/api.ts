@@ -2685,8 +2685,12 @@ export interface AsyncCall {
   readonly status: number;
   /** Why the last attempt failed, or why the call was cancelled. */
   readonly error: string;
-  /** The result's body is incomplete. */
+  /** The result's body was not kept, so `result` is absent. */
   readonly truncated: boolean;
+  /** With `truncated`: the reason, and its remedy. */
+  readonly resultError?:
+    | string
+    | undefined;
   /** Method and path, while the request is stored. Like `result`, only from GetCall with the role deploy. */
   readonly request?: string | undefined;
   readonly result:
@@ -25758,6 +25762,7 @@ function createBaseAsyncCall(): AsyncCall {
     status: 0,
     error: "",
     truncated: false,
+    resultError: undefined,
     request: undefined,
     result: undefined,
     requestContent: undefined,
@@ -25798,6 +25803,9 @@ export const AsyncCall: MessageFns<AsyncCall> = {
     }
     if (message.truncated !== false) {
       writer.uint32(80).bool(message.truncated);
+    }
+    if (message.resultError !== undefined) {
+      writer.uint32(13202).string(message.resultError);
     }
     if (message.request !== undefined) {
       writer.uint32(90).string(message.request);
@@ -25916,6 +25924,14 @@ export const AsyncCall: MessageFns<AsyncCall> = {
             }
 
             message.truncated = reader.bool();
+            continue;
+          }
+          case 1650: {
+            if (tag !== 13202) {
+              break;
+            }
+
+            message.resultError = reader.string();
             continue;
           }
           case 11: {
