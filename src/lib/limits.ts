@@ -340,6 +340,8 @@ export const limits = {
   sources: 64,
   /** Unacknowledged messages of one trigger. @exceeded The rest stay in the stream. */
   sourceMessages: 64,
+  /** Messages that one trigger leaves in their stream as too large. @exceeded Further ones count as unacknowledged. */
+  sourceLeftMessages: 10_000,
   /** Headers of a message. @exceeded The function does not receive the rest. */
   sourceHeaders: 64,
   /** Size of the headers of a message. @exceeded The function does not receive the rest. */

@@ -22,6 +22,10 @@ export interface SourceMessage {
   ack(): void;
   /** Postpones that second delivery. */
   extend(): void;
+  /** Whether the stream still has it after {@link ack}. False for a work queue, an interest stream, and one whose state may not be read. */
+  outlivesAck(): Promise<boolean>;
+  /** Leaves it unacknowledged, without holding up later messages. It is delivered again after a minute or more. */
+  leave(): Promise<void>;
 }
 
 export interface SourceReader {
@@ -37,6 +41,8 @@ export interface Consuming {
   readonly ended: Promise<Error>;
   /** Asks the source. Undefined: it cannot tell before the first acknowledgement. */
   position(): Promise<StreamPosition | undefined>;
+  /** The number of messages that any leader has left, and that are still unacknowledged. */
+  left(): number;
   stop(): void;
 }
 
@@ -45,7 +51,8 @@ export interface MessageSources {
   /** Without a connection. @throws Error that names a missing or invalid file of this source */
   checkFiles(source: string): void;
   /**
-   * At most `limits.sourceMessages` are unacknowledged at a time. Rejects if the stream cannot be reached, or would deliver nothing.
+   * At most `limits.sourceMessages` are unacknowledged at a time, besides those that were left.
+   * Rejects if the stream cannot be reached, or would deliver nothing.
    * @throws BatonError `not-found` if the source has no such stream
    */
   consume(consumer: SourceConsumer, reader: SourceReader): Promise<Consuming>;

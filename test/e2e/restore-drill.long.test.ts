@@ -187,7 +187,8 @@ describe.skipIf(!Minio.isAvailable || !hasPebble)('the restore drill', { timeout
     const { warnings } = await fresh.json<{ warnings: string[] }>('restore', ...bucket());
     expect(warnings.sort()).toEqual([
       expect.stringMatching(/^inner: no worker can run/),
-      expect.stringMatching(/^orders: .* no source shop/),
+      expect.stringMatching(/^orders: source shop, .* waits for baton trigger --from/),
+      expect.stringMatching(/^orders: triggers.* no source shop/),
       expect.stringMatching(/^web: .* under the cluster's domain/),
     ]);
     await fresh.json('backup', at('new.backup'));

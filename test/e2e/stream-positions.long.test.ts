@@ -158,7 +158,7 @@ it(
 );
 
 it(
-  'reads a stream that appears later, also without a cursor, as after an upgrade',
+  'waits without a cursor also for a stream that appears later, which may come from a backup',
   { timeout: 180_000 },
   async () => {
     await deploy('unborn');
@@ -167,6 +167,9 @@ it(
     await until('the problem', async () => (await cluster.run('status')).stdout.includes(problem), WAIT_MS);
     await create('unborn');
     await publish('unborn', 'a');
+    const command = 'run baton trigger unborn --index 0 --from first';
+    await until('the command', async () => (await cluster.run('status')).stdout.includes(command), WAIT_MS);
+    await cluster.json('trigger', 'unborn', '--index', '0', '--from', 'first');
     expect(await calls('unborn', 1)).toEqual(['a']);
   },
 );

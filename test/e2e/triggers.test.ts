@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freePorts } from '../../src/hosting/ports.ts';
 import { acceptsConnections } from '../../src/hosting/local/readiness.ts';
 import { provision } from '../../src/hosting/provision/provision.ts';
+import { limits } from '../../src/lib/limits.ts';
 import { holder, testAuthority } from '../fixtures/certificates.ts';
 import { http, TestCluster, until } from './harness.ts';
 import { rawPublish } from './stored-messages.ts';
@@ -222,7 +223,7 @@ it('makes a call of whatever NATS stores, and continues after its last message w
   expect((await consumers())[0]?.config.deliver_policy).toBe('by_start_sequence');
 });
 
-it('delivers no message again when the subject of a trigger is widened or removed, until a restore', async () => {
+it('delivers no message again when the subject of a trigger is widened or removed, and waits after a restore', async () => {
   const publish = (subject: string, body: string) =>
     atSource((manager) => manager.jetstream().publish(subject, body));
   const bodies = (): string[] => witness.callsOf('parcels').map(({ body }) => body);
@@ -247,7 +248,45 @@ it('delivers no message again when the subject of a trigger is widened or remove
   const file = join(cluster.dir, 'baton.backup');
   await cluster.json('backup', file);
   await cluster.json('delete', 'parcels');
+  await publish('parcels.late', 'late');
   const { stderr } = await cluster.run('restore', file);
-  expect(stderr).toContain('parcels: source shop, stream PARCELS: it gets every stored message again');
-  await until('the second delivery', () => bodies().length === 2 * steps.length, WAIT_MS);
+  const command = 'run baton trigger parcels --index 0 --from first';
+  expect(stderr).toContain('needs attention: parcels: source shop, stream PARCELS: it waits');
+  expect(stderr).toContain(command);
+  expect((await cluster.run('status')).stdout).toContain(command);
+  await cluster.json('trigger', 'parcels', '--index', '0', '--from', '4');
+  await until('the call of the later message', () => bodies().includes('late'), WAIT_MS);
+  expect(bodies()).toEqual([...steps.map(([, subject]) => subject), 'late']);
 });
+
+it(
+  'leaves messages in a work queue that exceed 1 MiB or the quota, reports them, and runs later ones',
+  { timeout: 180_000 },
+  async () => {
+    const oversized = limits.sourceMessages + 2;
+    const sizes = [...Array.from({ length: oversized }, () => limits.callBodyBytes + 1), 600_000, 5];
+    await atSource(async (manager) => {
+      await manager.streams.add({ name: 'JOBS', subjects: ['jobs'], retention: 'workqueue' });
+      for (const size of sizes) await manager.jetstream().publish('jobs', 'x'.repeat(size));
+    });
+    await cluster.json('quota', 'set', 'jobs-', '--queue', '512KiB');
+    await cluster.json('deploy', ...witness.flags('jobs-a', [{ source: 'shop', stream: 'JOBS' }]));
+    const stored = () => atSource(async ({ streams }) => (await streams.info('JOBS')).state.messages);
+    const reports = (count: number) =>
+      until(
+        `a report of ${count}`,
+        async () => (await problemOf('jobs-a').catch(() => '')).startsWith(`${count} messages are too large`),
+        WAIT_MS,
+      );
+    await until('the small message', () => witness.callsOf('jobs-a').length > 0, WAIT_MS);
+    await reports(oversized + 1);
+    expect(await stored()).toBe(oversized + 1);
+
+    await cluster.run('stop', 'r1');
+    await cluster.start('r1');
+    await reports(oversized + 1);
+    await atSource(({ streams }) => streams.purge('JOBS'));
+    await until('the end of the report', async () => (await problemOf('jobs-a')) === '', WAIT_MS);
+    expect(witness.callsOf('jobs-a').map(({ body }) => body)).toEqual(['xxxxx']);
+  },
+);

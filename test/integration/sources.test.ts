@@ -4,6 +4,7 @@ import { connect, type NatsConnection } from 'nats';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { NatsSources } from '../../src/adapters/jetstream/sources.ts';
 import type { SourceStream, StreamStart } from '../../src/core/triggers/position.ts';
+import { limits } from '../../src/lib/limits.ts';
 import type { SourceMessage } from '../../src/ports/message-sources.ts';
 import { PASSWORD, queueServers, type QueueServers } from './queue-servers.ts';
 
@@ -144,4 +145,60 @@ it('reads for a user who may use consumers only', async () => {
   const { seqs, states } = await read('GUARDED', { user: 'restricted', subject: 'GUARDED.a' });
   await expect.poll(seqs).toEqual([1]);
   expect(states).toEqual([undefined]);
+});
+
+it.each([
+  ['limits', USER, true],
+  ['limits', 'restricted', false],
+  ['workqueue', USER, false],
+  ['interest', USER, false],
+] as const)(
+  'a message of a %s stream, read by %s, outlives its acknowledgement: %s',
+  async (retention, user, outlives) => {
+    const name = `${retention}-${user}`;
+    await streamOf(name, [], { retention });
+    const { messages } = await read(name, { user, acks: false });
+    await manager.jetstream().publish(`${name}.a`);
+    await expect.poll(() => messages[0]?.outlivesAck()).toBe(outlives);
+  },
+);
+
+it.each(['workqueue', 'interest'] as const)(
+  'left messages stay in a %s stream, hold up no others, and are counted until they are removed',
+  async (retention) => {
+    const name = `LEFT-${retention}`;
+    const count = limits.sourceMessages + 10;
+    await streamOf(name, [], { retention });
+    const first = await read(name, { acks: false });
+    for (let sent = 0; sent < count; sent++) await manager.jetstream().publish(`${name}.a`);
+    for (const received of [limits.sourceMessages, count]) {
+      await expect.poll(() => first.messages.length).toBe(received);
+      await Promise.all(first.messages.map((message) => message.leave()));
+    }
+    first.consuming.stop();
+    await first.consuming.ended;
+
+    const { consuming, seqs } = await read(name);
+    expect(consuming.left()).toBe(count);
+    await manager.jetstream().publish(`${name}.a`);
+    await manager.streams.deleteMessage(name, 1);
+    const RECOUNT = { timeout: 15_000 };
+    await expect.poll(() => consuming.left(), RECOUNT).toBe(count - 1);
+    expect((await manager.streams.info(name)).state.messages).toBe(count - 1);
+    await manager.streams.deleteMessage(name, 2);
+    await expect.poll(() => consuming.left(), RECOUNT).toBe(count - 2);
+    // Two counts take longer than the server waits for an acknowledgement.
+    expect(seqs()).toEqual([count + 1]);
+    const { config } = await manager.consumers.info(name, 'test-job');
+    expect(config.max_ack_pending).toBe(limits.sourceMessages + count - 2);
+  },
+);
+
+it('names the way out if another consumer has the work queue, as after a restore under another name', async () => {
+  await streamOf('TAKEN', [], { retention: 'workqueue' });
+  await manager.consumers.add('TAKEN', { durable_name: 'old', ack_policy: 'explicit' });
+  for (const filter of [{}, { subject: 'TAKEN.a' }])
+    await expect(read('TAKEN', filter)).rejects.toMatchObject({
+      hint: expect.stringContaining('nats consumer rm TAKEN') as string,
+    });
 });

@@ -189,6 +189,8 @@ export const CODES = {
   streamNotFound: 10_059,
   wrongLastSequence: 10_071,
   storeFailed: 10_077,
+  secondConsumer: 10_099,
+  overlappingConsumer: 10_100,
   writeInFlight: 10_164,
 } as const;
 

@@ -18,12 +18,17 @@ const PULL_BYTES = 8_388_608;
 const STATUS = { heartbeat: 100, expired: 408, noResponders: 503 } as const;
 const SILENT = 'the consumer does not respond';
 
+export interface PulledMessage extends Omit<SourceMessage, 'outlivesAck' | 'leave'> {
+  /** Asks for its next delivery after this time. */
+  delay(ms: number): void;
+}
+
 export class Pulling {
   /** Resolves with the reason. */
   readonly ended: Promise<Error>;
   readonly #connection: NatsConnection;
   readonly #consumer: ConsumerInfo;
-  readonly #onMessage: (message: SourceMessage) => void;
+  readonly #onMessage: (message: PulledMessage) => void;
   readonly #inbox = createInbox();
   readonly #subscription: Subscription;
   /** The present request, and how much it may still deliver. */
@@ -34,7 +39,7 @@ export class Pulling {
   constructor(
     connection: NatsConnection,
     consumer: ConsumerInfo,
-    onMessage: (message: SourceMessage) => void,
+    onMessage: (message: PulledMessage) => void,
   ) {
     this.#connection = connection;
     this.#consumer = consumer;
@@ -110,7 +115,7 @@ function ifConnected(send: () => unknown): void {
   }
 }
 
-function messageOf(message: MsgImpl): SourceMessage {
+function messageOf(message: MsgImpl): PulledMessage {
   // $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<stream seq>.<consumer seq>.<time>.<pending>
   const tokens = message.reply.split('.');
   const [seq, , time] = tokens.slice(tokens.length === 9 ? 5 : 7);
@@ -123,6 +128,7 @@ function messageOf(message: MsgImpl): SourceMessage {
     body: message.data,
     ack: () => ifConnected(() => message.respond('+ACK')),
     extend: () => ifConnected(() => message.respond('+WPI')),
+    delay: (ms) => ifConnected(() => message.respond(`-NAK ${JSON.stringify({ delay: ms * NS_PER_MS })}`)),
   };
 }
 

@@ -1,5 +1,5 @@
 /** Finds or creates the durable consumer of a trigger, and reads its position. */
-import type { ConsumerConfig, ConsumerInfo, JetStreamManager } from '@nats-io/jetstream';
+import type { ConsumerConfig, ConsumerInfo, JetStreamManager, StreamInfo } from '@nats-io/jetstream';
 import {
   subjectsOverlap,
   type SourceStream,
@@ -78,19 +78,29 @@ export function positionOf(info: ConsumerInfo): StreamPosition | undefined {
   return { seq: floor.stream_seq, consumerMs };
 }
 
+export async function keepsAcknowledged(manager: JetStreamManager, stream: string): Promise<boolean> {
+  return (await infoOf(manager, stream))?.config.retention === 'limits';
+}
+
+async function stateOf(manager: JetStreamManager, stream: string): Promise<SourceStream | undefined> {
+  const info = await infoOf(manager, stream);
+  if (info === undefined) return undefined;
+  const { created, config, state } = info;
+  const isFed = config.mirror !== undefined || (config.sources ?? []).length > 0;
+  return {
+    createdMs: Date.parse(created),
+    firstSeq: state.first_seq,
+    lastSeq: state.last_seq,
+    firstMs: state.messages === 0 ? undefined : Date.parse(state.first_ts),
+    isWorkQueue: config.retention === 'workqueue',
+    subjects: isFed || config.subject_transform !== undefined ? undefined : config.subjects,
+  };
+}
+
 /** Undefined: the user may use consumers, but not read the stream's state. */
-async function stateOf({ streams }: JetStreamManager, stream: string): Promise<SourceStream | undefined> {
+async function infoOf({ streams }: JetStreamManager, stream: string): Promise<StreamInfo | undefined> {
   try {
-    const { created, config, state } = await streams.info(stream);
-    const isFed = config.mirror !== undefined || (config.sources ?? []).length > 0;
-    return {
-      createdMs: Date.parse(created),
-      firstSeq: state.first_seq,
-      lastSeq: state.last_seq,
-      firstMs: state.messages === 0 ? undefined : Date.parse(state.first_ts),
-      isWorkQueue: config.retention === 'workqueue',
-      subjects: isFed || config.subject_transform !== undefined ? undefined : config.subjects,
-    };
+    return await streams.info(stream);
   } catch (error) {
     if (/permissions violation/i.test(explain(error))) return undefined;
     throw error;

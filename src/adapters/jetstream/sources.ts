@@ -14,8 +14,9 @@ import type { Consuming, MessageSources, SourceConsumer, SourceReader } from '..
 import { certificatesIn, readKeyPair, readPem } from '../../tls/files.ts';
 import { addressOf, probe } from '../nats/dial.ts';
 import { codeOf, CODES } from './connection.ts';
+import { LeftMessages } from './left-messages.ts';
 import { HEARTBEAT_MS, Pulling } from './pulling.ts';
-import { demandDelivery, ensureConsumer, positionOf } from './source-consumer.ts';
+import { demandDelivery, ensureConsumer, keepsAcknowledged, positionOf } from './source-consumer.ts';
 
 const TIMEOUT_MS = 3_000;
 
@@ -73,9 +74,15 @@ export class NatsSources implements MessageSources {
       const info = await ensureConsumer(manager, { ...consumer, name }, reader, this.#options.isTemporary);
       await reader.onConsumer(positionOf(info));
       await demandDelivery(manager, consumer, info);
-      const pulling = new Pulling(connection, info, (message) => reader.onMessage(message));
+      const left = new LeftMessages(manager, info);
+      const outlivesAck = (): Promise<boolean> => keepsAcknowledged(manager, consumer.stream);
+      const pulling = new Pulling(connection, info, (message) => {
+        const leave = async (): Promise<void> => message.delay(await left.add(message.seq));
+        reader.onMessage({ ...message, outlivesAck, leave });
+      });
       return {
-        ended: pulling.ended.finally(release),
+        ended: pulling.ended.finally(() => left.stop()).finally(release),
+        left: () => left.count,
         position: async () => positionOf(await manager.consumers.info(consumer.stream, name)),
         stop: () => pulling.stop(),
       };
@@ -196,6 +203,10 @@ async function untilClosed(connection: NatsConnection): Promise<void> {
 function explained(error: unknown, { stream }: SourceConsumer): unknown {
   if (codeOf(error) === CODES.streamNotFound)
     return new BatonError('not-found', `the source has no stream ${stream}`);
+  if (codeOf(error) === CODES.secondConsumer || codeOf(error) === CODES.overlappingConsumer)
+    return new BatonError('conflict', `another consumer reads these messages of the work queue ${stream}`, {
+      hint: `nats consumer ls ${stream} names it; if it belongs to a cluster that is gone, run nats consumer rm ${stream} NAME`,
+    });
   const isUnanswered = error instanceof Error && error.name === 'JetStreamNotEnabled';
   return isUnanswered ? new Error('JetStream is not available to the source’s user') : error;
 }

@@ -16,7 +16,7 @@ const INIT_TOKENS: ReadonlySet<string> = new Set(['operator', 'host-operator']);
 export interface Restored {
   /** The new names of tokens, by their names in the backup. */
   readonly renamed: ReadonlyMap<string, string>;
-  /** Settings that do not work with the cluster's configuration. */
+  /** Settings that do not work with the cluster's configuration, and stream triggers that wait. */
   readonly warnings: readonly string[];
 }
 
@@ -118,18 +118,21 @@ export async function restoreBackup(
   };
   await inParallel(keys, restoreKey, KEYS_AT_ONCE);
   for (const entry of contents.audit) await client.restore(entry.subarray());
-  return { renamed, warnings };
+  return { renamed, warnings: [...warnings, ...(await streamProblems(client, contents))] };
 }
 
-/** A stream trigger's position is a consumer at its source, whose name contains the cluster's. */
-export function streamWarnings({ streamTriggers }: BackupContents): string[] {
-  return [...streamTriggers].flatMap(([name, triggers]) =>
-    triggers.map((trigger) => {
-      const effect =
-        trigger.start === 'new' ? 'skips the stored messages' : 'gets every stored message again';
-      return `${name}: ${triggerText(trigger)}: it ${effect}, unless the source has its consumer under this cluster’s name; see docs/operate/backup.md#stream-triggers`;
-    }),
-  );
+/** The restored stream triggers that do not read. Most wait for their position, which is not in a backup. */
+async function streamProblems(
+  client: Pick<ApiClient, 'call'>,
+  { streamTriggers }: BackupContents,
+): Promise<string[]> {
+  const lines: string[] = [];
+  for (const [name, streams] of streamTriggers) {
+    const texts = new Set(streams.map(triggerText));
+    for (const { trigger, problem } of (await client.call('getFunction', { name })).triggers)
+      if (problem !== '' && texts.has(trigger)) lines.push(`${name}: ${trigger}: ${problem}`);
+  }
+  return lines;
 }
 
 /** @returns the entries of the tokens of `baton host init` that the cluster has with another secret @throws BatonError for any other token */

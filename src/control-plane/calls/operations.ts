@@ -198,7 +198,7 @@ export class CallOperations implements CallsBackend {
     if (call?.head.state !== 'failed') return call?.head.state ?? 'expired';
     if (isTooLarge(call.head))
       throw new BatonError('conflict', `call ${id} cannot be retried: ${call.head.error}`, {
-        hint: 'publish a smaller message',
+        hint: 'read the message with nats stream get STREAM NUMBER, and publish a smaller one',
       });
     // The call to `onFailure` is made from this record.
     if (!(await this.#replica.until(WAIT_MS, () => index?.settlement.isUnsettled(call.head) !== true)))

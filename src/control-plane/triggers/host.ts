@@ -1,6 +1,8 @@
 /** Connects triggers to the leader's asynchronous calls. */
+import { exceedsQuota } from '../../core/calls/shares.ts';
 import { submitted, tooLarge } from '../../core/calls/transitions.ts';
-import { asyncPolicy, type CallId } from '../../core/model/call.ts';
+import { recordBytesOf } from '../../core/calls/uncounted.ts';
+import { asyncPolicy, type CallId, type QueueQuota } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
@@ -31,8 +33,19 @@ export class TriggerHost {
     return (await this.calls.submit(this.#function(uid), call)).id;
   }
 
-  /** Stores a dead letter without a request, for a message that is too large. */
-  async refuse(uid: FunctionUid, key: readonly string[], why: string): Promise<CallId> {
+  /** A quota that can take calls with a smaller body, but never this one. */
+  quotaBelow(uid: FunctionUid, call: OwnCall): QueueQuota | undefined {
+    const bytes = recordBytesOf(call);
+    const { quotas } = this.calls.index?.scheduler.occupancyOf(uid) ?? {};
+    return quotas?.find((one) => exceedsQuota(one, bytes) && !exceedsQuota(one, bytes - call.body.length));
+  }
+
+  /** Stores a dead letter without a request, for a message that is too large. The same key gives the same one. */
+  async refuse(
+    uid: FunctionUid,
+    key: readonly string[],
+    why: string,
+  ): Promise<{ id: CallId; isNew: boolean }> {
     const { name, settings } = this.#function(uid);
     const { records } = this.calls;
     const id = await this.calls.idOf(uid, key);
@@ -45,7 +58,7 @@ export class TriggerHost {
     );
     const { kind } = await records.write(head, {}, records.patience());
     if (kind === 'full') throw new BatonError('no-capacity', 'the call store is full');
-    return id;
+    return { id, isNew: kind === 'written' };
   }
 
   #function(uid: FunctionUid): FunctionRecord {

@@ -44,6 +44,11 @@ export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
   /** The last call that it enqueued; empty: none is known. */
   abstract get lastCall(): CallId;
 
+  /** The line of `baton status`. Empty: it has none. */
+  get shownProblem(): string {
+    return this.heldBecause ?? this.problem;
+  }
+
   stop(): void {
     this.isStopped = true;
   }
@@ -51,10 +56,11 @@ export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
   /** Deletes its position, after the trigger was removed. */
   abstract forget(): Promise<void>;
 
-  protected fail(error: unknown): void {
+  /** @param outlook follows the error and its hint */
+  protected fail(error: unknown, outlook?: string): void {
     if (this.isStopped) return;
     const hint = isBatonError(error) && error.hint !== undefined ? ` (${error.hint})` : '';
-    this.problem = `${explain(error)}${hint}`;
+    this.problem = `${explain(error)}${hint}${outlook === undefined ? '' : `; ${outlook}`}`;
     this.hasStarted = true;
     this.report('trigger-failed', this.problem);
   }

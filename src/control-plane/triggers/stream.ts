@@ -4,12 +4,12 @@
  *   SRC1  a message is acknowledged only after its call is durable;
  *   SRC2  the call's id derives from the message, so a second delivery adds nothing;
  *   SRC3  a message that cannot be enqueued is held. The source sends no more once `limits.sourceMessages` are unacknowledged;
- *   SRC4  the cursor is stored before the first message arrives, and follows the acknowledged ones. It may lag, which SRC2 makes harmless.
+ *   SRC4  the cursor is stored before the first message arrives, and follows the acknowledged ones. It may lag, which SRC2 makes harmless;
+ *   SRC5  a message that is too large is never acknowledged if that could delete it. It is left in its stream, where it holds up no other.
  */
 import type { CallId } from '../../core/model/call.ts';
 import type { StreamTrigger } from '../../core/model/trigger.ts';
 import {
-  BEFORE_ANY_STREAM,
   resumption,
   type SourceStream,
   type StreamPosition,
@@ -17,6 +17,7 @@ import {
 } from '../../core/triggers/position.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
+import { sizeText } from '../../lib/quantities.ts';
 import { holdsWithin, sleep } from '../../lib/waiting.ts';
 import type {
   Consuming,
@@ -35,6 +36,7 @@ const LAST_PAUSE_MS = { message: 500, source: 3_000 } as const;
 const SAVE_MS = 250;
 /** Well within the source's wait for an acknowledgement. */
 const EXTEND_MS = 1_000;
+const OUTLOOK = 'afterwards it waits for baton trigger --from, unless the source knows its position';
 
 export class RunningStream extends RunningTrigger<StreamTrigger> {
   readonly #sources: MessageSources;
@@ -49,7 +51,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
   #chosenBy: string | undefined;
   #lastCall: CallId = '';
 
-  /** @param isNew it was deployed in this term, so it has no position to lose */
+  /** @param isNew it was deployed in this term, and not restored, so it has no position to lose */
   constructor(
     host: TriggerHost,
     owner: Owner,
@@ -72,6 +74,16 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     return this.#lastCall;
   }
 
+  override get shownProblem(): string {
+    const left = this.#consuming?.left() ?? 0;
+    if (left === 0) return super.shownProblem;
+    const { stream } = this.trigger;
+    const { name } = this.owner;
+    const messages = left === 1 ? '1 message is' : `${left} messages are`;
+    const text = `${messages} too large for the queue, and left in the stream (baton calls ${name} --failed or baton events --function ${name} has the numbers; save each with nats stream get ${stream} NUMBER, and remove it with nats stream rmm ${stream} NUMBER)`;
+    return super.shownProblem === '' ? text : `${super.shownProblem}; ${text}`;
+  }
+
   override stop(): void {
     super.stop();
     this.#consuming?.stop();
@@ -92,6 +104,14 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
   /** Ends the wait of a trigger that has lost its position. */
   async continueFrom(from: StreamStart, requestId: string): Promise<void> {
     if (requestId !== this.#chosenBy) {
+      if (!this.#isWaiting && this.#consuming === undefined && this.problem !== '')
+        throw new BatonError(
+          'conflict',
+          `trigger ${this.index} of ${this.owner.name} cannot read its stream yet: ${this.problem}`,
+          {
+            hint: 'correct that first; baton status then shows whether the trigger waits',
+          },
+        );
       if (!this.#isWaiting)
         throw new BatonError(
           'conflict',
@@ -131,8 +151,8 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
       const noted = this.#cursor.known?.kind === 'unstarted' && this.#cursor.save().catch(() => undefined);
       const reason = await this.#consume().catch((error: unknown) => error);
       await noted;
-      if (isBatonError(reason, 'not-found')) await this.#noteMissingStream().catch(() => undefined);
-      if (subject === this.trigger.subject) this.fail(reason);
+      const outlook = await this.#outlook();
+      if (subject === this.trigger.subject) this.fail(reason, outlook);
       if (this.host.clock.now() - sinceMs > 10 * LAST_PAUSE_MS.source) pauseMs = FIRST_PAUSE_MS;
       await sleep(this.host.clock, pauseMs);
     }
@@ -184,9 +204,14 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     });
   }
 
-  /** A trigger from before release 0.11 has no cursor. If it has no stream either, it has no position to lose. */
-  async #noteMissingStream(): Promise<void> {
-    if ((await this.#cursor.load()) === undefined) await this.#reached(BEFORE_ANY_STREAM);
+  /** Only its source can decide whether a trigger without a cursor must wait, so a failure to reach the source announces that. */
+  async #outlook(): Promise<string | undefined> {
+    if (this.#isWaiting) return undefined;
+    const hasNoCursor = await this.#cursor.load().then(
+      (cursor) => cursor === undefined,
+      () => false,
+    );
+    return hasNoCursor ? OUTLOOK : undefined;
   }
 
   /** Stores the position, so that a lost consumer can continue from it (SRC4). */
@@ -237,10 +262,12 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     ) {
       try {
         if (this.heldBecause === undefined) {
-          this.#lastCall = await this.#submit(message);
-          message.ack();
+          const verdict = await this.#submit(message);
+          if (verdict === 'ack') message.ack();
+          else await message.leave();
           if (!held.delete(seq)) return;
           this.problem = '';
+          if (verdict === 'leave') return;
           this.#ackedSeq = Math.max(this.#ackedSeq, seq);
           return void this.#followAcks();
         }
@@ -252,16 +279,40 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
   }
 
   /** Submits the call for a message. Its id derives from the message, so a second delivery adds nothing (SRC2). */
-  async #submit(message: SourceMessage): Promise<CallId> {
-    const { uid } = this.owner;
+  async #submit(message: SourceMessage): Promise<'ack' | 'leave'> {
+    const { uid, key: trigger } = this.owner;
+    const key = ['message', trigger, `${message.seq}`, message.timestamp];
+    if (message.body.length > limits.callBodyBytes) return this.#refuse(message, key);
+    const call = { key, ...messageRequest(this.trigger, message) };
+    try {
+      this.#lastCall = await this.host.submit(uid, call);
+      return 'ack';
+    } catch (error) {
+      const quota = isBatonError(error, 'no-capacity') ? this.host.quotaBelow(uid, call) : undefined;
+      if (quota === undefined) throw error;
+      // It gets no dead letter, so that a later delivery can still run.
+      const advice = `it stays in the stream, and runs after baton quota set ${quota.prefix} --queue SIZE`;
+      this.report(
+        'message-refused',
+        `${this.#sizeOf(message)}, too many for the queue quota of ${sizeText(quota.limit)}; ${advice}`,
+      );
+      return 'leave';
+    }
+  }
+
+  /** Stores its dead letter, and acknowledges it only if the stream then keeps it (SRC5). */
+  async #refuse(message: SourceMessage, key: readonly string[]): Promise<'ack' | 'leave'> {
+    const why = `${this.#sizeOf(message)}, and the limit is ${limits.callBodyBytes}`;
+    const { id, isNew } = await this.host.refuse(this.owner.uid, key, why);
+    if (isNew) {
+      this.#lastCall = id;
+      this.report('message-refused', `${why}; it stays in the stream, and is the dead letter ${id}`);
+    }
+    return (await message.outlivesAck()) ? 'ack' : 'leave';
+  }
+
+  #sizeOf({ seq, body }: SourceMessage): string {
     const { source, stream } = this.trigger;
-    const { seq, timestamp, body } = message;
-    const key = ['message', this.owner.key, `${seq}`, timestamp];
-    if (body.length <= limits.callBodyBytes)
-      return this.host.submit(uid, { key, ...messageRequest(this.trigger, message) });
-    const why = `message ${seq} of the stream ${stream} on ${source} has ${body.length} bytes, and the limit is ${limits.callBodyBytes}`;
-    const id = await this.host.refuse(uid, key, why);
-    this.report('message-refused', `${why}; it is the dead letter ${id}`);
-    return id;
+    return `message ${seq} of the stream ${stream} on ${source} has ${body.length} bytes`;
   }
 }

@@ -71,7 +71,7 @@ export class Triggers implements LeaderService, TriggerBackend {
       if (record.settings?.triggers !== undefined) this.#changed(record.uid, record, false);
     };
     term.forEach(term.raft.state.records(), resume, () => {
-      for (const { uid, record } of this.#deferred ?? []) this.#changed(uid, record);
+      for (const { uid, record, isRestored } of this.#deferred ?? []) this.#changed(uid, record, !isRestored);
       this.#deferred = undefined;
       if (this.#running.size > 0)
         this.#sweepTimer = clock.after(SWEEP_MS, () => void this.#sweep().catch(() => undefined));
@@ -87,12 +87,12 @@ export class Triggers implements LeaderService, TriggerBackend {
 
   applied({ change }: Applied): void {
     if (change === undefined) return;
-    if (this.#deferred === undefined) this.#changed(change.uid, change.record);
+    if (this.#deferred === undefined) this.#changed(change.uid, change.record, !change.isRestored);
     else this.#deferred.push(change);
   }
 
-  /** @param record undefined: the function was deleted @param isNew false: its triggers come from an earlier term */
-  #changed(uid: FunctionUid, record: FunctionRecord | undefined, isNew = true): void {
+  /** @param record undefined: the function was deleted @param isNew false: its triggers come from an earlier term or a backup */
+  #changed(uid: FunctionUid, record: FunctionRecord | undefined, isNew: boolean): void {
     const before = this.#running.get(uid) ?? [];
     const after = (record?.settings?.triggers ?? []).map((trigger, index) => {
       const name = record?.name as FunctionName;
@@ -163,7 +163,7 @@ export class Triggers implements LeaderService, TriggerBackend {
       ...holdWarnings(record),
       ...(before === undefined ? [] : streamWarnings(earlier, triggers, figures?.waiting ?? 0)),
     ];
-    if (triggers.length > 0) await this.#started(uid);
+    if (triggers.length > 0) await this.started(uid);
     const identities = new Set(triggers.map(identityOf));
     const isRemoved = earlier.some((one) => isSchedule(one) && !identities.has(identityOf(one)));
     // The retry of a deployment finds the schedule already removed.
@@ -176,7 +176,7 @@ export class Triggers implements LeaderService, TriggerBackend {
     return [...warnings, ...ticks];
   }
 
-  async #started(uid: FunctionUid): Promise<void> {
+  async started(uid: FunctionUid): Promise<void> {
     const haveStarted = (): boolean =>
       this.#deferred === undefined && (this.#running.get(uid) ?? []).every(({ hasStarted }) => hasStarted);
     await holdsWithin(this.#host.clock, haveStarted, { everyMs: START_POLL_MS, timeoutMs: START_MS });
@@ -189,13 +189,13 @@ export class Triggers implements LeaderService, TriggerBackend {
   failing(isShown: (name: FunctionName) => boolean): TriggerView[] {
     const all = [...this.#running.values()]
       .flat()
-      .filter((running) => problemOf(running) !== '' && isShown(running.owner.name));
+      .filter((running) => running.shownProblem !== '' && isShown(running.owner.name));
     return all.slice(0, MAX_PROBLEMS).map((running) => viewOf(running, 0));
   }
 
   soonest(isShown: (name: FunctionName) => boolean): TriggerView[] {
     const rank = (running: RunningTrigger): number =>
-      problemOf(running) !== '' ? 0 : running instanceof RunningSchedule ? running.dueMs : Number.MAX_VALUE;
+      running.shownProblem !== '' ? 0 : running instanceof RunningSchedule ? running.dueMs : Number.MAX_VALUE;
     const all = [...this.#running.values()].flat().filter(({ owner }) => isShown(owner.name));
     return all
       .sort((a, b) => rank(a) - rank(b))
@@ -236,7 +236,7 @@ export class Triggers implements LeaderService, TriggerBackend {
     requestId: string,
   ): Promise<{ trigger: string }> {
     // A new leader first has to find that the trigger waits.
-    await this.#started(uid);
+    await this.started(uid);
     const running = this.#running.get(uid)?.[index];
     if (!(running instanceof RunningStream))
       throw invalidField(
@@ -293,11 +293,15 @@ export class Triggers implements LeaderService, TriggerBackend {
   }
 }
 
-const problemOf = ({ heldBecause, problem }: RunningTrigger): string => heldBecause ?? problem;
-
 function viewOf(running: RunningTrigger, upcoming: number): TriggerView {
   const { owner, trigger, heldBecause, lastCall } = running;
   const next =
     running instanceof RunningSchedule && heldBecause === undefined ? running.upcoming(upcoming) : [];
-  return { function: owner.name, trigger: triggerText(trigger), next, problem: problemOf(running), lastCall };
+  return {
+    function: owner.name,
+    trigger: triggerText(trigger),
+    next,
+    problem: running.shownProblem,
+    lastCall,
+  };
 }

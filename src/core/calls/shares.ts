@@ -97,6 +97,10 @@ function roomIn({ limit, bytes }: QueueQuota, { own, unseen = NO_USE }: Occupanc
   return (QUOTA_RATIO * (limit - bytes) - own.bytes) / (QUOTA_RATIO + 1) - unseen.bytes;
 }
 
+/** Whether a record of this size does not fit into the quota even while that is empty. */
+export const exceedsQuota = ({ limit }: QueueQuota, bytes: number): boolean =>
+  bytes > (QUOTA_RATIO * limit) / (QUOTA_RATIO + 1);
+
 /** @param bytes of the new call's record @returns the reason, if the function has no room for it */
 export function refusalOf(name: string, occupancy: Occupancy, bytes: number): string | undefined {
   const room = roomOf(occupancy);

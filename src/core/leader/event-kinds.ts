@@ -194,7 +194,7 @@ export const EVENT_KINDS = [
   'tick-skipped',
   /** Ticks were dropped after an outage. @subject function */
   'tick-missed',
-  /** A message of a stream was too large, and became a dead letter. @subject function */
+  /** A message of a stream was [too large for the queue](../functions/jobs.md#large-messages), and stays in its stream. @subject function */
   'message-refused',
   /**
    * The [stream of the queue](../operate/repairs.md#lost-calls) was lost and replaced, or went back to an older state.

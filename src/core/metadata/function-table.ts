@@ -227,7 +227,10 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     if (record === undefined) return { outcome: { kind: 'out-of-order' } };
     const refusal = this.routeRefusal(name, record.settings, '', bounds);
     if (refusal !== undefined) return { outcome: refusal };
-    if (command.completes !== undefined) return this.#replace(undefined, record, {});
+    if (command.completes !== undefined) {
+      const { outcome, change } = this.#replace(undefined, record, {});
+      return { outcome, change: change && { ...change, isRestored: true } };
+    }
     this.#setRestoring(name, record);
     return { outcome: { kind: 'done' } };
   }

@@ -45,6 +45,8 @@ export interface FunctionChange {
   readonly uid: FunctionUid;
   readonly specIndex: number;
   readonly record: FunctionRecord | undefined;
+  /** It comes from a backup, so it has run before. This is not stored. */
+  readonly isRestored?: true;
 }
 
 export interface TokenChange {

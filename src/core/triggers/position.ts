@@ -5,7 +5,7 @@
  * - The stream is the same: the trigger continues after its position, or with the first message that is left. The event names dropped ones.
  * - The stream was created again, or is a work queue: it continues with the first message.
  * - The stream ends before the position, or was replaced by one with older messages, as a new mirror is: it waits.
- * - The cursor was lost too, or the source's user may not read the stream's state: it waits.
+ * - There is no cursor, as after a restore, or the source's user may not read the stream's state: it waits.
  *
  * After a power failure, an older NATS server may keep a consumer that is ahead of its stream. If new messages have not yet closed that gap
  * when baton reconnects, `baton status` and an event name it.
@@ -48,9 +48,6 @@ export type Resumption =
   /** `isFinal`: the cursor must not be used later either. */
   | { readonly kind: 'wait'; readonly why: string; readonly isFinal: boolean };
 
-/** For a trigger without a cursor whose stream does not exist. Any stream that appears is younger, so it counts as created again. */
-export const BEFORE_ANY_STREAM: StreamPosition = { seq: 0, consumerMs: 0 };
-
 const GONE = 'its consumer is gone';
 
 /**
@@ -65,7 +62,11 @@ export function resumption(
   if (cursor?.kind === 'unstarted') return { kind: 'start', from: start };
   if (stream?.isWorkQueue === true) return resume('first', 'the first message of the work queue');
   if (cursor === undefined)
-    return { kind: 'wait', why: `${GONE}, and the queue has no record of its position`, isFinal: false };
+    return {
+      kind: 'wait',
+      why: 'it has no consumer, and the queue has no record of its position, as after a restore',
+      isFinal: false,
+    };
   if (cursor.kind === 'lost') return { kind: 'wait', why: cursor.why, isFinal: true };
   return cursor.kind === 'chosen' ? chosen(cursor.from, stream) : after(cursor, stream);
 }

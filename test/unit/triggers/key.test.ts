@@ -63,6 +63,8 @@ it('passes on the headers of a message, except those that a publisher must not s
     body: Uint8Array.of(1),
     ack() {},
     extend() {},
+    outlivesAck: () => Promise.resolve(true),
+    leave: () => Promise.resolve(),
   };
   const { headers } = messageRequest(
     { source: 'shop', stream: 'S' },

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import {
-  BEFORE_ANY_STREAM,
   resumption,
   subjectsOverlap,
   type SourceStream,
@@ -15,6 +14,8 @@ const STREAM: SourceStream = {
   isWorkQueue: false,
   subjects: [],
 };
+/** Release 0.11 stored this for a trigger whose stream was missing. */
+const BEFORE_ANY_STREAM = { seq: 0, consumerMs: 0 };
 const AT_5: StreamCursor = { kind: 'reached', seq: 5, consumerMs: 200 };
 
 it.each<[string, StreamCursor | undefined, Partial<SourceStream>, unknown]>([
