@@ -36,6 +36,7 @@ const NAMES = [
   'many',
   'other',
   'disks',
+  'store',
 ];
 const FILES = {
   'app/media/logo': 'logo',
@@ -220,10 +221,11 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
     await cluster.json('delete', 'renames');
   });
 
-  it.runIf(hasJails)('advises on the files that the trial and a running sandbox have written', async () => {
-    const advice = async (): Promise<string> =>
-      (await cluster.run('deploy', folder.at('writer'), '--', 'python3', 'main.py')).stderr;
-    expect(await advice()).toMatch(/it has written store\/shop;.* --volume writer-db:store\/shop:file -- /s);
+  it.runIf(hasJails)('refuses the trial’s database, and advises on a sandbox’s other files', async () => {
+    const advice = async (...flags: string[]): Promise<string> =>
+      (await cluster.run('deploy', folder.at('writer'), ...flags, '--', 'python3', 'main.py')).stderr;
+    expect(await advice()).toMatch(/wrote the SQLite database store\/shop .* writer-db:store\/shop:file /s);
+    await advice('--volume', 'store:store/shop:file');
     await cluster.baton('invoke', 'writer');
     await expect.poll(async () => (await cluster.run('describe', 'writer')).stdout).toContain('notes.json');
     expect(await advice()).toContain('notes.json:file --stop-first');

@@ -4,10 +4,12 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { examineHost } from '../../src/sandbox/jail/host.ts';
 import { blocksOf } from '../setup/manual.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { sharedCluster } from './shared.ts';
 
+const { canIsolate } = await examineHost({ runtime: 'crun' });
 const cluster = sharedCluster();
 const folder = new Folder();
 afterAll(() => folder.remove());
@@ -48,7 +50,7 @@ it('release commands, sandboxes and runs share a volume, which outlasts the func
   expect(readFileSync(folder.at('disk/log'), 'utf8')).toBe(log);
 });
 
-it('a project file keeps the mounts of flags, and a return to a revision without one gets a warning', async () => {
+it('a project file keeps the mounts of flags, and a return to a revision without one must name them', async () => {
   folder.write({
     'album/baton.yaml': 'name: album\npath: main.mjs\n',
     'album/main.mjs': "export default () => new Response('');",
@@ -62,11 +64,44 @@ it('a project file keeps the mounts of flags, and a return to a revision without
     spec: { volumes: ['photos:photos', 'texts:texts'], stopFirst: true },
   });
   const warning = /revision 1 does not mount volume photos.* --volume photos:photos/;
-  expect((await cluster.run('rollback', 'album', '--to', '1')).stderr).toMatch(warning);
+  const unmount = ['--volume', 'photos-', '--volume', 'texts-'];
+  const refused = await cluster.run('rollback', 'album', '--to', '1');
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining(`--to 1 ${unmount.join(' ')}`) });
+  expect((await cluster.run('rollback', 'album', '--to', '1', ...unmount)).stderr).toMatch(warning);
   expect((await cluster.run('traffic', 'album', '3=100')).stderr).not.toContain('warning');
-  expect((await cluster.run('traffic', 'album', '1=100')).stderr).toMatch(warning);
+  expect(await cluster.run('traffic', 'album', '1=100')).toMatchObject({ code: 1 });
+  expect((await cluster.run('traffic', 'album', '1=100', ...unmount)).stderr).toMatch(warning);
   await cluster.json('delete', 'album');
   for (const name of ['photos', 'texts']) await cluster.json('volume', 'remove', name);
+});
+
+it.runIf(canIsolate)('a SQLite database outside a volume is refused, with a hint that keeps it', async () => {
+  folder.write({
+    'orders/migrate.py':
+      "import sqlite3\nsqlite3.connect('orders.db').execute('create table if not exists t (x)')",
+    'orders/main.py': `import http.server, os
+if os.environ['MIGRATES'] == 'yes': import migrate
+http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), http.server.SimpleHTTPRequestHandler).serve_forever()`,
+  });
+  const deploy = (...flags: string[]) =>
+    cluster.run('deploy', folder.at('orders'), ...flags, '--', 'python3', 'main.py');
+  const refusal = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
+  const release = ['--env', 'MIGRATES=no', '--release', 'python3 migrate.py'];
+  expect(await deploy(...release)).toMatchObject(refusal('orders: its release command wrote the SQLite'));
+  expect(await deploy('--env', 'MIGRATES=no')).toMatchObject({ code: 0 });
+  expect(await deploy('--env', 'MIGRATES=yes', '--preview', 'one')).toMatchObject({ code: 0 });
+  const refused = await deploy('--env', 'MIGRATES=yes');
+  expect(refused).toMatchObject(refusal('orders: first export its rows through the application'));
+  expect(await cluster.json('describe', 'orders')).toMatchObject({ traffic: { 1: 100 } });
+  const [, add = '', flags = ''] =
+    /run baton (.*) on its host, and deploy with (.*) \(/.exec(refused.stderr) ?? [];
+  await cluster.json(...add.split(' '));
+  expect(await deploy(...release, ...flags.split(' '))).toMatchObject({ code: 0 });
+  expect((await deploy('--volume', 'orders-db-')).stderr).toContain(
+    'keep it, deploy with --volume orders-db:',
+  );
+  for (const name of ['orders--one', 'orders']) await cluster.json('delete', name);
+  await cluster.json('volume', 'remove', 'orders-db');
 });
 
 it('a missing database that is mounted without :file gets a hint, which works', async () => {

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { ApiToken } from '../../core/model/token.ts';
 import { holdWarnings } from '../../core/triggers/changes.ts';
-import { functionUid } from '../../lib/ids.ts';
+import { functionUid, isLabel } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -42,6 +42,12 @@ const ifGeneration = wholeNumber(
   'applies the change only if the function is at this generation; 0: only if it is new',
 );
 const revisionNumber = (): z.ZodNumber => z.int().min(1).max(4_294_967_295);
+const unmountList = (): z.ZodType<api.VolumeNames | undefined> =>
+  z
+    .array(z.string())
+    .transform((names) => ({ names }))
+    .optional()
+    .describe('names of volumes that the change leaves on purpose');
 
 export const listFunctions: Call<'listFunctions'> = {
   role: 'view',
@@ -267,6 +273,7 @@ export const routeFunction: Call<'routeFunction'> = {
             )
             .default({})
             .describe('revision numbers by tag; null removes the tag; other tags stay'),
+          unmount: unmountList(),
         }),
       ),
     },
@@ -278,7 +285,8 @@ export const routeFunction: Call<'routeFunction'> = {
     const tags = Object.entries(request.tags).map(([tag, number]) => ({ name: tag, number }));
     // A tag to remove is not validated: an existing tag can be removed whatever its name is.
     for (const tag of tags) if (tag.number !== 0) demandTag(name, tag.name, 'tags');
-    return route({ ...mutationOf(request, by), name, routes: routesOf(request.traffic), tags }, context);
+    const routes = routesOf(request.traffic);
+    return route({ ...mutationOf(request, by), name, routes, tags, unmount: unmountOf(request) }, context);
   },
 };
 
@@ -294,6 +302,7 @@ export const rollbackFunction: Call<'rollbackFunction'> = {
       query: { ifGeneration },
       body: jsonBody('optional', 'send {"to": 3}, or no body for the revision that served before', () => ({
         to: revisionNumber().optional().describe('a revision; omitted: the one that served before'),
+        unmount: unmountList(),
       })),
     },
   ],
@@ -303,10 +312,8 @@ export const rollbackFunction: Call<'rollbackFunction'> = {
     if (to === 0)
       throw invalidField('to', 'revisions begin at 1', 'omit it for the revision that served before');
     const routes = to === undefined ? 'back' : [{ number: to, percent: 100 }];
-    return route(
-      { ...mutationOf(request, by), name: reachedName(by, request.name), routes, tags: [], isRollback: true },
-      context,
-    );
+    const change = { routes, tags: [], unmount: unmountOf(request), isRollback: true } as const;
+    return route({ ...mutationOf(request, by), name: reachedName(by, request.name), ...change }, context);
   },
 };
 
@@ -358,6 +365,13 @@ function mutationOf(request: Mutation, by: ApiToken): Pick<RouteRequest, keyof M
 function demandFew(key: string, entries: number): void {
   if (entries > limits.routeChanges)
     throw invalidField(key, `${entries} entries`, `send at most ${limits.routeChanges} at a time`);
+}
+
+function unmountOf({ unmount }: Pick<api.RouteFunctionRequest, 'unmount'>): readonly string[] {
+  const names = unmount?.names ?? [];
+  demandFew('unmount', names.length);
+  if (names.every((name) => isLabel(name))) return names;
+  throw invalidField('unmount', 'has an invalid name', 'list names of volumes, such as uploads');
 }
 
 function routesOf(traffic: Readonly<Record<number, number>>): RouteRequest['routes'] {

@@ -94,7 +94,7 @@ export function tellCauses(
   hints: Hints | undefined,
   error: unknown,
 ): void {
-  if (!isBatonError(error, 'trial-failed')) return;
+  if (!isBatonError(error, 'trial-failed') || error.fields['databases'] !== undefined) return;
   for (const text of [hints?.['build'], hints?.['migration']])
     if (text !== undefined) progress(printable(`${name}: ${text}`));
 }

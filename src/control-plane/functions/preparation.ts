@@ -6,7 +6,9 @@ import { partsOf } from '../../core/model/function.ts';
 import type { Order } from '../../core/model/order.ts';
 import type { Cloning } from '../../core/model/sandbox.ts';
 import { nextSecrets, stampOf, withSecretsStamp } from '../../core/model/secret.ts';
+import { settingsAfter } from '../../core/model/settings.ts';
 import type { ApiToken } from '../../core/model/token.ts';
+import type { WrittenFile } from '../../core/model/volume.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { functionUid, type SandboxId } from '../../lib/ids.ts';
 import type { Artifacts } from '../artifacts/artifacts.ts';
@@ -15,6 +17,8 @@ import { refusal } from '../raft/refusals.ts';
 import type { Replica } from '../replica.ts';
 import type { Release, Releases } from '../tasks/releases.ts';
 import { overtakenError } from './command-order.ts';
+import { databaseRefusalOf, type Writes } from './database-check.ts';
+import { demandKeptVolumes } from './volume-check.ts';
 
 /** A put that may be proposed, under the leadership that prepared it. */
 export interface Prepared extends Cloning {
@@ -23,12 +27,18 @@ export interface Prepared extends Cloning {
   readonly sandbox: SandboxId | undefined;
   /** How long that took to start. */
   readonly bootMs?: number;
+  /** The data files that it has written outside its volumes. */
+  readonly files?: readonly WrittenFile[] | undefined;
   /** Why there was no trial although the caller wanted one. */
   readonly skipped: string;
 }
 
 /** A deployment with the values that the leader fills in. */
-export type Completed = PutRequest & { readonly order: Order };
+export type Completed = PutRequest & {
+  readonly order: Order;
+  /** The key `volumes` as the client sent it. */
+  readonly listedVolumes: readonly string[] | undefined;
+};
 
 export interface PreparingReplica extends Pick<Replica, 'driver' | 'term' | 'renewed'> {
   readonly artifacts: Artifacts;
@@ -54,14 +64,24 @@ export class Preparation {
     const prepared =
       plan === undefined ? { leadership, sandbox: undefined, skipped: '' } : await runTrial(leadership, plan);
     try {
+      const lost = plan && this.#lossOf(request, plan, { writer: 'trial', files: prepared.files ?? [] });
+      if (lost !== undefined) throw lost;
       // Count the artifact's copies again: since the first count, a replica with a short disk may have removed its copy.
       await this.secure(request);
       if ((await this.#replica.renewed()) !== leadership) throw notLeader();
+      demandKeptVolumes(this.#replica.driver().state.get(request.name), request, request.listedVolumes);
     } catch (error) {
       if (prepared.sandbox !== undefined) leadership.endTrial(prepared.sandbox);
       throw error;
     }
     return prepared;
+  }
+
+  /** A preview keeps no data in any case, and the trial of a revision in use only tests new secrets. */
+  #lossOf(request: PutRequest, plan: TrialPlan, writes: Writes): BatonError | undefined {
+    const record = this.#replica.driver().state.get(request.name);
+    if (settingsAfter(record?.settings, request)?.preview !== undefined) return undefined;
+    return record && revisionInUse(record, request) ? undefined : databaseRefusalOf(record, plan, writes);
   }
 
   async #release(release: Release, request: Completed, by: ApiToken): Promise<void> {
@@ -92,7 +112,9 @@ export class Preparation {
       this.demandGeneration(request);
       if (this.isOvertaken(request)) throw this.overtaken(request);
     };
-    return { releaseId, command, plan, demandApplicable };
+    const refusalOf = (files: readonly WrittenFile[]): BatonError | undefined =>
+      this.#lossOf(request, plan, { writer: 'release command', files });
+    return { releaseId, command, plan, demandApplicable, refusalOf };
   }
 
   demandGeneration({ name, ifGeneration }: PutRequest): void {
@@ -149,8 +171,8 @@ export async function runTrial(leadership: Leadership, plan: TrialPlan): Promise
     return { leadership, sandbox: undefined, skipped: 'no worker is available for a trial start' };
   const result = await leadership.trial(plan);
   if (result.ok) {
-    const { sandbox, bootMs, notCloned, isClonable } = result;
-    return { leadership, sandbox, bootMs, notCloned, isClonable, skipped: '' };
+    const { sandbox, bootMs, notCloned, isClonable, written } = result;
+    return { leadership, sandbox, bootMs, notCloned, isClonable, files: written?.rows, skipped: '' };
   }
   if (result.isPermanent)
     throw new BatonError('trial-failed', `${plan.name} cannot run in this cluster: ${result.message}`, {

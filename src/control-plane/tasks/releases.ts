@@ -7,6 +7,7 @@ import { canonical } from '../../core/metadata/canonical.ts';
 import type { OpenRelease, RequestId } from '../../core/model/metadata.ts';
 import type { TaskEnd } from '../../core/model/task.ts';
 import type { ApiToken } from '../../core/model/token.ts';
+import type { WrittenFile } from '../../core/model/volume.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -31,6 +32,8 @@ export interface Release {
   readonly plan: TrialPlan;
   /** @throws BatonError if the deployment would be refused now */
   readonly demandApplicable: () => void;
+  /** Why the deployment is refused after the command has succeeded, and has written these data files. */
+  readonly refusalOf: (files: readonly WrittenFile[]) => BatonError | undefined;
 }
 
 /** The client's nonces have no dot. */
@@ -191,7 +194,9 @@ export class Releases {
       );
     // One that was stopped has not done its work, whatever its exit status.
     const hasSucceeded = end.reason === 'exit 0';
-    await this.end(hasSucceeded ? succeeded : idFor(releaseId, 'failed'), name, sandbox, by);
+    const refused = hasSucceeded ? release.refusalOf(end.written?.rows ?? []) : undefined;
+    await this.end(hasSucceeded && !refused ? succeeded : idFor(releaseId, 'failed'), name, sandbox, by);
+    if (refused !== undefined) throw refused;
     if (hasSucceeded) return;
     const isLate = end.reason.startsWith('timed out');
     throw new BatonError('trial-failed', `the release command of ${name} failed: ${end.reason}`, {

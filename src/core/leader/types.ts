@@ -5,7 +5,7 @@
  * Times are monotonic milliseconds.
  */
 import type { Exit } from '../model/exit.ts';
-import type { Cloning } from '../model/sandbox.ts';
+import type { Cloning, SandboxStatus } from '../model/sandbox.ts';
 import type {
   DataPlaneId,
   FunctionName,
@@ -76,6 +76,8 @@ export type TrialResult =
       readonly sandbox: SandboxId;
       readonly worker: WorkerId;
       readonly bootMs: number;
+      /** The data files that it has written outside its volumes. */
+      readonly written?: SandboxStatus['written'];
     } & Cloning)
   | {
       readonly ok: false;

@@ -4,6 +4,7 @@
  */
 import type { FunctionName, FunctionUid, SandboxId } from '../../lib/ids.ts';
 import type { ResourceSpec } from './resources.ts';
+import type { WrittenFile } from './volume.ts';
 
 export const TASK_KINDS = ['run', 'release', 'process'] as const;
 export type TaskKind = (typeof TASK_KINDS)[number];
@@ -91,6 +92,8 @@ export interface TaskEnd {
   readonly reason: string;
   /** The last lines of its output, unless it was attached. */
   readonly log: string;
+  /** As in its sandbox's status. */
+  readonly written?: { readonly rows: readonly WrittenFile[] } | undefined;
 }
 
 export interface TaskReply {

@@ -21,7 +21,6 @@ export interface CloneSite {
 export interface CloneRoots {
   /** @returns its path in the jail */
   make(number: number): Promise<string>;
-  /** Without the files that only its template has written. */
   written(number: number): WrittenFiles;
   /** Frees its files. It never rejects. */
   remove(number: number): Promise<void>;

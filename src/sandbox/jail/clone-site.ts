@@ -9,6 +9,7 @@ import { holdsWithin } from '../../lib/waiting.ts';
 import type { CloneAddress, CloneGroup, CloneRoots, CloneSite } from '../clones/site.ts';
 import { cgroupMembers, moveToCgroup } from '../process/cgroup.ts';
 import { send } from '../process/proc.ts';
+import type { WrittenFiles } from '../process/written-files.ts';
 import type { CpuShare, JailCgroups } from './cgroups.ts';
 import { openCloneRoots } from './clone-roots.ts';
 import type { Keeper } from './keeper.ts';
@@ -35,6 +36,7 @@ export interface TemplateJail {
   readonly host: string | undefined;
   /** Its /run, as the host reaches it. */
   readonly run: string;
+  readonly written: WrittenFiles;
 }
 
 export class JailCloneSite implements CloneSite {
@@ -60,7 +62,7 @@ export class JailCloneSite implements CloneSite {
     const namespace = openSync(`/proc/${template}/ns/mnt`, 'r');
     // The pid may have passed to a process of the host.
     if (this.members().includes(template))
-      return openCloneRoots(this.#jail.keeper, namespace, this.#scratchMiB);
+      return openCloneRoots(this.#jail.keeper, namespace, this.#scratchMiB, this.#jail.written);
     closeSync(namespace);
     throw new BatonError('io', 'its template has exited');
   }

@@ -186,9 +186,9 @@ export class SandboxLifecycle {
   }
 
   /** Reports its data files, if they have changed. A name may contain a secret. */
-  reportWritten(): void {
-    const files = this.#place?.written?.changedData();
-    const masked = files?.map(({ path, kind }) => ({ path: this.masked(path), kind }));
+  reportWritten(isThorough = false): void {
+    const files = this.#place?.written?.changedData(isThorough);
+    const masked = files?.map((file) => ({ ...file, path: this.masked(file.path) }));
     if (masked !== undefined) this.#options.onWritten?.(this.id, masked);
   }
 

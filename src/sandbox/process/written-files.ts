@@ -1,8 +1,9 @@
 /** Lists the files that a sandbox has written, from the upper directory of its overlay. */
-import { closeSync, constants, lstatSync, opendirSync, openSync, readSync, statfsSync } from 'node:fs';
+import { closeSync, constants, lstatSync, opendirSync, openSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { WrittenFile } from '../../core/model/volume.ts';
 import { limits } from '../../lib/limits.ts';
+import { DeployedDatabases, hasSqliteHeader, NO_LINK, type DatabaseUse } from './databases.ts';
 
 /** The directory is in memory, and this bounds the time for which it blocks the worker. */
 const MAX_ENTRIES = 500;
@@ -10,19 +11,23 @@ const MAX_FILES = 4;
 const MAX_FILES_OF_DIRECTORY = 2;
 const MAX_PATH_CHARS = 200;
 const DISPOSABLE_NAME =
-  /cache[^.]*$|\bcache\.|^\.?te?mp$|^\.(?:npm|next|config|gunicorn|\w+_history)$|^node_modules$/i;
+  /cache[^.]*$|\bcache\.|^\.?te?mp$|^\.(?:npm|next|config|gunicorn|mozilla|\w+_history)$|^(?:node_modules|nssdb)$/i;
+/** Only the profiles of Chromium and Firefox have one of these, and caches (https://bford.info/cachedir/). */
+const MARKERS = ['Local State', 'SingletonLock', 'GPUCache', 'Code Cache', '.parentlock', 'CACHEDIR.TAG'];
 const DISPOSABLE_FILE = /.\.(?:pyc|pid|lock|log|tmp)$/;
 /** The runtime and entry scripts write these at each start of an image. */
 const OF_SYSTEM = new Set(['dev', 'etc', 'run', 'var/run', 'var/log']);
-/** These are lost too, but are no data: the output of builds and tools, the companions of other files, caches and drafts. */
+const OF_DATABASE = /-(?:wal|shm|journal)$/;
+/** The output of builds, and logs. Only a database is data there: a compiled program may keep one beside its code. */
+const OF_BUILD = /(?:^|\/)(?:dist|build|staticfiles|logs?|\.output)(?:\/|$)/;
+/** These are lost too, but are no data: the output of tools, the companions of other files, caches and drafts. */
 const NOT_DATA: readonly RegExp[] = [
-  /(?:^|\/)(?:dist|build|staticfiles|site-packages|logs?|\.(?:venv|local|nuxt|output|svelte-kit|pm2|yarn))(?:\/|$)/,
+  /(?:^|\/)(?:site-packages|\.(?:venv|local|nuxt|svelte-kit|pm2|yarn))(?:\/|$)/,
   /\.(?:[cm]?js|html|css|map|py|conf|out|tsbuildinfo|log\.\d+)$|-lock\.\w+$/,
-  /(?:-(?:wal|shm|journal)|\.(?:temp|swp)|~)$/,
+  OF_DATABASE,
+  /(?:\.(?:temp|swp)|~)$/,
   /(?:^|[\W_])(?:cache[sd]?|tmp)(?:[\W_]|$)|(?:^|\/)(?:tmp|temp[-_])[^/]*$/i,
 ];
-const SQLITE_HEADER = 'SQLite format 3';
-const NO_LINK = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
 interface Entry {
   readonly path: string;
@@ -32,6 +37,14 @@ interface Entry {
   readonly size: number | undefined;
 }
 
+/** The layers below an upper directory. */
+interface Below {
+  /** The deployed files, the highest layer first. */
+  readonly layers: () => readonly string[];
+  /** Of a clone: the files that its template has written, which the clone loses too. */
+  readonly template?: WrittenFiles | undefined;
+}
+
 /** The files of one jail or clone. */
 export class WrittenFiles {
   /** After {@link end}: a few paths, without temporary files and caches. */
@@ -39,23 +52,42 @@ export class WrittenFiles {
   /** Of its scratch space, from 0 to 1, at the last call of {@link changedData} or {@link end}. */
   usedShare = 0;
   readonly #upper: string;
+  readonly #below: Below;
+  readonly #deployed: DeployedDatabases;
   readonly #prefix: string;
   #freeSpace = '';
   #hasEnded = false;
+  /** It has opened a deployed database, which it can change without taking space. */
+  #hasOpenDatabase = false;
+  #inherited: readonly WrittenFile[] = [];
   #lastData: readonly WrittenFile[] | undefined;
 
   /** @param prefix of the paths of data files, which are absolute in an image */
-  constructor(upper: string, prefix = '') {
+  constructor(upper: string, below: Below, prefix = '') {
     this.#upper = upper;
+    this.#below = below;
+    this.#deployed = new DeployedDatabases(below.layers);
     this.#prefix = prefix;
   }
 
-  /** The data files. Undefined: no file was created, removed or resized since the last call, which is much cheaper to find out. */
-  changedData(): readonly WrittenFile[] | undefined {
+  /** @param upper of a clone of this jail */
+  ofClone(upper: string): WrittenFiles {
+    return new WrittenFiles(upper, { layers: this.#below.layers, template: this });
+  }
+
+  /**
+   * The data files. Undefined: no file was created, removed or resized since the last call, which is much cheaper to find out.
+   * @param isThorough lists them in any case, with the databases of a clone's template
+   */
+  changedData(isThorough = false): readonly WrittenFile[] | undefined {
     if (this.#hasEnded) return this.#lastData;
     const before = this.#freeSpace;
     this.#readSpace();
-    return this.#freeSpace === before ? undefined : dataFiles(this.#upper, this.#prefix);
+    const { template } = this.#below;
+    if (isThorough && template !== undefined)
+      this.#inherited = template.#dataFiles().filter(({ isChanged }) => isChanged);
+    const mayDiffer = isThorough || this.#hasOpenDatabase || this.#freeSpace !== before;
+    return mayDiffer ? this.#dataFiles() : undefined;
   }
 
   #readSpace(): void {
@@ -71,43 +103,54 @@ export class WrittenFiles {
   /** Lists the files for the last time, after the sandbox's processes have ended. */
   end(): void {
     this.#readSpace();
-    for (const { path, size } of entriesBelow(this.#upper))
-      if (size !== undefined && this.discarded.push(path) === MAX_FILES) break;
+    for (const entry of entriesBelow(this.#upper)) {
+      if (entry.size === undefined || OF_DATABASE.test(entry.path) || this.#useOf(entry) === 'read') continue;
+      if (this.discarded.push(entry.path) === MAX_FILES) break;
+    }
     this.#hasEnded = true;
-    if (this.discarded.length > 0) this.#lastData = dataFiles(this.#upper, this.#prefix);
+    if (this.discarded.length > 0) this.#lastData = this.#dataFiles();
+  }
+
+  /** Undefined: it is no SQLite database. One has no header until its first table, so its name is then a guess. */
+  #useOf({ path, handle, size }: Entry): DatabaseUse | undefined {
+    if (size === 0) return /\.(?:db|sqlite3?)$/.test(path) ? 'unknown' : undefined;
+    if (size === undefined || !hasSqliteHeader(handle)) return undefined;
+    try {
+      return this.#deployed.useOf(path, handle);
+    } catch {
+      // A name is too long, or the deployed files are gone.
+      return 'unknown';
+    }
+  }
+
+  /** A few of the files that look like data, databases first. */
+  #dataFiles(): readonly WrittenFile[] {
+    const written = [...this.#inherited];
+    const databases: WrittenFile[] = [];
+    const others: WrittenFile[] = [];
+    const directories: WrittenFile[] = [];
+    for (const entry of entriesBelow(this.#upper)) {
+      const { path, size } = entry;
+      if (NOT_DATA.some((pattern) => pattern.test(path)) || path.length > MAX_PATH_CHARS) continue;
+      const use = this.#useOf(entry);
+      if (use === 'read') this.#hasOpenDatabase = true;
+      if (use === 'written' && !written.some((file) => file.path === path))
+        written.push({ path, kind: 'sqlite', isChanged: true });
+      if (use === 'written' || use === 'read' || OF_BUILD.test(path)) continue;
+      const siblings = others.filter((other) => dirname(other.path) === dirname(path)).length;
+      if (size === undefined) directories.push({ path, kind: 'directory' });
+      else if (use === 'unknown') databases.push({ path, kind: 'sqlite' });
+      else if (size > 0 && (siblings < MAX_FILES_OF_DIRECTORY || dirname(path) === '.'))
+        others.push({ path, kind: 'file' });
+    }
+    const first = [...written, ...databases, ...others, ...directories].slice(0, limits.writtenFiles);
+    return first.map((file) => ({ ...file, path: this.#prefix + file.path }));
   }
 }
 
-/** A few of the files that look like data, databases first. */
-function dataFiles(upper: string, prefix: string): readonly WrittenFile[] {
-  const databases: WrittenFile[] = [];
-  const others: WrittenFile[] = [];
-  const directories: WrittenFile[] = [];
-  for (const { path, handle, size } of entriesBelow(upper)) {
-    if (NOT_DATA.some((pattern) => pattern.test(path)) || path.length > MAX_PATH_CHARS) continue;
-    const siblings = others.filter((other) => dirname(other.path) === dirname(path)).length;
-    if (size === undefined) directories.push({ path, kind: 'directory' });
-    else if (isSqlite(handle, size)) databases.push({ path, kind: 'sqlite' });
-    else if (size > 0 && (siblings < MAX_FILES_OF_DIRECTORY || dirname(path) === '.'))
-      others.push({ path, kind: 'file' });
-  }
-  const first = [...databases, ...others, ...directories].slice(0, limits.writtenFiles);
-  return first.map(({ path, kind }) => ({ path: prefix + path, kind }));
-}
-
-/** A database has no header until its first table. */
-function isSqlite(handle: string, size: number): boolean {
-  if (size === 0) return /\.(?:db|sqlite3?)$/.test(handle);
-  const header = Buffer.alloc(SQLITE_HEADER.length);
-  let file: number | undefined;
-  try {
-    file = openSync(handle, NO_LINK);
-    readSync(file, header);
-  } catch {
-    // The sandbox has replaced it meanwhile.
-  }
-  if (file !== undefined) closeSync(file);
-  return header.toString() === SQLITE_HEADER;
+/** Whether a browser or another tool has marked the directory as its own. */
+function isDisposable(directory: string): boolean {
+  return MARKERS.some((name) => lstatSync(join(directory, name), { throwIfNoEntry: false }) !== undefined);
 }
 
 /** The sandbox may be running, and could put a link in a directory's place. So each step starts from a descriptor, and follows no link. */
@@ -120,6 +163,7 @@ function* entriesBelow(upper: string): Generator<Entry> {
     enter('', upper);
     for (const directory of directories) {
       const parent = `/proc/self/fd/${directory.descriptor}`;
+      if (directory.path !== '' && isDisposable(parent)) continue;
       const leftBefore = left;
       for (const name of namesIn(parent)) {
         if (left-- === 0) return;

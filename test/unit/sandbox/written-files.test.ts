@@ -1,6 +1,7 @@
 /** The data files among those that a jail has written. */
-import { mkdirSync, symlinkSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { WrittenFiles } from '../../../src/sandbox/process/written-files.ts';
 import { Folder } from '../cli/folder.ts';
 
@@ -30,10 +31,76 @@ it.runIf(process.platform === 'linux')(
     });
     mkdirSync(folder.at('upper/instance'));
     symlinkSync(folder.at('outside'), folder.at('upper/link'));
-    expect(new WrittenFiles(folder.at('upper')).changedData()).toEqual([
-      { path: 'store/main', kind: 'sqlite' },
+    expect(new WrittenFiles(folder.at('upper'), { layers: () => [] }).changedData()).toEqual([
+      { path: 'store/main', kind: 'sqlite', isChanged: true },
       { path: 'nedb.db', kind: 'file' },
       { path: 'instance', kind: 'directory' },
     ]);
   },
 );
+
+describe.runIf(process.platform === 'linux')('a SQLite database', () => {
+  const TABLE = 'create table t (x); insert into t values (1);';
+  const WAL = 'pragma journal_mode=wal;';
+
+  /** The directories of an overlay. `run` exits without closing the database, as if the program still ran. */
+  function overlay() {
+    const folder = new Folder();
+    onTestFinished(() => folder.remove());
+    folder.write({ 'lower/main.py': '', 'upper/.npm': '' });
+    const run = (path: string, sql: string, end = 'os._exit(0)'): void => {
+      mkdirSync(folder.at(`${path}/..`), { recursive: true });
+      const script = `import os, sqlite3, sys\ndb = sqlite3.connect(sys.argv[1])\ndb.executescript(sys.argv[2])\n${end}`;
+      execFileSync('python3', ['-c', script, folder.at(path), sql]);
+    };
+    const copyUp = (): void => void execFileSync('cp', ['-a', `${folder.at('lower')}/.`, folder.at('upper')]);
+    const files = new WrittenFiles(folder.at('upper'), { layers: () => [folder.at('lower')] });
+    const changed = (of = files): string[] =>
+      of.changedData(true)?.flatMap(({ path, isChanged }) => (isChanged === true ? path : [])) ?? [];
+    return { folder, run, copyUp, files, changed };
+  }
+
+  it.each([
+    { deployed: TABLE, sql: 'select * from t', isChanged: false },
+    { deployed: WAL + TABLE, sql: 'select * from t', isChanged: false },
+    { deployed: TABLE, sql: `${WAL} select * from t`, isChanged: false },
+    { deployed: TABLE, sql: 'create table if not exists t (x)', isChanged: false },
+    { deployed: TABLE, sql: 'update t set x = 2', isChanged: true },
+    { deployed: WAL + TABLE, sql: 'update t set x = 2', isChanged: true },
+  ])(
+    'that was deployed with "$deployed" is changed by "$sql": $isChanged',
+    ({ deployed, sql, isChanged }) => {
+      const { run, copyUp, files, changed } = overlay();
+      run('lower/shop.db', deployed, 'db.close()');
+      copyUp();
+      run('upper/shop.db', sql);
+      expect(changed()).toEqual(isChanged ? ['shop.db'] : []);
+      files.end();
+      expect(files.discarded.filter((path) => path.startsWith('shop'))).toEqual(isChanged ? ['shop.db'] : []);
+    },
+  );
+
+  it('is not changed by a reader that applies its deployed log', () => {
+    const { run, copyUp, changed } = overlay();
+    run('lower/shop.db', WAL + TABLE);
+    copyUp();
+    run('upper/shop.db', 'select * from t', 'db.close()');
+    expect(changed()).toEqual([]);
+  });
+
+  it('counts beside compiled code, but not in a cache, in a browser’s profile, or while it is empty', () => {
+    const { folder, run, changed } = overlay();
+    run('upper/dist/shop.db', TABLE);
+    folder.write({ 'upper/profile/Local State': '{}', 'upper/empty.db': '' });
+    for (const path of ['profile/Default/Cookies', '.pki/nssdb/cert9.db', '.cache/a.db', 'var/tmp/a.db'])
+      cpSync(folder.at('upper/dist/shop.db'), folder.at(`upper/${path}`));
+    expect(changed()).toEqual(['dist/shop.db']);
+  });
+
+  it('counts for a clone if its template has written it', () => {
+    const { folder, run, files, changed } = overlay();
+    run('upper/shop.db', TABLE);
+    mkdirSync(folder.at('clone'));
+    expect(changed(files.ofClone(folder.at('clone')))).toEqual(['shop.db']);
+  });
+});

@@ -203,7 +203,7 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
   if (isReady) {
     noteStarted(s, trial.plan.name, { worker: trial.placed.worker, work: 'starts', spec: trial.plan.spec });
     const bootMs = bootMsOf(status.startStages);
-    const { notCloned, isClonable } = status;
+    const { notCloned, isClonable, written } = status;
     const result = {
       ok: true,
       sandbox,
@@ -211,6 +211,7 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
       bootMs,
       notCloned,
       isClonable,
+      written,
     } as const;
     return s.effect({ kind: 'trial', trial: trial.trial, result });
   }

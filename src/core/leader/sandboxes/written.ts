@@ -11,7 +11,7 @@ import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import { isInUse, type FunctionRecord, type SandboxSpec } from '../../model/function.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
-import { isWithin, mountsOf, type WrittenFile } from '../../model/volume.ts';
+import { isMountedAt, mountsOf, type WrittenFile } from '../../model/volume.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 
@@ -44,17 +44,8 @@ export function forgetDiscarded(s: LeaderState, name: FunctionName): void {
   edit(s.sandboxes).discarded.delete(name);
 }
 
-/**
- * Whether the path lies in one of the sandbox's volumes. The leader does not know the working directory of an
- * image, so a relative mount may be in any of its directories.
- */
-function isMounted(path: string, sandbox: SandboxSpec): boolean {
-  return mountsOf(sandbox).some((mount) =>
-    path.startsWith('/') && !mount.path.startsWith('/')
-      ? `${path}/`.includes(`/${mount.path}/`)
-      : isWithin(path, mount.path) || isWithin(`/app/${path}`, mount.path),
-  );
-}
+const isMounted = (path: string, sandbox: SandboxSpec): boolean =>
+  mountsOf(sandbox).some((mount) => isMountedAt(path, mount));
 
 /**
  * Lists the files that the function's two latest revisions, and those that callers can still reach, have

@@ -462,6 +462,8 @@ export interface WrittenFiles {
 export interface WrittenFile {
   readonly path: string;
   readonly kind: string;
+  /** The sandbox has certainly created or changed this SQLite database. */
+  readonly isChanged?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3910,7 +3912,7 @@ export const WrittenFiles: MessageFns<WrittenFiles> = {
 };
 
 function createBaseWrittenFile(): WrittenFile {
-  return { path: "", kind: "", _unknownFields: {} };
+  return { path: "", kind: "", isChanged: undefined, _unknownFields: {} };
 }
 
 export const WrittenFile: MessageFns<WrittenFile> = {
@@ -3920,6 +3922,9 @@ export const WrittenFile: MessageFns<WrittenFile> = {
     }
     if (message.kind !== "") {
       writer.uint32(18).string(message.kind);
+    }
+    if (message.isChanged !== undefined) {
+      writer.uint32(24).bool(message.isChanged);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3959,6 +3964,14 @@ export const WrittenFile: MessageFns<WrittenFile> = {
             }
 
             message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isChanged = reader.bool();
             continue;
           }
         }

@@ -708,7 +708,11 @@ export interface RouteFunctionRequest {
   /** Revision numbers by tag; 0 removes the tag. Other tags stay. */
   readonly tags: { [key: string]: number };
   /** As in PutFunctionRequest. */
-  readonly begunAt?: number | undefined;
+  readonly begunAt?:
+    | number
+    | undefined;
+  /** The volumes that the change may leave. It is refused if callers would lose any other writable volume. */
+  readonly unmount?: VolumeNames | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -736,7 +740,16 @@ export interface RollbackFunctionRequest {
     | number
     | undefined;
   /** As in PutFunctionRequest. */
-  readonly begunAt?: number | undefined;
+  readonly begunAt?:
+    | number
+    | undefined;
+  /** As in RouteFunctionRequest. */
+  readonly unmount?: VolumeNames | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface VolumeNames {
+  readonly names: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -8396,6 +8409,7 @@ function createBaseRouteFunctionRequest(): RouteFunctionRequest {
     traffic: {},
     tags: {},
     begunAt: undefined,
+    unmount: undefined,
     _unknownFields: {},
   };
 }
@@ -8419,6 +8433,9 @@ export const RouteFunctionRequest: MessageFns<RouteFunctionRequest> = {
     });
     if (message.begunAt !== undefined) {
       writer.uint32(12000).uint64(message.begunAt);
+    }
+    if (message.unmount !== undefined) {
+      VolumeNames.encode(message.unmount, writer.uint32(13202).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -8496,6 +8513,14 @@ export const RouteFunctionRequest: MessageFns<RouteFunctionRequest> = {
             }
 
             message.begunAt = longToNumber(reader.uint64());
+            continue;
+          }
+          case 1650: {
+            if (tag !== 13202) {
+              break;
+            }
+
+            message.unmount = VolumeNames.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -8666,7 +8691,15 @@ export const RouteFunctionRequest_TagsEntry: MessageFns<RouteFunctionRequest_Tag
 };
 
 function createBaseRollbackFunctionRequest(): RollbackFunctionRequest {
-  return { name: "", requestId: "", ifGeneration: undefined, to: undefined, begunAt: undefined, _unknownFields: {} };
+  return {
+    name: "",
+    requestId: "",
+    ifGeneration: undefined,
+    to: undefined,
+    begunAt: undefined,
+    unmount: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const RollbackFunctionRequest: MessageFns<RollbackFunctionRequest> = {
@@ -8685,6 +8718,9 @@ export const RollbackFunctionRequest: MessageFns<RollbackFunctionRequest> = {
     }
     if (message.begunAt !== undefined) {
       writer.uint32(12000).uint64(message.begunAt);
+    }
+    if (message.unmount !== undefined) {
+      VolumeNames.encode(message.unmount, writer.uint32(13202).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -8748,6 +8784,76 @@ export const RollbackFunctionRequest: MessageFns<RollbackFunctionRequest> = {
             }
 
             message.begunAt = longToNumber(reader.uint64());
+            continue;
+          }
+          case 1650: {
+            if (tag !== 13202) {
+              break;
+            }
+
+            message.unmount = VolumeNames.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVolumeNames(): VolumeNames {
+  return { names: [], _unknownFields: {} };
+}
+
+export const VolumeNames: MessageFns<VolumeNames> = {
+  encode(message: VolumeNames, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.names) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VolumeNames {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVolumeNames() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
             continue;
           }
         }
