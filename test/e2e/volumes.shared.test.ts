@@ -71,6 +71,11 @@ it('a project file keeps the mounts of flags, and a return to a revision without
   expect((await cluster.run('traffic', 'album', '3=100')).stderr).not.toContain('warning');
   expect(await cluster.run('traffic', 'album', '1=100')).toMatchObject({ code: 1 });
   expect((await cluster.run('traffic', 'album', '1=100', ...unmount)).stderr).toMatch(warning);
+  await cluster.json('traffic', 'album', '3=100');
+  const { spec } = await cluster.json<{ spec: { artifact: string; entry: string } }>('describe', 'album');
+  folder.write({ 'album/baton.yaml': `name: album\nartifact: ${spec.artifact}\nentry: ${spec.entry}\n` });
+  await deploy('--volume', 'texts-');
+  expect(await cluster.json('describe', 'album')).toMatchObject({ spec: { volumes: ['photos:photos'] } });
   await cluster.json('delete', 'album');
   for (const name of ['photos', 'texts']) await cluster.json('volume', 'remove', name);
 });
