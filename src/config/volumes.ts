@@ -6,6 +6,7 @@ import { limits } from '../lib/limits.ts';
 import { complain, labelField, pathField } from './common.ts';
 import { load, type ParseContext } from './parse.ts';
 
+export { oneInstanceNotice } from '../core/model/one-instance.ts';
 export {
   isReservedPath,
   isWithin,

@@ -190,6 +190,7 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       '--name',
       'image',
       '--volume=image:/srv',
+      '--set=stopFirst=false',
       '--volume=other:/new/b.db:file',
       ...withoutServer,
     ];

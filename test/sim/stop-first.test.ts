@@ -1,6 +1,6 @@
 /** With `stopFirst`, a function never has two instances, and requests wait for the next one. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { writtenToWire } from '../../src/api/resources/document.ts';
+import { documentFromWire, writtenToWire } from '../../src/api/resources/document.ts';
 import type { WrittenDocument } from '../../src/api/resources/spec.ts';
 import { sandboxId } from '../../src/lib/ids.ts';
 import { SimulatedDriver } from '../../src/sandbox/simulated/simulated.ts';
@@ -187,4 +187,73 @@ it('refuses by name whatever needs a second instance', async () => {
     expect((await cluster.send('/function/app--1')).text).toContain('stopFirst');
     expect((await cluster.send('/function/app--2')).status).toBe(200);
   });
+});
+
+describe('with a writable directory volume and without the key', () => {
+  const DERIVED: Keys = { stopFirst: undefined, volumes: ['data:data'] };
+  const current = () => cluster.api('getFunction', { name });
+  const refusal = { code: 'conflict', hint: expect.stringContaining('stopFirst: false') };
+
+  const withVolume = (script: () => Promise<void>): Promise<number> =>
+    play(DERIVED, async () => {
+      const space = { freeBytes: 2 ** 30, totalBytes: 2 ** 31 };
+      const offer = { name: 'data', path: '/data', allowed: [name], id: 'original', fault: '', ...space };
+      cluster.world.volumes.set('w1', [offer]);
+      await cluster.sleep(6_000);
+      await script();
+    });
+
+  it('a function has one instance in deployments and a rollback, and each deployment says so', async () => {
+    const most = await withVolume(async () => {
+      for (const version of ['a', 'b', 'c']) {
+        expect((await deploy(version)).volumeRisks).toEqual([expect.stringContaining('runs one sandbox')]);
+        expect(await served()).toBe(version);
+      }
+      await cluster.api('rollbackFunction', mutation());
+      expect(await served()).toBe('b');
+    });
+    expect(most).toBe(1);
+  });
+
+  it('no document has the derived keys, so they end with their cause', () =>
+    withVolume(async () => {
+      await deploy('a');
+      const { spec, setKeys, oneInstance } = await current();
+      expect([spec?.stopFirst, spec?.max, setKeys?.keys]).toEqual([undefined, 0, []]);
+      expect(oneInstance).toContain('volume data');
+      expect((await deploy('a')).unchanged).toBe(true);
+      expect((await deploy('a', spec && documentFromWire(spec))).unchanged).toBe(true);
+      expect((await deploy('a', { stopFirst: true })).unchanged).toBe(false);
+      const others: Keys[] = [{ max: 2 }, { min: 2 }, { stopFirst: false }, { volumes: [] }];
+      for (const keys of [...others, { volumes: ['data:data:ro'] }, { volumes: ['data:a.db:file'] }]) {
+        await deploy('a', { max: 1 });
+        await deploy('b', { volumes: undefined, ...keys });
+        expect((await current()).oneInstance, JSON.stringify(keys)).toBeUndefined();
+        expect((await current()).spec?.stopFirst).toBe(keys.stopFirst);
+      }
+    }));
+
+  it('partial traffic is refused, and the same deployment works with stopFirst: false', () =>
+    withVolume(async () => {
+      common = { ...DERIVED, stableWindowMs: 6_000, scaleToZeroGraceMs: 1_000 };
+      await deploy('a');
+      await expect(deploy('b', { traffic: 0, tag: 'next' })).rejects.toMatchObject(refusal);
+      await deploy('b', { traffic: 0, tag: 'next', stopFirst: false });
+      for (const path of ['app', 'app--next'])
+        expect((await cluster.send(`/function/${path}`)).status).toBe(200);
+      await cluster.api('routeFunction', { traffic: { 1: 50, 2: 50 }, tags: {}, ...mutation() });
+      // Both revisions also start from zero.
+      await cluster.until('no sandbox', () => running().length === 0);
+      for (let i = 0; i < 12; i++) expect((await cluster.send('/function/app')).status).toBe(200);
+      expect(new Set(running().map(({ version }) => version))).toEqual(new Set(['a', 'b']));
+    }));
+
+  it('a deployment is refused while several sandboxes serve, until it chooses', () =>
+    withVolume(async () => {
+      await deploy('a', { min: 2 });
+      await cluster.until('two sandboxes', async () => (await current()).revisions[0]?.ready === 2);
+      await expect(deploy('b')).rejects.toMatchObject(refusal);
+      await deploy('b', { stopFirst: false });
+      expect((await current()).traffic).toEqual({ 2: 100 });
+    }));
 });

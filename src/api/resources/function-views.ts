@@ -2,6 +2,7 @@
 import type { DataPlaneRow, RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
 import { mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
 import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
+import { asDeclared, isDerived, oneInstanceNotice } from '../../core/model/one-instance.ts';
 import { stagesOf, totalOf } from '../../core/timing/cold-start.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -42,7 +43,7 @@ export function functionView(
 ): api.FunctionMessage {
   const { name, uid, generation, specIndex } = record;
   const main = mainRevision(record);
-  const { setKeys } = main.spec.sandbox;
+  const { setKeys } = asDeclared(main.spec).sandbox;
   return {
     name,
     uid,
@@ -50,6 +51,7 @@ export function functionView(
     specIndex,
     spec: documentToWire(toFunctionDocument({ name, spec: main.spec, settings: record.settings })),
     ...(setKeys !== undefined && { setKeys: { keys: setKeys.match(/\S+/g) ?? [] } }),
+    ...(isDerived(main.spec) && { oneInstance: oneInstanceNotice(main.spec) }),
     ...sumOf(record, scaleOf),
     reason: scaleOf(main.id)?.reason ?? '',
     urls: urlsOf(name, callers),

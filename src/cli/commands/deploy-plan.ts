@@ -21,7 +21,7 @@ import { tellNotices } from './answers.ts';
 import type { DeployFlags } from './deploy-flags.ts';
 import { describePreview } from './deploy-preview.ts';
 import { describeTarget } from './deploy-targets.ts';
-import { demandAccepted, plannedDocument, type Planned } from './plan-checks.ts';
+import { demandAccepted, derivedNotices, plannedDocument, type Planned } from './plan-checks.ts';
 import { demandDistinct } from './put-functions.ts';
 
 export async function printPlans(
@@ -49,6 +49,7 @@ export async function printPlans(
     const document = plannedDocument(one);
     const removed = removalsOf(one, document);
     all.push({ ...one, document, original: name });
+    if (preview === undefined) tellNotices(context, name, derivedNotices(document));
     if (plan === undefined) {
       const removes = removed.map((removal) => `removes ${removalText(removal)}`);
       tellNotices(context, name, ['an image or an uploaded artifact has no plan', ...removes]);

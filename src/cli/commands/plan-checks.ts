@@ -2,6 +2,7 @@
 import type { ApiClient } from '../../api/client/client.ts';
 import { inRouteOrder, withoutMovedRoutes } from '../../api/client/route-order.ts';
 import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { oneInstanceNotice } from '../../config/volumes.ts';
 import { withoutFormatKeys } from '../project/format-keys.ts';
 import type { Layered } from '../layers/described.ts';
 import type { Document } from '../layers/draft.ts';
@@ -19,6 +20,11 @@ export function plannedDocument(one: Layered): Document {
   const document = { ...withoutFormatKeys(one.document), ...placeholdersOf(one) };
   parseFunctionDocument(document, one.where);
   return document;
+}
+
+/** About the keys that the cluster would add to a planned document. */
+export function derivedNotices(document: Document): readonly string[] {
+  return [oneInstanceNotice(parseFunctionDocument(document).spec) ?? []].flat();
 }
 
 function placeholdersOf({ document, path, imported }: Layered): Document {

@@ -1,22 +1,66 @@
 /** A revision with `stopFirst` runs alone, so it shares the traffic with no other. */
 import type { PutRequest } from '../../api/server/backend.ts';
-import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
+import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';
+import { percentOf, type FunctionRecord, type Revision } from '../../core/model/function.ts';
 import type { RouteFunction } from '../../core/model/metadata.ts';
+import { asDeclared, excludeEachOther, isDerived, unsharedVolumes } from '../../core/model/one-instance.ts';
 import { BatonError } from '../../lib/errors.ts';
+import type { Leadership } from '../leader/leadership.ts';
 
-const refusal = (name: string, what: string): BatonError =>
-  new BatonError('conflict', `${name}: ${what} needs two revisions at once, and stopFirst allows only one`, {
-    hint: 'give one revision all traffic, or first deploy with --set stopFirst-',
+type Numbered = Pick<Revision, 'number' | 'spec'>;
+
+const ALLOW_SEVERAL =
+  'deploy with stopFirst: false (--set stopFirst=false) if several sandboxes may write at once';
+
+function volumeReason({ spec }: Pick<Revision, 'spec'>): string {
+  const volumes = unsharedVolumes(asDeclared(spec)).join(', ');
+  return `a function that writes to volume ${volumes} runs only one sandbox by default`;
+}
+
+/** @param revisions those that exclude each other */
+function refusal(name: string, what: string, revisions: readonly Numbered[]): BatonError {
+  const keyed = revisions.filter(({ spec }) => spec.routing.stopFirst === true);
+  const derived = keyed.every(({ spec }) => isDerived(spec)) ? keyed.at(-1) : undefined;
+  const reason = derived === undefined ? 'stopFirst allows only one' : volumeReason(derived);
+  const otherwise = derived === undefined ? 'first deploy with --set stopFirst=false' : ALLOW_SEVERAL;
+  return new BatonError('conflict', `${name}: ${what} needs two revisions at once, and ${reason}`, {
+    hint: `give one revision all traffic, or ${otherwise}`,
   });
+}
+
+const withTraffic = (record: FunctionRecord): Revision[] =>
+  record.revisions.filter(({ id }) => percentOf(record, id) > 0);
 
 /** @throws BatonError `conflict` */
-export function demandWholeTraffic(
-  record: FunctionRecord | undefined,
-  { name, spec, percent, canary }: PutRequest,
-): void {
+export function demandWholeTraffic(record: FunctionRecord | undefined, request: PutRequest): void {
+  const { name, spec, percent, canary } = request;
   if (record === undefined || (percent === 100 && canary === undefined)) return;
-  if (spec.routing.stopFirst === true || mainRevision(record).spec.routing.stopFirst === true)
-    throw refusal(name, canary === undefined ? `traffic ${percent}` : 'a canary');
+  const own = revisionInUse(record, request) ?? { number: nextNumber(record), spec };
+  const rivals = withTraffic(record).filter((other) => excludeEachOther(own, other));
+  if (rivals.length > 0)
+    throw refusal(name, canary === undefined ? `traffic ${percent}` : 'a canary', [...rivals, own]);
+}
+
+/**
+ * A derived limit of one sandbox must not take capacity that callers are using.
+ * @throws BatonError `conflict`
+ */
+export function demandOneServing(
+  { leader }: Leadership,
+  record: FunctionRecord | undefined,
+  request: PutRequest,
+): void {
+  const { name, spec } = request;
+  if (record === undefined || !isDerived(spec) || asDeclared(spec).scaling.max === 1) return;
+  const serving = withTraffic(record).reduce((sum, { id }) => sum + (leader.scale(id)?.ready ?? 0), 0);
+  if (serving > 1)
+    throw new BatonError(
+      'conflict',
+      `${name}: ${serving} sandboxes serve now, and ${volumeReason(request)}`,
+      {
+        hint: `${ALLOW_SEVERAL}; otherwise with stopFirst: true (--stop-first)`,
+      },
+    );
 }
 
 export function splitRefusalOf(
@@ -24,10 +68,11 @@ export function splitRefusalOf(
   { name, routes }: RouteFunction,
 ): BatonError | undefined {
   if (record === undefined || typeof routes === 'string') return undefined;
-  const sharing = new Set(
-    routes.filter(({ percent }) => percent > 0 && percent < 100).map(({ number }) => number),
+  const sharing = record.revisions.filter((revision) =>
+    routes.some(({ number, percent }) => number === revision.number && percent > 0),
   );
-  return record.revisions.some(({ number, spec }) => spec.routing.stopFirst === true && sharing.has(number))
-    ? refusal(name, 'a traffic split')
-    : undefined;
+  const rivals = sharing.filter((one) =>
+    sharing.some((other) => other !== one && excludeEachOther(one, other)),
+  );
+  return rivals.length === 0 ? undefined : refusal(name, 'a traffic split', rivals);
 }

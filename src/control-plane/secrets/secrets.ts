@@ -7,6 +7,7 @@ import { canonical } from '../../core/metadata/canonical.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import { isInUse, mainRevision } from '../../core/model/function.ts';
 import type { MetadataOutcome, PutSecrets, RestoreSecrets } from '../../core/model/metadata.ts';
+import { excludeEachOther } from '../../core/model/one-instance.ts';
 import {
   edited,
   findSecret,
@@ -156,7 +157,7 @@ export class Secrets implements SecretsBackend {
     const main = mainRevision(record);
     const runnable = record.revisions.filter(
       (one) =>
-        one === main || (isInUse(record, one) && !one.spec.routing.stopFirst && !main.spec.routing.stopFirst),
+        one === main || (isInUse(record, one) && !one.spec.routing.stopFirst && !excludeEachOther(one, main)),
     );
     let skipped = '';
     await leadership.service(SecretDelivery).whileTried(next.live, async () => {

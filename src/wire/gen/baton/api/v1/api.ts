@@ -935,6 +935,10 @@ export interface FunctionMessage {
   readonly failingOn: readonly FailingHost[];
   /** A few of the data files that its recent sandboxes have written, and that are lost when they stop. Empty in lists. */
   readonly discardedFiles: readonly DiscardedFile[];
+  /** Why it runs as one instance although `spec` has no `stopFirst`. */
+  readonly oneInstance?:
+    | string
+    | undefined;
   /** The running canary, or the last one if the traffic has not changed since it ended. Absent in lists. */
   readonly canary?:
     | Canary
@@ -9942,6 +9946,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     avoided: [],
     failingOn: [],
     discardedFiles: [],
+    oneInstance: undefined,
     canary: undefined,
     processes: [],
     triggers: [],
@@ -10031,6 +10036,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     for (const v of message.discardedFiles) {
       DiscardedFile.encode(v!, writer.uint32(10002).fork()).join();
+    }
+    if (message.oneInstance !== undefined) {
+      writer.uint32(13202).string(message.oneInstance);
     }
     if (message.canary !== undefined) {
       Canary.encode(message.canary, writer.uint32(1922).fork()).join();
@@ -10285,6 +10293,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.discardedFiles.push(DiscardedFile.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 1650: {
+            if (tag !== 13202) {
+              break;
+            }
+
+            message.oneInstance = reader.string();
             continue;
           }
           case 240: {
