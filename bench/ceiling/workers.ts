@@ -69,7 +69,7 @@ export class DrivenWorkers {
     });
     bus.subscribe(this.#subjects.noticeInbox(id), ({ payload, reply }) => {
       if (payload.length === 0) return bus.publish(reply, payload);
-      core.onNotice(decodeNotice(payload), 0);
+      core.onNotice(decodeNotice(payload));
       this.#touch(id);
     });
   }

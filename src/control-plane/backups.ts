@@ -141,12 +141,7 @@ export class Backups implements BackupBackend {
     if (this.#isThere(entry)) return;
     await demandKnownSettings(this.#replica.leading(), name, entry.completes?.settings);
     const { sandbox } = entry.revision.spec;
-    await this.#artifacts.secureAll(partsOf(sandbox)).catch((error: unknown) => {
-      if (sandbox.parts === undefined || !isBatonError(error, 'not-found')) throw error;
-      throw new BatonError('not-found', `${name}: ${error.message}`, {
-        hint: 'run the restore again with baton 0.6 or later: earlier releases upload no parts',
-      });
-    });
+    await this.#artifacts.secureAll(partsOf(sandbox));
     const outcome = await this.#replica.commit({ ...entry, epoch, id: undefined, order }, by);
     if (outcome.kind !== 'done' && outcome.kind !== 'put' && !this.#isThere(entry))
       throw refusal(outcome, name);

@@ -256,6 +256,10 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#replica.driver().state.clusterVersion;
   }
 
+  olderProcesses(): readonly string[] {
+    return this.#replica.driver().olderProcesses.running();
+  }
+
   isReady(): boolean {
     return this.#replica.isReady && !this.#replica.driver().isRemoved;
   }

@@ -119,7 +119,7 @@ export interface ProjectFacts {
   readonly isOpened?: boolean | undefined;
   /** It has a protected route, and its adapter reads {@link ACCESS_HEADER}. */
   readonly readsAccess?: boolean | undefined;
-  /** Instead of that header, for a cluster before 0.11: it was deployed with `access: internal`. */
+  /** In stored artifacts, instead of that header: it was deployed with `access: internal`. */
   readonly isInternal?: boolean | undefined;
   /** A deployment has given it the setting `oldRevisions`, so later ones leave that to the user. */
   readonly gotOldRevisions?: boolean | undefined;

@@ -19,7 +19,7 @@ export function hostPortsText(ports: HostPorts): string {
   return ports.except.length === 0 ? 'all' : `${ALL_EXCEPT}${ports.except.join(', ')}`;
 }
 
-/** The inverse of {@link hostPortsText}. The empty text of an older worker opens nothing. */
+/** The inverse of {@link hostPortsText}. An empty text opens nothing. */
 export function hostPortsFrom(text: string): HostPorts {
   const listed = text.match(/\d+/g)?.map(Number) ?? [];
   return text.startsWith('all') ? { except: listed } : { only: listed };

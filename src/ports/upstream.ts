@@ -104,7 +104,7 @@ export interface ProbeResult {
   readonly evidence: 'answer' | 'silence' | 'none';
   /** Why requests would fail, such as a closed port or a rejected certificate. */
   readonly error?: string | undefined;
-  /** Undefined: a refusal, or a release before 0.7. */
+  /** Undefined: a refusal. */
   readonly uptime?: Uptime | undefined;
 }
 

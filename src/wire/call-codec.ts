@@ -117,9 +117,8 @@ export function decodeCallOrders(bytes: Uint8Array): CallOrders {
       maxTotal,
       bytes: orders.bytes,
       dataPlanes: orders.dataPlanes,
-      crowded: crowded.map(({ uid, open, calls = open, bytes }) => ({
+      crowded: crowded.map(({ uid, calls = 0, bytes }) => ({
         uid: functionUid(uid),
-        open,
         calls,
         bytes,
       })),

@@ -42,7 +42,7 @@ export interface Subjects {
   readonly beacons: string;
   endpoints(from: ReplicaId): string;
   readonly allEndpoints: string;
-  /** In the data plane's inbox, which the NATS files of all releases let replicas write to. */
+  /** In the data plane's inbox, which replicas may write to. */
   earlyEndpoints(to: DataPlaneId, from: ReplicaId): string;
   earlyEndpointsInbox(to: DataPlaneId): string;
   specs(from: ReplicaId): string;

@@ -7,7 +7,7 @@ import type { WorkerPorts } from './config.ts';
 const NOTICE_MS = 100;
 /** The leader learns of a call with the next report of its data plane. */
 const REPORT_MS = 300;
-/** A leader of release 0.3 never answers. */
+/** There may be no leader. */
 const FIRST_ANSWER_MS = 1_000;
 /** Long enough for a failover. */
 const NEXT_ANSWER_MS = 8_000;

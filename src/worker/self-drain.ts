@@ -4,7 +4,7 @@ import { until } from '../lib/waiting.ts';
 import type { WorkerPorts } from './config.ts';
 
 const POLL_MS = 100;
-/** Long enough for a failover. A leader of release 0.4 never answers. */
+/** Long enough for a failover. */
 const ANSWER_MS = 8_000;
 /** Longer than a subscription may stay open after its withdrawal. */
 const LIMIT_MS = 600_000;

@@ -226,9 +226,9 @@ export class Worker {
   }
 
   #onNotice(message: WorkerNotice, reply: string): void {
-    const { bus, random } = this.#ports;
+    const { bus } = this.#ports;
     const { notice } = message;
-    const refusal = this.#running().onNotice(message, random.float());
+    const refusal = this.#running().onNotice(message);
     this.#count(refusal, 'notice');
     if (refusal !== undefined || notice.kind !== 'exchange' || reply === '' || !this.#effects.isFenceDurable)
       return;
@@ -335,11 +335,7 @@ export class Worker {
         const isNews = report.kind === 'heartbeat' && report.changes.length > 0;
         const kind = isNews ? 'change' : 'heartbeat';
         const subject = this.#subjects.lead(effect.term, kind, this.#config.id);
-        const send = (): void => {
-          if (!this.#stopped) bus.publish(subject, encodeWorkerReport(report));
-        };
-        if (effect.afterMs > 0) clock.after(effect.afterMs, send);
-        else send();
+        if (!this.#stopped) bus.publish(subject, encodeWorkerReport(report));
         return;
       }
       case 'start':

@@ -15,7 +15,7 @@ import type { LinkOptions } from '../nats/link.ts';
 
 const SURVEY_MS = 1_000;
 const PING_MS = 3_000;
-/** The nats.conf of earlier releases denies the request, and the server logs each attempt. */
+/** A nats.conf may deny the request, and then the server logs each attempt. */
 const DENIED_MS = 600_000;
 
 interface TimedReply {

@@ -274,7 +274,13 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
       host: condition.host,
       wallMs: condition.wallMs,
       disk: condition.disk,
-      faults: condition.faults.map(({ kind, place, detail }) => ({ kind, place, detail })),
+      faults: [
+        ...condition.faults.map(({ kind, place, detail }) => ({ kind, place, detail })),
+        ...backend
+          .olderProcesses()
+          .slice(0, MAX_PROBLEMS)
+          .map((place) => ({ kind: 'older-release', place, detail: '' })),
+      ],
     },
   };
 }

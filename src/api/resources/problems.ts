@@ -1,6 +1,7 @@
 /** Turns the conditions that processes report into the problems of `baton status`, each with its host, its cause and the repair. */
 import { MAX_SKEW_MS } from '../../core/clock/cluster-time.ts';
 import type { Fault } from '../../core/model/condition.ts';
+import { olderReleaseError } from '../../core/model/older-release.ts';
 import type { ProcessInfo } from '../../core/model/process-info.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { Processes } from './certificate-views.ts';
@@ -144,6 +145,10 @@ function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Probl
     const { kind, subject, place, detail } = fault;
     const from = `data plane${group.length === 1 ? '' : 's'} ${idsOf(group)}`;
     if (kind.includes('disk')) return [{ subject: fault.id, ...diskProblem(fault) }];
+    if (kind === 'older-release') {
+      const { message, hint = '' } = olderReleaseError(place);
+      return [{ kind: 'process', subject: place, severity: 'critical', message, hint }];
+    }
     if (kind === 'jail-network') {
       const message = `on ${fault.host} (${idsOf(group)}), ${detail}`;
       const hint = place || 'on that host, run baton doctor and the commands that it prints';

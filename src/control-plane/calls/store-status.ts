@@ -30,7 +30,7 @@ export class StoreNote {
     return this.#host.raft.state.tables.callStore.note;
   }
 
-  /** Call this repeatedly: a proposal fails while a replica is of an earlier release. */
+  /** Call this repeatedly: a proposal may fail. */
   async update(identity: string, hasCalls: boolean): Promise<void> {
     const { raft, ports, config } = this.#host;
     const before = this.note;

@@ -12,6 +12,7 @@ import type { MemberView } from '../../api/server/backend.ts';
 import type { ClockReading } from '../../core/clock/cluster-time.ts';
 import { planProposal } from '../../core/metadata/cluster-version.ts';
 import { MetadataState, type Applied } from '../../core/metadata/metadata-state.ts';
+import { OLDEST_PEER_VERSION } from '../../core/model/capabilities.ts';
 import type {
   Audited,
   MetadataCommand,
@@ -19,6 +20,7 @@ import type {
   Ordered,
   ProposedCommand,
 } from '../../core/model/metadata.ts';
+import { olderReleaseError } from '../../core/model/older-release.ts';
 import { AppliedHistory } from '../../core/raft/history.ts';
 import type { MembershipChange } from '../../core/raft/membership.ts';
 import type { Raft } from '../../core/raft/raft.ts';
@@ -49,6 +51,7 @@ import type { DropCounter } from '../monitoring/drop-counter.ts';
 import type { HintSource } from '../monitoring/failover-timeline.ts';
 import { LeaderDetector } from './leader-detector.ts';
 import { addressOf, Members } from '../membership/members.ts';
+import { OlderProcesses } from '../older-processes.ts';
 import { openReplica } from './open-replica.ts';
 import { Padding } from './padding.ts';
 import { refusal } from './proposal-errors.ts';
@@ -72,6 +75,7 @@ export interface RaftEvents {
 }
 
 export class RaftDriver {
+  readonly olderProcesses: OlderProcesses;
   readonly #config: ControlPlaneConfig;
   readonly #ports: ControlPlanePorts;
   readonly #subjects: Subjects;
@@ -119,6 +123,7 @@ export class RaftDriver {
     this.#subjects = subjects;
     this.#members = new Members(config, identity.founders);
     this.#warnings = new RaftWarnings(raft, ports.logger);
+    this.olderProcesses = new OlderProcesses(ports.clock, ports.logger);
     this.#loop = loop;
     this.#drops = drops;
     this.#events = events;
@@ -169,6 +174,7 @@ export class RaftDriver {
     const { message, natsServer, reading, history } = decodeRaftEnvelope(payload);
     // Identity is the subject's, which NATS permissions guard; a body that claims another is refused.
     if (message.from !== from) throw new BatonError('unauthorized', `${from} claims to be ${message.from}`);
+    if (!this.#admits(message)) return;
     if (reading !== undefined && this.members.some(({ id }) => id === from))
       this.#ports.clusterTime?.onReplica(from, reading, this.members.length);
     const hasOtherHistory =
@@ -178,6 +184,13 @@ export class RaftDriver {
     this.#detector.heard(message.from);
     if (this.#peers.has(message.from)) this.#servers.set(message.from, natsServer);
     this.#warnings.received(message);
+  }
+
+  #admits({ from, commandVersion }: RaftMessage): boolean {
+    const wasAdmitted = !this.olderProcesses.isRefused('replica', from);
+    const isAdmitted = this.olderProcesses.admits('replica', from, commandVersion);
+    if (isAdmitted !== wasAdmitted) this.#areKeepAlivesStale = true;
+    return isAdmitted;
   }
 
   /** A replica that started empty belongs to the recovery of the leader that has filled it. */
@@ -227,6 +240,7 @@ export class RaftDriver {
   }
 
   #send(message: RaftMessage): void {
+    if (this.olderProcesses.isRefused('replica', message.to)) return;
     const { clock, clusterTime } = this.#ports;
     const { subject, payload } = this.#encode(
       message,
@@ -248,7 +262,8 @@ export class RaftDriver {
   #renewKeepAlives(): void {
     const messages = this.#raft.keepAlives();
     this.#areKeepAlivesStale = messages === undefined;
-    this.#ports.keepAlive?.set((messages ?? []).map((message) => this.#encode(message)));
+    const wanted = (messages ?? []).filter(({ to }) => !this.olderProcesses.isRefused('replica', to));
+    this.#ports.keepAlive?.set(wanted.map((message) => this.#encode(message)));
   }
 
   #persist(persist: Persist, after: readonly RaftMessage[]): void {
@@ -336,10 +351,11 @@ export class RaftDriver {
 
   /**
    * Resolves with the outcome once the command is committed and applied here.
-   * @throws BatonError `not-leader`, `unavailable`, or `outcome-unknown` when leadership changed meanwhile
+   * @throws BatonError `not-leader`, `unavailable`, `unsupported`, or `outcome-unknown` when leadership changed meanwhile
    */
   propose(command: ProposedCommand & Audited & Ordered, token: string): Promise<MetadataOutcome> {
     return new Promise((resolve, reject) => {
+      this.#demandUpgraded();
       // Outside the loop: a command that cannot be encoded fails this caller, not the replica.
       const { entry, version } = planProposal(command, this.#state, this.#raft.memberVersions());
       const data = encodeMetadataCommand(entry);
@@ -353,6 +369,13 @@ export class RaftDriver {
         reject(refusal(result.reason, outdated));
       });
     });
+  }
+
+  /** A cluster with an older stored version and an older process may have to go back, so its log stays as it is. */
+  #demandUpgraded(): void {
+    if (this.#state.clusterVersion >= OLDEST_PEER_VERSION) return;
+    const [older] = this.olderProcesses.running();
+    if (older !== undefined) throw olderReleaseError(older);
   }
 
   /** Resolves when the state here is at least as new as everything acknowledged before the call. Leader only. */

@@ -1,6 +1,5 @@
 /** Chooses the counts of open calls that data planes need for their admission, and when they need them before the next roll call. */
 import type { FunctionUid } from '../../lib/ids.ts';
-import { limits } from '../../lib/limits.ts';
 import type { Backlogs, CrowdedFunction } from '../model/call.ts';
 import { roomOf, type Occupancy } from './shares.ts';
 import type { QueueUsage } from './usage.ts';
@@ -52,9 +51,8 @@ export class BacklogCounts {
 
   counts(): Pick<Backlogs, 'total' | 'bytes' | 'crowded'> {
     const crowded = Array.from(this.#crowded, (uid): CrowdedFunction => {
-      const occupancy = this.#occupancyOf(uid);
-      const { own, maxBacklog = limits.callBacklog } = occupancy;
-      return { uid, open: maxBacklog - placesOf(occupancy), calls: own.calls, bytes: own.bytes };
+      const { own } = this.#occupancyOf(uid);
+      return { uid, calls: own.calls, bytes: own.bytes };
     });
     return { total: this.#usage.open.calls, bytes: this.#usage.open.bytes, crowded };
   }

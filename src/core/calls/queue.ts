@@ -61,7 +61,6 @@ export class Runner {
   readonly calls: Set<OpenCall> = new Set();
   bytes = 0;
   isLive = false;
-  /** A data plane of an earlier release never answers. */
   hasAnswered = false;
   isStopping = false;
   silentRounds = 0;

@@ -5,7 +5,7 @@ import type { MemoryUsage, WorkerReadings } from '../model/worker-report.ts';
 export interface Readings extends Pick<WorkerReadings, 'room' | 'begunStarts'> {
   /** An entry may outlast the revision's last sandbox on this worker. */
   readonly memoryMiB: ReadonlyMap<RevisionId, number>;
-  /** The same for one sandbox. Empty: the worker is older than release 0.9. */
+  /** The same for one sandbox. */
   readonly sandboxMiB: ReadonlyMap<RevisionId, number>;
   /** Its cores, and those that each revision uses. Undefined: it has reported none. */
   readonly cores?: number | undefined;

@@ -8,7 +8,7 @@ export interface AgentReport {
   readonly programVersion: string;
   readonly certificateExpiresMs: number;
   readonly certificateIssuer: string;
-  /** Differs for each start of an agent. Absent in release 0.3. */
+  /** Differs for each start of an agent. */
   readonly run?: string;
 }
 

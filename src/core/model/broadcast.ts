@@ -27,15 +27,15 @@ export interface Beacon {
   /** Every data plane has stored the endpoint batches up to this one. Undefined: none. */
   readonly storedSeq?: number | undefined;
   readonly specIndex: number;
-  /** The sum of `routingDigest` over the functions as of specIndex. Undefined: the leader's release computes none. */
+  /** The sum of `routingDigest` over the functions as of specIndex. */
   readonly specDigest?: number | undefined;
-  /** How long a data plane counts as live after a report. Undefined: the leader's release does not announce it. */
+  /** How long a data plane counts as live after a report. */
   readonly leaseMs?: number | undefined;
   /** The same for the keys of callers. */
   readonly keyDigest?: number | undefined;
   /** The public key that verifies vouchers (wire/voucher.ts). */
   readonly voucherKey?: string | undefined;
-  /** Of the certificates for callers. Undefined: the leader's release has none. */
+  /** Of the certificates for callers. */
   readonly certificateDigest?: number | undefined;
   /** Undefined: none is due. */
   readonly checks?: { readonly rows: readonly ConnectionCheck[] } | undefined;
@@ -73,7 +73,7 @@ export type EndpointChange =
 export interface EndpointBatch {
   readonly fence: Fence;
   readonly seq: number;
-  /** The seq of the batch before it, if the leader skipped a number. Releases up to 0.4 see a gap there (ADR 34). */
+  /** UPGRADE(0.11): its leaders may skip a number, and then name the seq of the batch before it. */
   readonly prevSeq?: number | undefined;
   readonly changes: readonly EndpointChange[];
 }

@@ -168,8 +168,6 @@ export interface CrowdedFunction {
   /** Its open calls, and the size of their records. */
   readonly calls: number;
   readonly bytes: number;
-  /** `async.maxBacklog` less its room. Data planes of release 0.3 compare only this with that limit. */
-  readonly open: number;
 }
 
 /** The limit for the records of the open calls of all functions with a prefix, and their size. */

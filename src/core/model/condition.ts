@@ -5,7 +5,6 @@ export const FAULT_KINDS = [
   'disk-low',
   'disk-full',
   'disk-failed',
-  // Release 0.5 shows any unknown kind that begins with `disk` as a disk that is almost full.
   'slow-disk',
   'worker',
   'peer',
@@ -46,7 +45,7 @@ export interface Condition {
   readonly faults: readonly Fault[];
   /** A worker's address for a {@link ConnectionCheck}. Empty: its sandboxes have no network address. */
   readonly listener: string;
-  /** Of replicas and workers, since 0.5. */
+  /** Of replicas and workers. */
   readonly disk?: DiskUse | undefined;
 }
 

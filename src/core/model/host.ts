@@ -70,9 +70,9 @@ export interface JoinToken {
   readonly used: number;
   /** For the hosts that it admits. */
   readonly ephemeralMs?: number;
-  /** Its `uses` equal `used` too, so that a leader before 0.11 refuses it. */
+  /** Its `uses` equal `used` too. */
   readonly isRevoked?: true;
-  /** A token from a release before 0.11 lacks this and the next two keys. */
+  /** A stored token from a release before 0.11 lacks this and the next two keys. */
   readonly createdMs?: number;
   /** The name of an API token. */
   readonly createdBy?: string;

@@ -8,7 +8,7 @@ export interface MemoryRoom {
   readonly freeMiB: number;
   /** Free including the reserve and swap space. Only a function's essential sandboxes may use it. */
   readonly lastMiB: number;
-  /** Files that busy jails have mapped. The other figures count them as free. Undefined: none, or the worker is older than release 0.10. */
+  /** Files that busy jails have mapped. The other figures count them as free. Undefined: none. */
   readonly mappedMiB?: number | undefined;
   /** A start of unknown size has grown into the reserve, and waits for memory. */
   readonly hasFrozenStart?: boolean | undefined;

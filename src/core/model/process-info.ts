@@ -24,7 +24,6 @@ export interface ProcessInfo {
   readonly version: string;
   /** The one that expires first. Undefined: the process has none. */
   readonly certificate?: CertificateExpiry | undefined;
-  /** Earlier releases do not report it. */
   readonly condition?: Condition | undefined;
   /** Only workers report it. */
   readonly machine?: Machine | undefined;

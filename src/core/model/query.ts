@@ -50,7 +50,7 @@ export interface LogRecord {
   readonly cursor: number;
   readonly sandbox: SandboxId;
   readonly uid: FunctionUid;
-  /** Its number. Undefined: a worker of an earlier release received the line. */
+  /** Its number. Undefined: an earlier release has stored the line. */
   readonly revision?: number | undefined;
   readonly wallMs: number;
   readonly stream: 'stdout' | 'stderr';
@@ -93,6 +93,6 @@ export interface LogReply {
   readonly more: boolean;
   /** With `more`: the time at which the search continues. */
   readonly reachedMs?: number | undefined;
-  /** The cursor of the newest line. Undefined: the worker is of an earlier release, and knows no `before`, `prefix` or `purge`. */
+  /** The cursor of the newest line. */
   readonly end?: number | undefined;
 }

@@ -168,7 +168,8 @@ export const valueOfKey = (part: object, { name }: RevisionKey): unknown =>
 export function featuresOf(parts: Partial<FunctionSpec>): Feature[] {
   return VERSIONED_KEYS.flatMap((key) => {
     const value = valueOfKey(parts[key.part] ?? {}, key);
-    const since = value === undefined ? undefined : (key.laterValues?.[value as string] ?? key.since);
+    const laterValues: Readonly<Record<string, CapabilityName | undefined>> = key.laterValues ?? {};
+    const since = value === undefined ? undefined : (laterValues[value as string] ?? key.since);
     return since === undefined ? [] : [{ name: key.name, since }];
   });
 }

@@ -82,7 +82,7 @@ export interface Endpoint {
   readonly worker: WorkerId;
   readonly address: SandboxAddress;
   readonly owner: SandboxOwner | undefined;
-  /** Its revision was scaled down, and it stays only for its open requests and their sessions. Data planes before release 0.11 ignore this. */
+  /** Its revision was scaled down, and it stays only for its open requests and their sessions. */
   readonly isSurplus?: boolean | undefined;
   /** Another function waits for its room. It serves as usual during the grace period of its streams. */
   readonly isWanted?: boolean | undefined;

@@ -20,7 +20,7 @@ export interface WorkerCapacity {
 export interface MemoryUsage {
   readonly revisions: readonly RevisionId[];
   readonly mebibytes: readonly number[];
-  /** Their number. Empty, like the next two: the worker is older than release 0.9. */
+  /** Their number. */
   readonly sandboxes: readonly number[];
   /** The use of its largest sandbox. */
   readonly largest: readonly number[];
@@ -40,11 +40,11 @@ export interface CpuUsage {
 export interface WorkerReadings {
   /** Sent every few seconds while it has measured sandboxes, in a hello, and when a sandbox has grown. */
   readonly memory?: MemoryUsage | undefined;
-  /** Sent with `memory`, since release 0.9. */
+  /** Sent with `memory`. */
   readonly cpu?: CpuUsage | undefined;
-  /** Undefined: the worker cannot measure its host, or is older than release 0.9. */
+  /** Undefined: the worker cannot measure its host. */
   readonly room?: MemoryRoom | undefined;
-  /** The starts that have left its queue. Undefined: its driver has no queue, or it is older than release 0.9. */
+  /** The starts that have left its queue. Undefined: its driver has no queue. */
   readonly begunStarts?: number | undefined;
 }
 
@@ -65,17 +65,17 @@ export interface WorkerHeartbeat extends WorkerReadings {
   readonly driver: string;
   /** Human-readable: how sandboxes are isolated from the host, e.g. "none; programs use the host's network". */
   readonly isolation: string;
-  /** It can run images, and functions without egress. Workers of earlier versions cannot, and do not say it. */
+  /** It can run images, and functions without egress. */
   readonly isolates: boolean;
   /** The host ports that its jails may reach, as `hostPortsText` writes them. Undefined: it has no jails, or is older. */
   readonly hostPorts?: string;
-  /** The same for all workers on one machine or Kubernetes node. Undefined: it is older than release 0.6. */
+  /** The same for all workers on one machine or Kubernetes node. */
   readonly hostId?: string;
   /** Its version (capabilities.ts). Undefined: 0. */
   readonly specVersion?: number;
   /** The public key for which the leader seals secrets. Undefined: the worker is older. */
   readonly sealingKey?: string | undefined;
-  /** Sent in a hello, and every few seconds. Earlier releases do not send it. */
+  /** Sent in a hello, and every few seconds. */
   readonly info?: ProcessInfo | undefined;
   /** Functions select workers by these. Sorted by name. */
   readonly labels: readonly Label[];

@@ -44,7 +44,7 @@ export interface Cursor {
    * ahead looks like an outage, and may return there.
    */
   readonly gaps?: readonly Span[] | undefined;
-  /** A further gap, from a leader of an earlier release. */
+  /** A further gap, in a cursor that an earlier release has stored. */
   readonly gap?: Span | undefined;
   /** Spans that were decided before the cursor moved back. */
   readonly decided?: readonly Span[] | undefined;

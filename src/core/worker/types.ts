@@ -69,7 +69,6 @@ export type WorkerEffect =
       readonly kind: 'report';
       readonly term: number;
       readonly report: WorkerReport;
-      readonly afterMs: number;
     }
   | { readonly kind: 'start'; readonly create: CreateSandbox }
   /** `isInUse`: the leader has not withdrawn it first. */

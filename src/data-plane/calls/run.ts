@@ -39,7 +39,7 @@ const QUEUE_MS = 30_000;
 /** A claim that takes longer frees its slot for synchronous requests, and queues again afterwards. */
 const SLOT_MS = 1_000;
 const AGE_CHECK_MS = 1_000;
-/** For a dead letter's last log lines; it is stored without them after this time. A leader of release 0.3 never answers. */
+/** For a dead letter's last log lines; it is stored without them after this time. */
 const OUTPUT_MS = 1_000;
 /** Clocks of hosts differ. */
 const CLOCK_SLACK_MS = 250;

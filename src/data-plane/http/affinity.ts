@@ -69,7 +69,7 @@ export function addAffinity(
 ): void {
   const at = headers.findIndex(([name]) => name === AFFINITY_HEADER);
   const token = served.token ?? (at === -1 ? undefined : headers.splice(at, 1)[0]?.[1]);
-  // An error of the owner, or an owner of an earlier release.
+  // The owner's errors have no token.
   if (token === undefined) return;
   if (header !== undefined) {
     for (const field of headers)

@@ -17,7 +17,7 @@ export interface Hop {
   readonly queueMs: number;
   /** The last endpoint batch that the sender has applied. */
   readonly position: TablePosition;
-  /** The caller has named no revision. False from a sender before release 0.11. */
+  /** The caller has named no revision. */
   readonly followsRoutes?: boolean;
 }
 
@@ -37,7 +37,7 @@ export function hopHeaders(hop: Hop, token: string): [string, string][] {
   ];
 }
 
-/** The data plane where a request arrives enforces the function's settings. One of an earlier release, with an outdated table, has not. */
+/** The data plane where a request arrives enforces the function's settings. One of the last release, with an outdated table, has not. */
 export function senderKnows(headers: HeaderList, settings: FunctionSettings | undefined): boolean {
   return settings === undefined || Number(headerOf(headers, SETTINGS) ?? 0) >= versionOfSettings(settings);
 }

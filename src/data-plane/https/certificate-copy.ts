@@ -65,7 +65,7 @@ export class CertificateCopy {
     }
   }
 
-  /** Called with the digest of each beacon. Undefined: the leader's release has no certificates. */
+  /** Called with the digest of each beacon. */
   onDigest(digest: number | undefined): void {
     const isCurrent = digest === undefined || (digest === this.#digest && !this.#isUnsaved);
     if (isCurrent) this.firstPull = 'done';

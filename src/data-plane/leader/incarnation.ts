@@ -31,7 +31,7 @@ export class OwnIncarnation {
     return this.#isHeard;
   }
 
-  /** @param heard the latest incarnation of this id that the leader knows; all zeroes: none; undefined: an older leader does not send it */
+  /** @param heard the latest incarnation of this id that the leader knows; all zeroes: none; undefined: the reply lacks it */
   told(heard: Incarnation | undefined): Standing {
     if (heard === undefined) {
       this.#isHeard = true;

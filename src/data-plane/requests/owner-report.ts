@@ -1,6 +1,6 @@
 /**
  * A forwarded request is recorded once, by the data plane where it arrived. The owner returns its part in a response header. It does so only
- * on request, because a data plane of an earlier release would pass the header on to the caller.
+ * on request.
  */
 import type { EndedRequest, OwnerReport } from '../../core/requests/ended-request.ts';
 import { deliveryOf, requestStages } from '../../core/requests/stages.ts';

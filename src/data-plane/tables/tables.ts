@@ -25,6 +25,7 @@ import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../../core
 import { ReachedQuotas } from '../../core/dispatch/reached-quotas.ts';
 import type { Beacon, EndpointChange, SpecBatch } from '../../core/model/broadcast.ts';
 import { LOWER_FENCE_MESSAGE } from '../../core/model/lower-beacons.ts';
+import { olderReleaseError } from '../../core/model/older-release.ts';
 import type { Bus, BusMessage, BusSubscription } from '../../ports/bus.ts';
 import type { Clock, Logger, Random, Timer } from '../../ports/system.ts';
 import type { TableFile } from '../../ports/table-file.ts';
@@ -298,7 +299,13 @@ export class Tables {
     if (snapshot === undefined) return;
     const update = this.specs.onSnapshot(snapshot);
     this.#applySpecs(update);
-    if (!update.fenced) this.#options.onAllSpecs();
+    if (update.fenced) return;
+    this.#options.onAllSpecs();
+    // UPGRADE(0.11): its leaders announce no version. They always send this field, which older ones lack.
+    const revision = snapshot.functions[0]?.revisions[0];
+    if (revision === undefined || revision.subscribersFollow !== undefined) return;
+    const { message, hint } = olderReleaseError('the leader');
+    this.#options.logger.error({}, `${message}; ${hint}`);
   }
 
   #onEndpoints(bytes: Uint8Array): void {

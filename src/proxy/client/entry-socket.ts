@@ -1,6 +1,6 @@
 /**
- * A connection to a sandbox behind its worker's entry, with the events of a socket. It is a stream of the connection to that worker, or for a
- * worker of release 0.4 or earlier a TLS connection of its own (entries.ts). On the worker's host, its bytes bypass the stream (direct-channel.ts).
+ * A connection to a sandbox behind its worker's entry, with the events of a socket. It is a stream of the connection to that worker
+ * (entries.ts). On the worker's host, its bytes bypass the stream (direct-channel.ts).
  */
 import { Duplex } from 'node:stream';
 import type { Abort, MuxStream, StreamEvents } from '../mux/stream.ts';

@@ -69,7 +69,6 @@ function probeWorker(
   return () => socket.destroy();
 }
 
-/** Releases before 0.6 respond with 401. */
 function probeDataPlane(address: string, upstream: Upstream, end: OnResult): () => void {
   const exchange = upstream.send(
     {

@@ -11,13 +11,10 @@ import { readUptime } from '../../lib/uptime.ts';
 import { connectTo } from '../../tls/connect.ts';
 import type { Identity } from '../../tls/identity.ts';
 
-const LINE_BYTES = 512;
-const NEWLINE = 10;
-
 /** After this long without a byte, TCP asks whether the other host is still there. An answer may say nothing for hours. */
 export const PROBE_MS = 30_000;
 
-/** No sandbox has this id, so an entry refuses it once it has accepted the certificate. Since 0.7 the reason is its uptime. */
+/** No sandbox has this id, so an entry refuses it once it has accepted the certificate. The reason is its uptime. */
 export const PROBE_ID = 'probe';
 
 /** The reason that is no fault: the sandbox has ended. */
@@ -25,7 +22,7 @@ export const NO_SANDBOX = 'the sandbox does not accept connections';
 
 /**
  * The sandbox is not to blame: its backlog is full, or its worker has no descriptor left.
- * Data planes of earlier releases compare this text, so it must not be reworded.
+ * Data planes of other releases compare this text, so it must not be reworded.
  */
 export const OVERLOADED = 'there is no room for a connection';
 
@@ -68,7 +65,7 @@ export function refusalError(reason: string, listener: string, identity: TlsClie
   return Object.assign(new Error(reason), { code: reason === OVERLOADED ? 'EAGAIN' : 'ECONNREFUSED' });
 }
 
-/** @param onOpen from then on, bytes are those of the sandbox or the data plane. Nothing has reached either if the socket closes before. */
+/** Connects to a data plane. @param onOpen nothing has reached it if the socket closes before. */
 export function dialTls(
   address: SandboxAddress,
   identity: TlsClient | undefined,
@@ -78,30 +75,5 @@ export function dialTls(
 ): Socket {
   if (identity === undefined)
     return new Socket().destroy(new Error(`${address} requires tls in this data plane's configuration`));
-  const [place = '', sandbox] = address.slice('tls:'.length).split('/');
-  const socket = connectTls(place, identity, lookup, protocol);
-  socket.once('secureConnect', () => {
-    if (sandbox === undefined) return onOpen();
-    socket.write(`${sandbox}\n`);
-    readLine(socket, (reason) => {
-      if (reason === '') onOpen();
-      else socket.destroy(refusalError(reason, place, identity));
-    });
-  });
-  return socket;
-}
-
-/** What follows the line stays in the socket, which is paused. A line that is too long destroys it. */
-export function readLine(socket: Socket, onLine: (line: string) => void): void {
-  let bytes = Buffer.alloc(0);
-  const onData = (more: Buffer): void => {
-    bytes = Buffer.concat([bytes, more]);
-    const end = bytes.indexOf(NEWLINE);
-    if ((end === -1 ? bytes.length : end) > LINE_BYTES) return void socket.destroy();
-    if (end === -1) return;
-    socket.pause().off('data', onData);
-    if (end + 1 < bytes.length) socket.unshift(bytes.subarray(end + 1));
-    onLine(bytes.toString('utf8', 0, end));
-  };
-  socket.on('data', onData);
+  return connectTls(address.slice('tls:'.length), identity, lookup, protocol).once('secureConnect', onOpen);
 }

@@ -17,7 +17,7 @@ import {
   sendMessage,
 } from '../../os/descriptor-channel.ts';
 
-/** The texts of open frames begin with these. No sandbox id has a space, so earlier releases refuse an offer. */
+/** The texts of open frames begin with these. No sandbox id has a space. */
 export const OFFER = 'channel ';
 export const DIRECT = 'direct ';
 

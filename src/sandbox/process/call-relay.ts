@@ -1,6 +1,6 @@
 /**
  * The worker's proxy behind `BATON_URL`. It forwards the calls of its sandboxes to `callerUrl`, and adds a voucher for the calling function
- * (wire/voucher.ts). A header passes load balancers, and data planes of earlier releases drop it.
+ * (wire/voucher.ts). A header passes load balancers.
  *
  *   CR1  the connection identifies the function, never the request: by a jail's address, or by a port that one sandbox has to itself;
  *   CR2  a sandbox never receives a voucher, and cannot send its own;

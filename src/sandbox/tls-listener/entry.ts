@@ -1,10 +1,10 @@
 /**
  * The one listener by which data planes reach a worker's sandboxes over TLS. It ends TLS and copies bytes; proxy/client/entries.ts is the
- * other end. A connection is multiplexed, or it leads to one sandbox: for a connection check, or from a data plane of release 0.4 or earlier.
+ * other end. Each connection is multiplexed.
  * A data plane of this host gets the connected sockets instead of their bytes (proxy/mux/handover.ts).
  *
  *   EN1  only a data plane's certificate is let in;
- *   EN2  a stream or connection leads to the sandbox whose id it named, and only while that one runs;
+ *   EN2  a stream leads to the sandbox whose id it named, and only while that one runs;
  *   EN3  an end is passed on as an end, and a reset as a reset;
  *   EN4  a connection gets no new stream after its certificate has expired, or after this worker has reloaded its own files.
  */
@@ -20,13 +20,13 @@ import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
 import { hostNames } from '../../os/host-names.ts';
 import { countGarbage } from '../../os/garbage.ts';
 import { connectFailure, SandboxSocket } from '../../proxy/client/sandbox-socket.ts';
-import { NO_SANDBOX, OVERLOADED, PROBE_ID, PROBE_MS, readLine } from '../../proxy/client/tls-dial.ts';
+import { NO_SANDBOX, OVERLOADED, PROBE_ID, PROBE_MS } from '../../proxy/client/tls-dial.ts';
 import { encodeFrames, FRAME, MUX_PROTOCOL, textPayload } from '../../proxy/mux/frames.ts';
 import { DIRECT, OFFER, SocketSender } from '../../proxy/mux/handover.ts';
 import type { MuxSession } from '../../proxy/mux/session.ts';
 import type { MuxStream } from '../../proxy/mux/stream.ts';
 import { handshakeCheck, sessionOn } from '../../proxy/mux/tls-session.ts';
-import { relayConnection, relayStream, type Outcome } from './relay.ts';
+import { relayStream, type Outcome } from './relay.ts';
 
 export interface EntryOptions {
   readonly identity: Identity;
@@ -39,13 +39,11 @@ export interface EntryOptions {
   readonly update?: () => void;
 }
 
-/** From the handshake to the connection with the sandbox. */
-const GREETING_MS = 10_000;
+/** A refused data plane has this long to read the reason. */
+const REFUSAL_MS = 10_000;
 /** How long the last answers may take to leave once all sandboxes have ended. */
 const CLOSE_MS = 2_000;
 const BACKLOG = 4_096;
-/** Node fails a handshake whose client offers none of them, and older data planes offer one of the last two. */
-const PROTOCOLS = [MUX_PROTOCOL, 'http/1.1', 'h2'];
 
 export class Entry {
   readonly #options: EntryOptions;
@@ -61,7 +59,7 @@ export class Entry {
     this.#options = options;
     const settings = {
       ...SERVER_OPTIONS,
-      ALPNProtocols: PROTOCOLS,
+      ALPNProtocols: [MUX_PROTOCOL],
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: PROBE_MS,
@@ -103,17 +101,14 @@ export class Entry {
   }
 
   #accept(caller: TLSSocket): void {
-    const late = setTimeout(() => caller.destroy(), GREETING_MS).unref();
-    const onGreeted = (): void => clearTimeout(late);
-    caller.on('error', () => undefined).once('close', onGreeted);
-    const isMultiplexed = caller.alpnProtocol === MUX_PROTOCOL;
+    caller.on('error', () => undefined);
     const problem = this.#options.identity.refusalOf(caller, 'data-plane');
-    if (problem !== undefined) caller.end(isMultiplexed ? refusalFrame(problem) : `${problem}\n`).resume();
-    else if (isMultiplexed) {
-      onGreeted();
-      this.#serveStreams(caller);
-    } else
-      readLine(caller, (id) => relayConnection(caller, (outcome) => this.#reach(id, outcome), onGreeted));
+    if (caller.alpnProtocol !== MUX_PROTOCOL) caller.destroy();
+    else if (problem === undefined) this.#serveStreams(caller);
+    else {
+      setTimeout(() => caller.destroy(), REFUSAL_MS).unref();
+      caller.end(refusalFrame(problem)).resume();
+    }
   }
 
   #serveStreams(caller: TLSSocket): void {
@@ -165,7 +160,7 @@ export class Entry {
     sandbox.once('connect', () => {
       // EN2: the sandbox may have ended meanwhile, and another one may have its port.
       isConnected = this.#addressOf(id) === address;
-      if (isConnected) outcome.onConnected(sandbox, address.startsWith('unix:'));
+      if (isConnected) outcome.onConnected(sandbox);
       else sandbox.destroy(new Error(NO_SANDBOX));
     });
     return sandbox;

@@ -29,8 +29,8 @@ const lastSandbox: readonly Mutant[] = [
 const moveWithoutReturn: Mutant = {
   ...mutant('move-without-return', 'a deployment moves a function that cannot leave a failing host', {
     file: 'src/core/leader/placing/moving.ts',
-    find: 'return mayCompare(named.spec) && allowsFurther(',
-    replace: 'return mayCompare(named.spec) || allowsFurther(',
+    find: 'return allowsFurther(s, named, desired, unplaced);',
+    replace: 'return allowsFurther(s, named, desired, unplaced) || true;',
   }),
   tests: ['test/sim/growth/failing-host.test.ts'],
 };

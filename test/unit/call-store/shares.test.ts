@@ -1,12 +1,11 @@
 /** The shares of the queue. test/sim/calls/shares.test.ts has them in a cluster. */
 import { expect, it } from 'vitest';
 import { Admission } from '../../../src/core/calls/admission.ts';
-import { CallScheduler } from '../../../src/core/calls/scheduler.ts';
 import { keptLimit, NO_USE, roomOf } from '../../../src/core/calls/shares.ts';
 import { submitted } from '../../../src/core/calls/transitions.ts';
 import { QueueUsage } from '../../../src/core/calls/usage.ts';
 import type { CallHead, CallState } from '../../../src/core/model/call.ts';
-import { dataPlaneId, functionName, functionUid } from '../../../src/lib/ids.ts';
+import { functionName, functionUid } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 
 const MIB = 1_048_576;
@@ -32,7 +31,7 @@ it('gives each function half of what the others have left, and the last places t
   expect(backlogs(100, undefined, undefined, undefined, undefined, undefined)).toEqual([50, 25, 13, 8, 4]);
 });
 
-it('keeps the default backlog of release 0.3 for one function', () => {
+it('keeps the default backlog for one function', () => {
   expect(backlogs(limits.clusterBacklog, undefined, undefined)).toEqual([100_000, 75_000]);
 });
 
@@ -52,18 +51,6 @@ it('leaves room when two data planes accept calls without a leader', () => {
     return count;
   });
   expect(accepted).toEqual([8, 8]);
-});
-
-it('sends a data plane of release 0.3 a count that reaches maxBacklog at the share of bytes', () => {
-  const fn = { name, concurrency: 1, maxBacklog: undefined, isLimited: false, owner: undefined };
-  const scheduler = new CallScheduler({ maxTotal: 1e6, streamBytes: () => 64 * MIB, functionOf: () => fn });
-  const countAfter = (first: number, last: number): number | undefined => {
-    for (let seq = first; seq <= last; seq++) scheduler.record(head(1, seq, 'waiting', { storedBytes: MIB }));
-    scheduler.rollCall([dataPlaneId('dp1')]);
-    return scheduler.takeOrders(0)[0]?.[1].backlogs.crowded[0]?.open;
-  };
-  expect(countAfter(1, 10)).toBe(limits.callBacklog - 6);
-  expect(countAfter(11, 16)).toBe(limits.callBacklog);
 });
 
 it('bounds the ended calls in number, whatever their size', () => {

@@ -31,7 +31,7 @@ describe('the incarnation of a data plane', () => {
     expect(own.incarnation).toEqual({ ms: 1_000, nonce: 7 });
   });
 
-  it('counts as heard with a leader of before, which does not tell', () => {
+  it('counts as heard after a reply without an incarnation', () => {
     expect(started().told(undefined)).toBe('heard');
   });
 });

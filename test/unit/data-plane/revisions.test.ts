@@ -64,7 +64,7 @@ describe('a revision called by itself', () => {
 });
 
 describe('new routes', () => {
-  it('that no leader settles, as none of 0.5 does, are followed at once after an outage, even to fewer sandboxes', async () => {
+  it('that no leader settles are followed at once after an outage, even to fewer sandboxes', async () => {
     for (const name of ['a', 'b', 'c']) plane.start(7, name);
     await plane.pass(5_000);
     change({ revisions: [7, 12], specIndex: 12 });

@@ -177,7 +177,7 @@ it('is told to end when another process has its id that was started later', () =
   for (const effect of older.takeEffects())
     if (effect.kind === 'report') stage.leader.workerReport(workerId('w1'), effect.report, stage.nowMs);
   for (const effect of stage.leader.takeEffects(stage.nowMs))
-    if (effect.kind === 'notice') older.onNotice(effect.notice, 0);
+    if (effect.kind === 'notice') older.onNotice(effect.notice);
   expect(older.takeEffects()).toMatchObject([{ kind: 'duplicate-id' }]);
 });
 

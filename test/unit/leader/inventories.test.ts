@@ -40,7 +40,7 @@ class Failover {
   /** The oldest open requests. */
   answer(count: number): void {
     for (const { worker, notice } of this.#held.slice(this.#answered, this.#answered + count))
-      this.stage.workers.get(worker)?.core.onNotice(notice, 0);
+      this.stage.workers.get(worker)?.core.onNotice(notice);
     this.#answered += count;
     this.stage.run(1);
   }
@@ -50,7 +50,7 @@ class Failover {
     const { leader, workers, nowMs } = this.stage;
     for (const { worker, notice } of this.#held.slice(this.#answered, ++this.#answered)) {
       const core = workers.get(worker)?.core;
-      core?.onNotice(notice, 0);
+      core?.onNotice(notice);
       for (const effect of core?.takeEffects() ?? [])
         if (effect.kind === 'report') leader.workerReport(worker, effect.report, nowMs);
     }

@@ -73,7 +73,7 @@ it('a backlog gives way before a larger function with synchronous load, down to 
   expect(ready(stage)).toEqual({ shop: 4, batch: 1, x: 1, y: 1, z: 1 });
 });
 
-it('two floods of requests, or backlogs that older data planes report, settle at equal shares', () => {
+it('two floods of requests, or backlogs that are reported as requests, settle at equal shares', () => {
   const stage = stageWith({ sandboxes: 7 });
   loaded(stage, 'a', requests(7, 50));
   loaded(stage, 'b', requests(0, 50));

@@ -349,7 +349,7 @@ export class Stage {
         );
         this.workers.get(effect.worker)?.core.onCommand(effect.envelope, this.nowMs);
       } else if (effect.kind === 'notice' && this.heldNotices) this.heldNotices.push(effect);
-      else if (effect.kind === 'notice') this.workers.get(effect.worker)?.core.onNotice(effect.notice, 0);
+      else if (effect.kind === 'notice') this.workers.get(effect.worker)?.core.onNotice(effect.notice);
       else if (effect.kind === 'event') this.events.push(effect);
       else if (effect.kind === 'routes-followed') this.laggards.push(effect.laggards);
       else if (effect.kind === 'line-finished') this.#finish(effect.name, effect.key);

@@ -58,7 +58,7 @@ describe('after a second deployment', () => {
     second = deploy(2);
   });
 
-  it('settling changes the hash and the index of the table, and nothing that clients or older data planes compare', () => {
+  it('settling changes the hash and the index of the table, and nothing that clients or data planes compare', () => {
     const hash = state.hash();
     const { digest } = state.tables.functions;
     const backup = [...state.backup()];

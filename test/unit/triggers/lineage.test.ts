@@ -58,7 +58,7 @@ it('does not count another list of set keys as new code', () => {
   expect(deploy('a', [NIGHTLY], 100, 'max')).toEqual([NIGHTLY]);
 });
 
-it('adds nothing while a replica may run an earlier release', () => {
+it('adds nothing in a log from before the rule', () => {
   state = new MetadataState();
   recorded = {};
   deploy('a', []);

@@ -4,8 +4,6 @@ import type { CreateSandbox, WorkerCommand } from '../../../src/core/model/comma
 import type { SandboxSpec } from '../../../src/core/model/function.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import { functionName, functionUid, revisionId, sandboxId, type Digest } from '../../../src/lib/ids.ts';
-import { statusFrom, statusTo } from '../../../src/wire/common-codec.ts';
-import { SandboxState } from '../../../src/wire/gen/baton/v1/common.ts';
 import { functionSpec } from '../../fixtures/functions.ts';
 
 const FENCE = { epoch: 1, term: 1 };
@@ -264,10 +262,4 @@ describe('a paused sandbox is drained', () => {
     holder.core.onGone(sandboxId('a'), 'drained', '');
     expect(holder.core.isEmpty).toBe(true);
   });
-});
-
-it('a leader of an earlier release reads a paused sandbox as gone', () => {
-  const statuses = [...new Holder().use('a', 1).core.sandboxes.values()].map(statusTo);
-  expect(statuses).toMatchObject([{ state: SandboxState.GONE, paused: true }]);
-  expect(statuses.map(statusFrom)).toMatchObject([{ state: 'paused' }]);
 });

@@ -60,10 +60,7 @@ describe('a worker reports its artifacts', () => {
     core.onArtifact(a);
     core.tick(10);
     reports();
-    core.onNotice(
-      { fence: FENCE, incarnation: INCARNATION, notice: { kind: 'send-inventory', spreadMs: 0 } },
-      0,
-    );
+    core.onNotice({ fence: FENCE, incarnation: INCARNATION, notice: { kind: 'send-inventory' } });
     expect(reports()).toMatchObject([{ kind: 'inventory', version: 1, artifacts: [a] }]);
   });
 });

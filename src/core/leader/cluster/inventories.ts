@@ -113,7 +113,7 @@ function ask(s: LeaderState, node: WorkerNode): number {
   edit(node).inventoryAskedMs = s.nowMs;
   edit(node).inventoryAsks++;
   const { incarnation } = node.view;
-  const notice = { kind: 'send-inventory', spreadMs: 0 } as const;
+  const notice = { kind: 'send-inventory' } as const;
   s.effect({ kind: 'notice', worker: node.id, notice: { fence: s.options.fence, incarnation, notice } });
   return sandboxes;
 }

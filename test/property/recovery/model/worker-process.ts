@@ -97,7 +97,7 @@ export class WorkerProcess implements WorkerMember {
   }
 
   onNotice(notice: WorkerNotice): void {
-    this.#turn(() => this.core.onNotice(notice, this.#random.float()));
+    this.#turn(() => this.core.onNotice(notice));
   }
 
   /** A sandbox dies by itself. */
@@ -129,7 +129,7 @@ export class WorkerProcess implements WorkerMember {
         return;
       case 'report': {
         const { report, term } = effect;
-        this.#later(effect.afterMs, () => {
+        this.#later(0, () => {
           const leader = this.#world.leaderOf(term);
           if (leader === undefined) return;
           this.#world.network.pass(this.id, leader.host, 'heartbeats', () => {

@@ -281,7 +281,7 @@ export const notice: Arbitrary<WorkerNotice> = fc.record({
   fence,
   incarnation,
   notice: fc.oneof(
-    fc.record({ kind: fc.constant('send-inventory' as const), spreadMs: uint32 }),
+    fc.record({ kind: fc.constant('send-inventory' as const) }),
     fc.record({ kind: fc.constant('running-calls' as const), sandboxes: uint32 }),
     fc.record({ kind: fc.constant('drain-progress' as const), sandboxes: uint32 }),
     fc.record({ kind: fc.constant('duplicate-id' as const), other: incarnation }),

@@ -100,8 +100,6 @@ export interface CallRef {
 
 export interface CrowdedFunction {
   readonly uid: number;
-  readonly open: number;
-  /** Absent from a leader of release 0.3, whose `open` has this meaning. */
   readonly calls?: number | undefined;
   readonly bytes: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -1151,16 +1149,13 @@ export const CallRef: MessageFns<CallRef> = {
 };
 
 function createBaseCrowdedFunction(): CrowdedFunction {
-  return { uid: 0, open: 0, calls: undefined, bytes: 0, _unknownFields: {} };
+  return { uid: 0, calls: undefined, bytes: 0, _unknownFields: {} };
 }
 
 export const CrowdedFunction: MessageFns<CrowdedFunction> = {
   encode(message: CrowdedFunction, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.uid !== 0) {
       writer.uint32(8).uint64(message.uid);
-    }
-    if (message.open !== 0) {
-      writer.uint32(16).uint32(message.open);
     }
     if (message.calls !== undefined) {
       writer.uint32(24).uint32(message.calls);
@@ -1198,14 +1193,6 @@ export const CrowdedFunction: MessageFns<CrowdedFunction> = {
             }
 
             message.uid = longToNumber(reader.uint64());
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.open = reader.uint32();
             continue;
           }
           case 3: {

@@ -288,15 +288,11 @@ export interface RoutedRevision {
   readonly number: number;
   readonly routing: RoutingSpec | undefined;
   readonly isProgram: boolean;
-  /** The policy is "cookie", whatever `routing` says: earlier data planes reject a policy that they do not know. */
+  /** UPGRADE(0.11): its leaders set this for the policy "cookie", and name another one in `routing`. */
   readonly hasAffinity?:
     | boolean
     | undefined;
-  /** A PUT or DELETE is repeated if the sandbox closes a reused connection. Present since release 0.8. */
-  readonly repeatsWrites?:
-    | boolean
-    | undefined;
-  /** Text is compressed, unless the function has the setting compress. Present since release 0.10. */
+  /** UPGRADE(0.11): always true. Without it, its data planes compress nothing by default. */
   readonly compresses?:
     | boolean
     | undefined;
@@ -312,16 +308,12 @@ export interface RoutedRevision {
   readonly onlyGatewaysOf?:
     | string
     | undefined;
-  /** Subscriptions are closed when their clients' other requests go elsewhere. Present since release 0.11. */
+  /** Subscriptions are closed when their clients' other requests go elsewhere. */
   readonly subscribersFollow?:
     | boolean
     | undefined;
-  /** With stopFirst, a synchronous stream keeps its sandbox until its timeout. */
-  readonly stopFirstWaits?:
-    | boolean
-    | undefined;
-  /** While traffic is split, a page that shared caches may store is made private, so that it can get the cookie. */
-  readonly makesPagesPrivate?: boolean | undefined;
+  /** UPGRADE(0.11): always true. Without it, its data planes cut the streams of a function with stopFirst early. */
+  readonly stopFirstWaits?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -346,7 +338,7 @@ export interface SandboxStatus {
   readonly owner:
     | SandboxOwner
     | undefined;
-  /** With the state GONE: it is paused. Earlier leaders reject an unknown state, and have no use for a paused sandbox. */
+  /** With the state GONE: it is paused. */
   readonly paused?:
     | boolean
     | undefined;
@@ -431,7 +423,7 @@ export interface Endpoint {
   readonly owner:
     | SandboxOwner
     | undefined;
-  /** It stays only for its open requests and their sessions. The digest leaves this out, because earlier data planes ignore it. */
+  /** It stays only for its open requests and their sessions. The digest leaves this out. */
   readonly isSurplus?:
     | boolean
     | undefined;
@@ -2600,14 +2592,12 @@ function createBaseRoutedRevision(): RoutedRevision {
     routing: undefined,
     isProgram: false,
     hasAffinity: undefined,
-    repeatsWrites: undefined,
     compresses: undefined,
     startWaitMs: undefined,
     announcesInternal: undefined,
     onlyGatewaysOf: undefined,
     subscribersFollow: undefined,
     stopFirstWaits: undefined,
-    makesPagesPrivate: undefined,
     _unknownFields: {},
   };
 }
@@ -2629,9 +2619,6 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
     if (message.hasAffinity !== undefined) {
       writer.uint32(40).bool(message.hasAffinity);
     }
-    if (message.repeatsWrites !== undefined) {
-      writer.uint32(48).bool(message.repeatsWrites);
-    }
     if (message.compresses !== undefined) {
       writer.uint32(56).bool(message.compresses);
     }
@@ -2649,9 +2636,6 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
     }
     if (message.stopFirstWaits !== undefined) {
       writer.uint32(80).bool(message.stopFirstWaits);
-    }
-    if (message.makesPagesPrivate !== undefined) {
-      writer.uint32(88).bool(message.makesPagesPrivate);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2717,14 +2701,6 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
             message.hasAffinity = reader.bool();
             continue;
           }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.repeatsWrites = reader.bool();
-            continue;
-          }
           case 7: {
             if (tag !== 56) {
               break;
@@ -2771,14 +2747,6 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
             }
 
             message.stopFirstWaits = reader.bool();
-            continue;
-          }
-          case 11: {
-            if (tag !== 88) {
-              break;
-            }
-
-            message.makesPagesPrivate = reader.bool();
             continue;
           }
         }

@@ -173,15 +173,12 @@ export interface RaftMessage {
   readonly padding?:
     | Uint8Array
     | undefined;
-  /** The sender's own clock, in ms since 1970. Absent in keep-alives, and from earlier releases. */
+  /** The sender's own clock, in ms since 1970. Absent in keep-alives. */
   readonly wallMs?:
     | number
     | undefined;
   /** The cluster's time, if the sender knows it. */
-  readonly agreedMs?:
-    | number
-    | undefined;
-  /** Absent from earlier releases. */
+  readonly agreedMs?: number | undefined;
   readonly history?: HistoryMark | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }

@@ -20,7 +20,7 @@ export interface RequestQuery {
   readonly sinceMs: number;
   readonly after: number;
   readonly limit: number;
-  /** Asks for a function's counts, and for no records. A data plane before release 0.4 replies without them. */
+  /** Asks for a function's counts, and for no records. */
   readonly history?: HistoryQuery | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }

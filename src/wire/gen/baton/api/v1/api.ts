@@ -312,9 +312,9 @@ export interface ProcessCondition {
 }
 
 export interface ProcessFault {
-  /** disk-low, disk-full or disk-failed. */
+  /** disk-low, disk-full, disk-failed or older-release. */
   readonly kind: string;
-  /** The directory. */
+  /** The directory, or the process that is refused. */
   readonly place: string;
   readonly detail: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
