@@ -54,7 +54,7 @@ class Room extends SimulatedCluster {
 }
 
 function scenario(title: string, script: (room: Room) => Promise<void>): void {
-  it(title, async () => {
+  it(`room: ${title}`, async () => {
     const room = new Room();
     await room.calls.run(() => script(room));
     expect(room.calls.world.violations).toEqual([]);

@@ -8,7 +8,14 @@
  * and the leader's tick ends those that are no longer needed. Promises are not stored, so a new leader
  * decides again.
  */
-import { WorkerNode, type Placed, type Preemption, type QuotaNode, type RevisionNode } from '../nodes.ts';
+import {
+  isEnding,
+  WorkerNode,
+  type Placed,
+  type Preemption,
+  type QuotaNode,
+  type RevisionNode,
+} from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 
@@ -65,32 +72,20 @@ function promise({ pool, request }: Preemption, times: 1 | -1): void {
 
 /**
  * Ends the promises of revisions that no longer lack room, and those whose victims have exited without the
- * room being used. A revision that is about to be decided keeps its promises for that decision.
+ * room being used, or have returned to service. A revision that is about to be decided keeps its promises for
+ * that decision.
  */
 export function endPromises(s: LeaderState): void {
   for (const [node, claims] of s.capacity.preemptions) {
     if (s.scaling.postponed.has(node.id) || s.agenda.arrived.has(node.id)) continue;
     const isWaiting = s.revisions.peek(node.id) === node && node.obstacle?.kind === 'room';
-    keepOnly(s, node, claims, ({ sandboxes }) => isWaiting && !haveExited(s, sandboxes));
+    const open = claims.filter(
+      ({ sandboxes }) => isWaiting && sandboxes.every(isEnding) && !haveExited(s, sandboxes),
+    );
+    for (const claim of claims) if (!open.includes(claim)) promise(claim, -1);
+    if (open.length === 0) edit(s.capacity).preemptions.delete(node);
+    else edit(s.capacity).preemptions.set(node, open);
   }
-}
-
-/** Ends the promises that count on the exit of this sandbox. Call this when it returns to service. */
-export function endPromisesOf(s: LeaderState, placed: Placed): void {
-  for (const [node, claims] of s.capacity.preemptions)
-    keepOnly(s, node, claims, ({ sandboxes }) => !sandboxes.includes(placed));
-}
-
-function keepOnly(
-  s: LeaderState,
-  node: RevisionNode,
-  claims: readonly Preemption[],
-  isOpen: (claim: Preemption) => boolean,
-): void {
-  const open = claims.filter(isOpen);
-  for (const claim of claims) if (!open.includes(claim)) promise(claim, -1);
-  if (open.length === 0) edit(s.capacity).preemptions.delete(node);
-  else edit(s.capacity).preemptions.set(node, open);
 }
 
 /** Whether all of these sandboxes have ended, so that their room is free. */

@@ -16,9 +16,7 @@ import { holdText } from '../../../lib/holds.ts';
 import type { FunctionName, SandboxId } from '../../../lib/ids.ts';
 import type { Hold } from '../../model/data-plane-report.ts';
 import type { FunctionRecord } from '../../model/function.ts';
-import { isForSecrets } from '../capacity/last-sandbox.ts';
 import { fitRequestOf, isEnding, type Placed, type RevisionNode } from '../nodes.ts';
-import type { SoleTrial } from '../rollouts/tables.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 
@@ -56,7 +54,7 @@ function endingOf(s: LeaderState, record: FunctionRecord): Placed[] {
 
 /** Whether the exit of this sandbox would help a start of its function. */
 function isInTheWay(s: LeaderState, record: FunctionRecord, { worker }: Placed): boolean {
-  if (soleTrialsOf(s, record).length > 0) return true;
+  if (soleTrialOf(s, record) !== undefined) return true;
   return s.revisions.touchedOf(record).some((node) => {
     const { obstacle } = node;
     if (obstacle?.kind !== 'room') return obstacle?.kind === 'stop-first';
@@ -64,9 +62,12 @@ function isInTheWay(s: LeaderState, record: FunctionRecord, { worker }: Placed):
   });
 }
 
-/** Returns the function's test starts that have stopped its sandbox (rollouts/stop-first.ts). */
-const soleTrialsOf = (s: LeaderState, { uid }: FunctionRecord): SoleTrial[] =>
-  [...s.rollouts.soleTrials.values()].filter(({ plan, isStopping }) => plan.uid === uid && isStopping);
+/** Returns the number of the revision whose test start has stopped the function's sandbox (rollouts/stop-first.ts). */
+function soleTrialOf(s: LeaderState, { uid }: FunctionRecord): number | undefined {
+  for (const { plan, isStopping } of s.rollouts.soleTrials.values())
+    if (plan.uid === uid && isStopping) return plan.number;
+  return undefined;
+}
 
 /** Returns how long the revision's requests can wait before the sandbox's streams must be cut (OV1). */
 function patienceMs(s: LeaderState, { spec, record }: RevisionNode, placed: Placed): number {
@@ -76,9 +77,9 @@ function patienceMs(s: LeaderState, { spec, record }: RevisionNode, placed: Plac
   // If the room is promised to another function, that one has its turn first.
   const taker = placed.roomFor === undefined ? undefined : s.revisions.peek(placed.roomFor);
   const turns = taker === undefined || taker.record.uid === record.uid ? 1 : 2;
-  // The trial of new secrets is not adopted, so another start follows it.
-  const startsTwice =
-    turns === 2 || soleTrialsOf(s, record).some(({ plan }) => isForSecrets(record, plan.number));
+  // The trial of a stored revision, as with new secrets, is not adopted. So another start follows it.
+  const tried = soleTrialOf(s, record);
+  const startsTwice = turns === 2 || record.revisions.some(({ number }) => number === tried);
   return queueTimeoutMs - turns * exitMs - (startsTwice ? 2 : 1) * placed.bootMs - MARGIN_MS;
 }
 

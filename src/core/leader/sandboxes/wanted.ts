@@ -12,7 +12,6 @@
  *   WA4  It stays wanted until the neighbour has got room, so that one that is rarely called gets it too.
  *        Nothing is stored, so under a new leader the grace period begins again.
  */
-import { endPromisesOf } from '../capacity/promises.ts';
 import { isEnding, type Placed } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { scaleOf } from './counts.ts';
@@ -36,7 +35,6 @@ export function reviewWanted(s: LeaderState): void {
       'it is the last one, and serves on until its open requests have had their time',
     );
     edit(s.sandboxes).wanted.add(placed);
-    endPromisesOf(s, placed);
     publishAs(s, placed, 'ready');
   }
 }
