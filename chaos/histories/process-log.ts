@@ -13,15 +13,6 @@ export function textOf({ fields }: Pick<LogLine, 'fields'>, name: string): strin
   return typeof value === 'string' ? value : '';
 }
 
-/** Messages that the verifiers read, as release 8021aab logs them: its processes run next to new ones during an upgrade. */
-const RENAMED: ReadonlyMap<string, string> = new Map([
-  ['fence believed', 'fence accepted'],
-  ['command obeyed', 'command accepted'],
-  ['sandbox starts', 'starting sandbox'],
-  ['sandbox is up', 'sandbox ready'],
-  ['sandbox is gone', 'sandbox exited'],
-]);
-
 /** Longer than any line. */
 const CHUNK_BYTES = 1_048_576;
 const LINE_END = 10;
@@ -70,7 +61,7 @@ function parsed(line: string): LogLine[] {
   if (!line.startsWith('{')) return [];
   try {
     const { time, msg, ...fields } = JSON.parse(line) as Record<string, unknown>;
-    return [{ atWallMs: Date.parse(String(time)), message: RENAMED.get(String(msg)) ?? String(msg), fields }];
+    return [{ atWallMs: Date.parse(String(time)), message: String(msg), fields }];
   } catch {
     return [];
   }

@@ -73,7 +73,6 @@ export async function refuseHosts(play: HostPlay): Promise<Record<string, Verdic
   const run = new DatabaseRun(play, {
     artifact: spec?.artifact,
     entry: spec?.entry,
-    defaults: spec?.defaults,
   });
   const group = await run.arrange(await play.stage.untilWhole());
   const [outage] = await Promise.all([

@@ -159,7 +159,7 @@ functions:
     403,
   );
 
-  // A command line of 0.10 stores the access in the revision.
+  // A stored revision of 0.10 has the access itself.
   const spec = await specOf('dk-shop');
   const { BATON_LAMBDA_PROJECT: facts = '' } = spec['env'] as Record<string, string>;
   const env = { BATON_LAMBDA_PROJECT: facts.replace('readsAccess', 'isInternal') };

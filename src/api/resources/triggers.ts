@@ -47,7 +47,7 @@ function everyProblem(every: string): string | undefined {
 
 function timeZoneProblem(timeZone: string): string | undefined {
   try {
-    // Newer versions of Node also accept offsets, which an older leader would not.
+    // Newer versions of Node also accept offsets, which a leader on an older Node would not.
     if (/^[a-z]/i.test(timeZone) && new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone)
       return undefined;
   } catch {

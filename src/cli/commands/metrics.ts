@@ -22,7 +22,7 @@ const columns: readonly Column<MetricsPeriod>[] = [
 ];
 
 const HELP = `
-The coverage is partial if a data plane started later, has left, does not respond or is outdated. The counts are then lower bounds. It is \
+The coverage is partial if a data plane started later, has left or does not respond. The counts are then lower bounds. It is \
 unknown if no data plane knows the period, or if one is missing and the others had no requests.
 `;
 

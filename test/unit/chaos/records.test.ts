@@ -27,13 +27,6 @@ describe('a log', () => {
     expect(new ProcessLog(path).read().map(({ message }) => message)).toEqual(['after']);
   });
 
-  it('of release 8021aab is read in the current wording', () => {
-    const path = join(folder, 'old');
-    appendFileSync(path, '{"msg":"command obeyed"}\n{"msg":"sandbox is up"}\n');
-    const messages = new ProcessLog(path).read().map(({ message }) => message);
-    expect(messages).toEqual(['command accepted', 'sandbox ready']);
-  });
-
   it('is read whole, however much was written', () => {
     const path = join(folder, 'long');
     const line = `${JSON.stringify({ msg: 'x'.repeat(1_000) })}\n`;

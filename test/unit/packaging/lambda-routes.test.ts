@@ -57,7 +57,7 @@ describe.each(Object.entries(HANDLERS).filter(([file]) => hasPython() || !file.e
     });
 
     it('admits functions at an internal address, unless they have called a gateway’s open route', async () => {
-      // A cluster before 0.11 sends no header, so the revision has the access.
+      // A stored revision from before 0.11 has the access itself.
       const call = await start({ isInternal: true, gateways: ['shop-v2'] });
       expect((await call('/admin/a', { headers: from('function:web') })).status).toBe(200);
       const headers = through('shop-v2', open('/{rest+}'), from('function:web'));

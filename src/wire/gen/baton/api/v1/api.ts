@@ -1913,7 +1913,7 @@ export interface LogLine {
 export interface LogGap {
   /** Empty with the reason recovering. */
   readonly worker: string;
-  /** Discarded lines: size, age, disk, purged or crash. Lines out of reach: worker-down, worker-removed, worker-outdated or recovering. */
+  /** Discarded lines: size, age, disk, purged or crash. Lines out of reach: worker-down, worker-removed or recovering. */
   readonly reason: string;
   /** Empty: any, several, or one that was deleted. */
   readonly function: string;
