@@ -1,7 +1,7 @@
 /** Compares backups of one state. Their files differ, because each backup and each restore adds to the audit list. */
 import { open } from 'node:fs/promises';
+import { readBackup } from '../../src/api/client/client-restore.ts';
 import { entriesOf } from '../../src/api/client/restore-check.ts';
-import { readBackup } from '../../src/api/resources/backup-file.ts';
 
 /** All entries and artifacts of a backup, without the audit list. @throws BatonError `damaged` */
 export async function contentWithoutAudit(path: string): Promise<Buffer> {

@@ -199,8 +199,10 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
       expect(await run('image', `echo ${user} >> /srv/says && echo ${user} >> /new/b.db`)).toBe('');
     };
     await writeAs('web', runtime === 'runsc' ? '--min=0' : '--min=1');
-    if (runtime !== 'runsc')
-      expect((await cluster.run('deploy', ...flags, '--user', '2000')).stderr).toContain('as another user');
+    const { stderr } = await cluster.run('deploy', ...flags, '--user', '2000');
+    expect(stderr.includes('as another user'), 'only a running sandbox prevents it').toBe(
+      runtime !== 'runsc',
+    );
     await writeAs('2000', '--stop-first');
     expect(readFileSync(folder.at('image/says'), 'utf8')).toBe('helloweb\n2000\n');
     expect(readFileSync(folder.at('other/b.db'), 'utf8')).toBe('web\n2000\n');

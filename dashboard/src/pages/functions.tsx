@@ -8,7 +8,7 @@ import { usePoll } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
 import { Sparkline } from '../parts/charts.tsx';
 import { Badge, Card, PageHead, Search, Stat, Table, type Tone } from '../parts/layout.tsx';
-import { Await, Empty, Notice } from '../parts/states.tsx';
+import { Await, Empty } from '../parts/states.tsx';
 import { processProblem } from './function/processes.tsx';
 
 const PAGE_SIZE = 50;

@@ -1,7 +1,6 @@
 /** `baton top`: a live table of functions. Without a terminal it prints the table once. */
 import { Option } from 'commander';
 import type { ApiClient, FunctionMetrics, ListMetricsReply } from '../../api/client/client.ts';
-import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { percentText } from '../../lib/quantities.ts';
 import type { Context } from '../context.ts';
 import { abandonedText, errorRateText, latencyText, rateText } from '../summary/figures.ts';

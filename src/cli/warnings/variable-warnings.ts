@@ -18,7 +18,7 @@ export async function replacedValueWarnings(
   const instead =
     tag === '' ? '' : `, and --preview ${tag} instead of --tag deploys without this function's secrets`;
   return env.flatMap(({ name: key, value }) => {
-    if (secrets.includes(key) === true)
+    if (secrets.includes(key))
       return `warning: env.${key} is stored in clear and has no effect, because the secret ${key} replaces it in every revision; --env ${key}- removes the variable${instead}`;
     const isEmptied = value === '' && (current?.spec?.env[key] ?? '') !== '';
     return isEmptied ? `warning: env.${key} had a value, and is now empty` : [];

@@ -10,9 +10,14 @@ import { cpSync, existsSync, readFileSync, renameSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { X509Certificate } from 'node:crypto';
 import { systemClock } from '../../adapters/system/clock.ts';
-import { ApiClient, type ClusterStatus, type JoinHostReply } from '../../api/client/client.ts';
+import {
+  ApiClient,
+  isOlderRelease,
+  olderReleaseError,
+  type ClusterStatus,
+  type JoinHostReply,
+} from '../../api/client/client.ts';
 import { hostAddress } from '../../api/client/credentials.ts';
-import { isOlderRelease, olderReleaseError } from '../../core/model/older-release.ts';
 import { assert } from '../../lib/assert.ts';
 import { isBatonError, isTransient } from '../../lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';

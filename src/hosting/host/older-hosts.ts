@@ -2,8 +2,7 @@
  * Refuses to work with hosts that are older than the last release. A host's upgrade needs a running cluster, so
  * the only way leads through that release.
  */
-import type { ApiClient } from '../../api/client/client.ts';
-import { isOlderRelease, olderReleaseError } from '../../core/model/older-release.ts';
+import { isOlderRelease, olderReleaseError, type ApiClient } from '../../api/client/client.ts';
 import { isBatonError, type BatonError } from '../../lib/errors.ts';
 import { ClusterLink } from './cluster-link.ts';
 import { rootClient } from './founding.ts';

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { isOlderRelease } from '../../core/model/older-release.ts';
+import { isOlderRelease } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { jsonText, remove } from './files.ts';
 import { run, withProgress, type Surroundings } from './machine.ts';

@@ -1,6 +1,6 @@
 /** Refuses to start processes of a local cluster beside replicas that are older than the last release. */
+import { isOlderRelease, olderReleaseError } from '../../api/client/client.ts';
 import { urlOf, type LocalCluster } from '../../config/cluster.ts';
-import { isOlderRelease, olderReleaseError } from '../../core/model/older-release.ts';
 import { processOf } from '../processes.ts';
 import { clientIdentity } from './certificates.ts';
 import { memberOf } from './members.ts';

@@ -126,8 +126,10 @@ it.each(['0.11', '0.6', undefined])(
     expect(stored.spec.sandbox.defaults).toBe(defaults);
 
     expect((await baton('deploy', path)).out).toContain('api, unchanged');
-    const [listed] = JSON.parse((await baton('get', 'functions', '--json')).out) as { spec: object }[];
-    expect((listed?.spec as { defaults?: string } | undefined)?.defaults).toBe(defaults);
+    const [listed] = JSON.parse((await baton('get', 'functions', '--json')).out) as {
+      spec: { defaults?: string };
+    }[];
+    expect(listed?.spec.defaults).toBe(defaults);
     const exported = write('exported.yaml', JSON.stringify(listed?.spec));
     expect((await baton('apply', '-f', exported)).out).toContain('api, unchanged');
     expect(revision()).toEqual(stored);
