@@ -85,9 +85,10 @@ function commandTo(command: ProposedCommand): Command {
       const { routes } = command;
       const change = routes === 'keep' || routes === 'back' ? routes : 'set';
       const set = routes === 'keep' || routes === 'back' ? [] : routes;
+      const hasFailed = command.outcome && command.outcome === 'failed';
       return {
         $case: 'routeFunction',
-        value: { ...command, change: routeChanges.to(change) as wire.Routes, routes: set },
+        value: { ...command, change: routeChanges.to(change) as wire.Routes, routes: set, hasFailed },
       };
     }
     case 'delete-function':
@@ -213,6 +214,9 @@ function commandFrom(command: Command): MetadataCommand {
         ...verdictFrom(command.value.verdict),
         ...settledFrom(command.value.settled),
         ...(command.value.finished !== undefined && { finished: command.value.finished }),
+        ...(command.value.hasFailed !== undefined && {
+          outcome: command.value.hasFailed ? 'failed' : 'confirmed',
+        }),
         ...reversible,
       };
     case 'deleteFunction':

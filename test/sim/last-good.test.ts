@@ -77,7 +77,9 @@ describe.each<[string, Keys, Keys]>([
   ['fits on no worker', {}, { selector: { rack: 'none' } }],
 ])('while revision 2 %s, revision 1 serves', (_title, keys, fault) => {
   history('after crashes and restarts', keys, async () => {
-    expect(await deploy({ ...keys, ...fault })).toEqual(['dp1', 'dp2']);
+    const deployed = deploy({ ...keys, ...fault });
+    if (fault === EXITS) await expect(deployed).rejects.toThrow('revision 1 still serves');
+    else expect(await deployed).toEqual(['dp1', 'dp2']);
     crashSandboxes();
     expect(await served()).toEqual([1, 1]);
     await restartAll();
@@ -93,7 +95,9 @@ describe.each<[string, Keys, Keys]>([
 
   history('from scale zero', { ...keys, min: 0 }, async () => {
     await untilZero();
-    await deploy({ ...keys, ...fault });
+    const deployed = deploy({ ...keys, ...fault });
+    // Its minimum starts the new revision without a request.
+    await (keys.min === 1 ? expect(deployed).rejects.toThrow('does not start') : deployed);
     await cluster.sleep(1_000);
     await restartAll();
     expect(await served()).toEqual([1, 1]);
@@ -160,6 +164,7 @@ describe.each<[string, () => Promise<{ readonly laggards: readonly string[] }>]>
 
   history('if the next deployment cannot start', { tag: 'old' }, async () => {
     await leaveSecond();
+    await untilZero();
     await deploy(EXITS);
     expect(await served()).toEqual([1, 1]);
   });

@@ -129,7 +129,7 @@ describe.each<Keys>([{ min: 1 }, { concurrency: 1 }])('with %j, one instance ser
         'failed to start',
       );
       expect(await served()).toBe('a');
-      await deploy('exits', {}, false);
+      await expect(deploy('exits', {}, false)).rejects.toThrow('revision 1 still serves');
       expect(await served()).toBe('a');
       const before = running();
       await cluster.sleep(5_000);

@@ -1,5 +1,5 @@
 /** The error of a command whose change is stored, and whose revision gets no sandbox (core/leader/rollouts/room-waits.ts). */
-import type { RoomWait } from '../../core/leader/rollouts/room-waits.ts';
+import type { NextTry, RoomWait } from '../../core/leader/rollouts/room-waits.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 
@@ -28,10 +28,34 @@ export function roomError(name: FunctionName, wait: Exclude<RoomWait, { kind: 'c
       );
     case 'down':
       return error(
-        `does not start, and ${wait.isServed ? 'the previous code still' : 'no other'} serves: ${wait.why}`,
-        `baton logs ${name} shows its output${undo}`,
+        `does not start, and ${servingText(wait.serving)}: ${wait.why}`,
+        `${nextTryText(name, wait.nextTry)}; baton logs ${name} shows its output${undo}`,
       );
     default:
       return wait satisfies never;
   }
+}
+
+/** The error of a choice that a later command has replaced, while neither has come to serve. */
+export function replacedError(name: FunctionName): BatonError {
+  return new BatonError(
+    'timeout',
+    `${name}: the change was stored, but a later command replaced it before it served`,
+    {
+      hint: `baton revisions ${name} shows which revision runs`,
+    },
+  );
+}
+
+function servingText(numbers: readonly number[]): string {
+  if (numbers.length === 0) return 'no other serves';
+  return numbers.length === 1
+    ? `revision ${numbers[0]} still serves`
+    : `revisions ${numbers.join(' and ')} still serve`;
+}
+
+function nextTryText(name: FunctionName, nextTry: NextTry): string {
+  if (nextTry === 'backoff') return 'baton keeps trying to start it';
+  if (nextTry === 'request') return 'baton tries it again at the next request';
+  return `baton does not try it again while the other code runs, unless you run baton restart ${name}`;
 }

@@ -1,19 +1,38 @@
 /** Waits for data planes to follow each change of routes, and commits the routes as settled (core/metadata/settled-routes.ts). */
+import type { RoomWait } from '../../core/leader/rollouts/room-waits.ts';
 import type { Applied } from '../../core/metadata/metadata-state.ts';
-import { isSettled, type FunctionRecord } from '../../core/model/function.ts';
+import { areSameRoutes } from '../../core/metadata/settled-routes.ts';
+import { CAPABILITIES } from '../../core/model/capabilities.ts';
+import { isSettled, type FunctionRecord, type RoutesOutcome } from '../../core/model/function.ts';
+import type { MetadataOutcome, RouteFunction } from '../../core/model/metadata.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
-import type { FunctionUid } from '../../lib/ids.ts';
+import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { Timer } from '../../ports/system.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { FOLLOW_TIMEOUT_MS } from '../leader/new-leader.ts';
 import type { LeaderService } from '../leader/service.ts';
-import { roomError } from './room-error.ts';
+import { inTurn } from '../tasks/claims.ts';
+import { replacedError, roomError } from './room-error.ts';
 
 /** For sandboxes that no live data plane waits for. */
 const POLL_MS = 100;
 const RETRY_MS = 1_000;
-/** How long a command waits for a revision that lacks room. A last attempt may add to it. */
+/** How long a command waits for a revision that lacks room or fails to start. A last attempt may add to it. */
 const ROOM_WAIT_MS = 10_000;
+/** The same while requests wait for a stop, or a start has only just begun. Clients give up after a minute. */
+const URGENT_WAIT_MS = 45_000;
+
+function patienceOf(wait: RoomWait): number {
+  if (wait.kind === 'coming') return wait.isUrgent ? URGENT_WAIT_MS : ROOM_WAIT_MS;
+  return wait.kind === 'down' && wait.nextTry !== 'backoff' ? 0 : ROOM_WAIT_MS;
+}
+
+/** The cause may claim that nothing took effect, but the caller's change did. */
+const unconfirmed = (name: FunctionName, cause: unknown): BatonError =>
+  new BatonError('outcome-unknown', `${name} was changed, but its rollout is not confirmed`, {
+    hint: 'retry with the same request id: it takes effect only once',
+    cause,
+  });
 
 type Laggards = readonly string[];
 
@@ -60,24 +79,52 @@ export class RouteSettler implements LeaderService {
   }
 
   /**
-   * The same for a command that chooses the serving code. It waits longer while room is being made.
-   * @throws BatonError `timeout` if a revision gets no room, or a chosen one does not start
+   * The same for a command that chooses the serving code. It waits longer while room is being made, or a start is repeated.
+   * @param mustStart a function without sandboxes gets one, and the command waits for it
+   * @throws BatonError `timeout` if a revision gets no room, or does not start
    */
-  async untilServing(uid: FunctionUid, specIndex: number): Promise<Laggards> {
+  async untilServing(uid: FunctionUid, specIndex: number, mustStart: boolean): Promise<Laggards> {
     const { leader, ports, raft } = this.#term;
-    const deadlineMs = ports.clock.now() + ROOM_WAIT_MS;
+    const sinceMs = ports.clock.now();
+    const own = raft.state.byUid(uid);
+    if (own === undefined || isSettled(own, specIndex)) return this.untilFollowed(uid, specIndex);
+    if (own.specIndex === specIndex)
+      await inTurn(this.#term, (nowMs) => leader.retryRollout(uid, mustStart, nowMs)).catch(
+        (cause: unknown) => Promise.reject(unconfirmed(own.name, cause)),
+      );
     for (;;) {
       const laggards = await this.untilFollowed(uid, specIndex);
       const record = raft.state.byUid(uid);
-      if (laggards.length === 0 || this.#term.isOver || record?.specIndex !== specIndex) return laggards;
-      const wait = leader.roomWait(record);
-      if (wait === undefined) return laggards;
-      if (ports.clock.now() >= deadlineMs) {
-        if (wait.kind === 'coming') return laggards;
-        throw roomError(record.name, wait);
-      }
+      if (this.#term.isOver || record === undefined || isSettled(record, specIndex)) return laggards;
+      const waitedMs = ports.clock.now() - sinceMs;
+      if (areSameRoutes(record.routes, own.routes)) {
+        const wait = leader.roomWait(record);
+        if (wait === undefined || waitedMs >= patienceOf(wait)) {
+          if (wait?.kind === 'down') await this.#storeFailure(record);
+          if (wait !== undefined && wait.kind !== 'coming') throw roomError(record.name, wait);
+          if (await this.#confirm(record)) return laggards;
+        }
+      } else if (own.settled?.isChoice !== true) return laggards;
+      // The replaced revision is still the fallback, so the choice succeeds only if the later routes settle.
+      else if (waitedMs >= ROOM_WAIT_MS) throw replacedError(record.name);
       await this.#pause(POLL_MS);
     }
+  }
+
+  /**
+   * Ends the fallback of a choice whose command succeeds although its revisions have not started.
+   * @returns false if another change came first
+   */
+  async #confirm(record: FunctionRecord): Promise<boolean> {
+    return record.settled?.isChoice !== true || this.#commitOutcome(record, 'confirmed');
+  }
+
+  async #storeFailure(record: FunctionRecord): Promise<void> {
+    const { leader, raft } = this.#term;
+    // UPGRADE(0.11): until the first deployment, the log must stay readable for that release.
+    if (raft.state.clusterVersion < CAPABILITIES.routeOutcomes) return;
+    if (!record.settled?.hasFailed && leader.hasFailedRoutes(record))
+      await this.#commitOutcome(record, 'failed');
   }
 
   /** Nobody may be waiting: for a canary's step, after a failover, or when a revision starts late. */
@@ -116,6 +163,7 @@ export class RouteSettler implements LeaderService {
       if (this.#term.isOver || current === undefined || isSettled(current, specIndex)) return laggards;
       const progress = leader.routeProgress(record);
       if (progress === 'serving') await this.#commit(record);
+      else await this.#storeFailure(current);
       if (progress === 'serving' || progress === 'resting') return laggards;
       if (progress === 'stalled' || ports.clock.now() >= deadlineMs) {
         // Those that follow the change go back once a last good revision has a sandbox.
@@ -132,20 +180,40 @@ export class RouteSettler implements LeaderService {
   }
 
   async #commit({ name, specIndex, routes }: FunctionRecord): Promise<void> {
+    await this.#propose(`settle-${specIndex}`, {
+      name,
+      ifGeneration: undefined,
+      settled: { specIndex, routes },
+    });
+  }
+
+  /** @returns false if the function has changed meanwhile */
+  async #commitOutcome(
+    { name, specIndex, generation }: FunctionRecord,
+    outcome: RoutesOutcome,
+  ): Promise<boolean> {
+    const { kind } = await this.#propose(`${outcome}-${specIndex}`, {
+      name,
+      ifGeneration: generation,
+      outcome,
+    });
+    return kind === 'done';
+  }
+
+  async #propose(
+    nonce: string,
+    change: Pick<RouteFunction, 'name' | 'ifGeneration' | 'settled' | 'outcome'>,
+  ): Promise<MetadataOutcome> {
     const { raft } = this.#term;
-    const requestId = { base: raft.state.appliedIndex, nonce: `settle-${specIndex}` };
-    const unchanged = { name, ifGeneration: undefined, routes: 'keep', tags: [] } as const;
+    const { name } = change;
+    const requestId = { base: raft.state.appliedIndex, nonce };
     try {
-      await raft.propose(
-        { kind: 'route-function', requestId, settled: { specIndex, routes }, ...unchanged },
+      return await raft.propose(
+        { kind: 'route-function', requestId, routes: 'keep', tags: [], ...change },
         '',
       );
     } catch (cause) {
-      // The cause may claim that nothing took effect, but the caller's change did.
-      throw new BatonError('outcome-unknown', `${name} was changed, but its rollout is not confirmed`, {
-        hint: 'retry with the same request id: it takes effect only once',
-        cause,
-      });
+      throw unconfirmed(name, cause);
     }
   }
 

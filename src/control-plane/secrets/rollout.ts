@@ -1,5 +1,6 @@
 /** The checks of secrets before a change or a deployment, and the wait for the sandboxes after it. */
 import type { PutRequest } from '../../api/server/backend.ts';
+import type { FailedReplacement } from '../../core/leader/rollouts/outdated.ts';
 import { reroute, revisionInUse } from '../../core/metadata/changes.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import { isInUse, percentOf, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
@@ -94,19 +95,32 @@ export function demandWithinLimits(secrets: FunctionSecrets): void {
   });
 }
 
+/** Starts that fail are repeated for this long before the command fails, because their cause may be brief. */
+const FAILING_MS = 5_000;
+
+export interface ReplacementWait {
+  /** The wait ends after this long without progress, plus the function's `startTimeoutMs`. */
+  readonly stallMs: number;
+  /** Whether it lasts until a function that needs a sandbox has one. */
+  readonly awaitsStart: boolean;
+}
+
 /**
  * Waits until no live data plane sends requests to a sandbox of the function that has earlier secrets.
- * @param stallMs gives up after this long without progress, plus the function's `startTimeoutMs`
  * @throws BatonError `timeout`; `not-leader`: the caller retries, and the next leader continues
  */
 export async function untilSecretsReplaced(
   replica: Pick<Replica, 'term' | 'until'>,
   record: FunctionRecord,
-  stallMs: number,
+  wait: ReplacementWait,
 ): Promise<void> {
   const { name } = record;
-  const left = await remainingOutdated(replica, record, stallMs);
+  const left = await remainingOutdated(replica, record, wait);
   if (left === undefined) return;
+  if (typeof left !== 'string')
+    throw new BatonError('timeout', `${name}: the secrets are stored, but ${failureText(left)}`, {
+      hint: `baton keeps trying; to go back, set the earlier values again with baton secret set ${name} KEY, or remove a new one with baton secret delete ${name} KEY`,
+    });
   throw new BatonError(
     'timeout',
     `${name}: the change is stored, but ${left} may still use the earlier secrets`,
@@ -116,12 +130,20 @@ export async function untilSecretsReplaced(
   );
 }
 
-/** Waits until the outdated sandboxes get no requests. @returns what is left when the wait has stalled; undefined: nothing is */
+export function failureText({ number, why, isServed }: FailedReplacement): string {
+  return `revision ${number} does not start, and ${isServed ? 'the earlier sandboxes still serve' : 'no sandbox serves'}: ${why}`;
+}
+
+/**
+ * Waits until the outdated sandboxes get no requests.
+ * @returns the failure of their replacements, or the rest when the wait has stalled. Undefined: nothing is left
+ */
 export async function remainingOutdated(
   replica: Pick<Replica, 'term' | 'until'>,
-  { uid, revisions }: FunctionRecord,
-  stallMs: number,
-): Promise<string | undefined> {
+  record: FunctionRecord,
+  { stallMs, awaitsStart }: ReplacementWait,
+): Promise<FailedReplacement | string | undefined> {
+  const { uid, revisions } = record;
   const slowestMs = revisions.flatMap(({ spec: { sandbox, scaling } }) => [
     sandbox.startTimeoutMs ?? 0,
     ...Object.values(scaling.processes ?? {}).map(({ graceMs = limits.processGraceMs }) => graceMs),
@@ -130,10 +152,22 @@ export async function remainingOutdated(
   const { leader } = leadership;
   const until = (condition: () => boolean): Promise<boolean> =>
     replica.until(stallMs + Math.max(0, ...slowestMs), () => leadership.holdsLease() && condition());
-  const count = (): number => leader.outdatedSandboxes(uid) ?? Number.POSITIVE_INFINITY;
+  const { clock } = leadership.ports;
+  const failsAfterMs = clock.now() + FAILING_MS;
+  const failure = (): FailedReplacement | undefined =>
+    clock.now() >= failsAfterMs ? leader.failedReplacement(uid) : undefined;
+  // The last sandbox may stop before its replacement starts, so the missing one counts like an outdated one.
+  const count = (): number =>
+    (leader.outdatedSandboxes(uid) ?? Number.POSITIVE_INFINITY) +
+    Number(awaitsStart && leader.awaitsStart(uid));
   for (let left = count(); left > 0; left = count()) {
-    if (await until(() => count() < left)) continue;
+    const hasEnded = await until(() => count() < left || failure() !== undefined);
+    if (hasEnded && count() < left) continue;
+    const failed = failure();
+    if (failed !== undefined) return failed;
     leadership.demandLeading();
+    // Work in a stopping sandbox has its own time limit, so the wait for it is no stall.
+    if (hasEnded || leader.heldBy(record) !== undefined) continue;
     return Number.isFinite(left) ? `${left} of its sandboxes` : 'its sandboxes';
   }
   const seq = leader.endpointSeq;

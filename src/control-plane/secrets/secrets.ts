@@ -67,11 +67,13 @@ export class Secrets implements SecretsBackend {
       const isRefusal = isBatonError(error) && ['conflict', 'too-large', 'trial-failed'].includes(error.code);
       if (!isRefusal || (await this.#registrations.spend(request, by))) throw error;
     }
+    // Without a trial, a function that has no sandbox is not waited for.
+    const awaitsStart = request.trial || isRetry || this.#mayRun(name);
     const outcome = await this.#commit(command, request, by);
     if (outcome.kind === 'not-found') throw unknownSecret(request);
     if (outcome.kind !== 'done') throw refusal(outcome, name);
     const secrets = this.#state.tables.secrets.of(name);
-    if (!request.stage) await this.#rollOut(name);
+    if (!request.stage) await this.#rollOut(name, awaitsStart);
     const isUnchanged = !isRetry && canonical(current) === canonical(secrets);
     const isDeployed = this.#state.get(name) !== undefined;
     const laggards = isDeployed && !request.stage ? this.#replica.leading().leader.silentDataPlanes() : [];
@@ -179,9 +181,19 @@ export class Secrets implements SecretsBackend {
     return skipped;
   }
 
-  async #rollOut(name: FunctionName): Promise<void> {
+  #mayRun(name: FunctionName): boolean {
     const record = this.#state.get(name);
-    if (record !== undefined) await untilSecretsReplaced(this.#replica, record, limits.secretsStallMs);
+    return record !== undefined && this.#replica.leading().leader.mayServe(record);
+  }
+
+  async #rollOut(name: FunctionName, awaitsStart: boolean): Promise<void> {
+    const record = this.#state.get(name);
+    if (record === undefined) return;
+    // A function whose required secrets are set one by one cannot start before the last.
+    const isComplete =
+      unsetKeys(mainRevision(record).spec, this.#state.tables.secrets.of(name).live).length === 0;
+    const wait = { stallMs: limits.secretsStallMs, awaitsStart: awaitsStart && isComplete };
+    await untilSecretsReplaced(this.#replica, record, wait);
   }
 
   /** A list that the cluster has already is left as it is. @throws BatonError `already-exists` if it differs */
@@ -195,7 +207,7 @@ export class Secrets implements SecretsBackend {
         throw new BatonError('damaged', `secret ${secret.key} of ${name} has the wrong size`);
     const outcome = await this.#replica.commit(entry, by);
     if (outcome.kind !== 'done' && !this.#isRestored(entry)) throw refusal(outcome, name);
-    if (!stage) await this.#rollOut(name);
+    if (!stage) await this.#rollOut(name, false);
   }
 
   #isRestored({ name, stage, secrets }: RestoreSecrets): boolean {

@@ -15,7 +15,7 @@ import { inShell, shellQuoted, shortened } from '../../lib/text.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { refusal } from '../raft/refusals.ts';
 import type { Replica } from '../replica.ts';
-import { remainingOutdated } from '../secrets/rollout.ts';
+import { failureText, remainingOutdated } from '../secrets/rollout.ts';
 import { inTurn, startOnce, untilReconstructed } from './claims.ts';
 import { exchange } from './exchange.ts';
 import type { Releases } from './releases.ts';
@@ -85,8 +85,15 @@ export class Runs implements RunsBackend {
     if (record === undefined) throw unknownFunction(name);
     const count = await inTurn(term, (nowMs) => term.leader.restart(record, nowMs, by.name));
     term.demandLeading();
-    const left = await remainingOutdated(this.#replica, record, limits.secretsStallMs);
+    const left = await remainingOutdated(this.#replica, record, {
+      stallMs: limits.secretsStallMs,
+      awaitsStart: true,
+    });
     if (left === undefined) return count;
+    if (typeof left !== 'string')
+      throw new BatonError('timeout', `${name}: after the restart, ${failureText(left)}`, {
+        hint: `baton keeps trying; baton logs ${name} shows its output`,
+      });
     throw new BatonError('timeout', `${name}: the restart has not reached ${left}`, {
       hint: `it continues; baton describe ${name} shows why sandboxes do not start`,
     });

@@ -103,6 +103,12 @@ export class Routes {
     return percentOf(fn, revision) === 0 && this.#options.endpointsOf(revision) === 0;
   }
 
+  /** Whether the revision is gone, and earlier ones have its traffic. */
+  isRolledBack(fn: RoutedFunction, revision: RevisionId): boolean {
+    const { routes } = this.inUse(fn);
+    return this.isGone(fn, revision) && routes.every((route) => route.revision < revision);
+  }
+
   /** The function as of the routes in use. */
   inUse(fn: RoutedFunction): RoutedFunction {
     const followed = this.#unfollowed.size === 0 ? undefined : this.#unfollowed.get(fn.uid)?.followed;

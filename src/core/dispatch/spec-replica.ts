@@ -311,5 +311,9 @@ const isEnforceable = ({ settings }: RoutedFunction): boolean =>
 /** At the same index, the routes may have settled since, or a later release has derived the record (SR7). */
 function isNewer(fn: RoutedFunction, before: RoutedFunction): boolean {
   if (fn.specIndex !== before.specIndex) return fn.specIndex > before.specIndex;
+  // A confirmed choice replaces the settled routes, and keeps their index.
+  const isConfirmed =
+    fn.settled?.specIndex === before.settled?.specIndex && before.settled?.isChoice === true;
+  if (isConfirmed && fn.settled?.isChoice === undefined) return true;
   return (fn.settled?.specIndex ?? 0) > (before.settled?.specIndex ?? 0) || fn.version > before.version;
 }

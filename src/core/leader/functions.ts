@@ -16,6 +16,7 @@ import type { DataPlaneNode } from './cluster/data-plane-node.ts';
 import { edit } from './edit.ts';
 import type { RevisionNode } from './nodes.ts';
 import { adoptHostRecord, forgetHostRecord } from './placing/avoidance.ts';
+import { endBackoff } from './placing/failures.ts';
 import { continueRollout } from './rollouts/fallback.ts';
 import { publishReady } from './rollouts/handover.ts';
 import {
@@ -67,6 +68,7 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
   for (const { revision: id, percent } of record.routes) {
     const node = s.revisions.get(id);
     if (node === undefined || (before !== undefined && percent <= percentOf(before, id))) continue;
+    endBackoff(node);
     if (before === undefined) beginFunction(s, node, node.spec.scaling.initial);
     else takeOver(s, node, Math.ceil((served * percent) / 100));
   }

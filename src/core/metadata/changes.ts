@@ -71,7 +71,7 @@ export function deploy(
     current,
     withPrevious(from, next, command),
     clusterVersion,
-    known === undefined,
+    known === undefined ? 'deployment' : 'choice',
   );
   const record = pruned(whole, deployment.keep);
   return { record: changed(current, record), revision: number };

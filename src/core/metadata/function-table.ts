@@ -28,7 +28,7 @@ import { deploy, reroute } from './changes.ts';
 import type { QuotaTable } from './quota-table.ts';
 import { backupEntries, withRestored } from './restore.ts';
 import { RouteClaims } from './route-claims.ts';
-import { acceptsSettled, inheritSettled } from './settled-routes.ts';
+import { afterOutcome, afterServing, inheritSettled } from './settled-routes.ts';
 import type { Executed, MetadataLimits, ReplicatedTable } from './table.ts';
 
 type Command = FunctionCommand | PutFunctionOfFormat1 | RestoreRevision;
@@ -267,7 +267,10 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     }
     if (command.kind === 'route-function') {
       if (current === undefined) return { outcome: { kind: 'not-found' } };
-      if (command.settled !== undefined) return this.#settle(current, command.settled, index);
+      if (command.settled !== undefined)
+        return this.#settle(current, afterServing(current, command.settled), index);
+      if (command.outcome !== undefined)
+        return this.#settle(current, afterOutcome(current, command.outcome), index);
       if (command.finished !== undefined)
         return this.#amend(current, withFinished(current, command.finished), index);
       const record = reroute(current, command, index);
@@ -276,8 +279,9 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
       const overQuota =
         Array.isArray(command.routes) && command.routes.length > 1 && this.#quotas.refusal(current, record);
       if (overQuota) return { outcome: overQuota };
-      const isNextStep = command.verdict?.hasPassed === true;
-      return this.#replace(current, inheritSettled(current, record, clusterVersion, isNextStep), {});
+      const { verdict } = command;
+      const cause = verdict === undefined ? 'choice' : verdict.hasPassed ? 'deployment' : 'rejection';
+      return this.#replace(current, inheritSettled(current, record, clusterVersion, cause), {});
     }
     if (current === undefined && this.#byName.size >= bounds.functions) {
       return { outcome: { kind: 'too-many-functions' } };
@@ -296,8 +300,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return overQuota ? { outcome: overQuota } : this.#replace(current, record, { revision });
   }
 
-  #settle(current: FunctionRecord, settled: SettledRoutes, index: number): Executed {
-    if (!acceptsSettled(current, settled)) return { outcome: { kind: 'done' } };
+  #settle(current: FunctionRecord, settled: SettledRoutes | undefined, index: number): Executed {
+    if (settled === undefined) return { outcome: { kind: 'done' } };
     return this.#amend(current, { ...current, settled }, index);
   }
 

@@ -7,36 +7,75 @@
  *        index 0: nobody has confirmed those, so only a data plane without routes of its own adopts them;
  *   GR3  after a wait for the data planes, routes settle if their sandboxes are published. At scale zero, that waits for the first request;
  *   GR4  the leader commits that before it replies to the change, and before it retires the replaced revisions;
- *   GR5  routes that a user chooses among existing revisions replace them at once, so that no fallback undoes a rollback. They get the
- *        index of the replaced record: data planes still hand over without a gap, and no earlier change can settle afterwards.
+ *   GR5  routes that a user chooses among existing revisions, as in a rollback, keep the fallback only until they settle or their command
+ *        succeeds. In the second case they replace it at the same index, so data planes still hand over without a gap;
+ *   GR6  a failed start of the newer routes is stored, so that no later leader stops a serving sandbox for them again.
  */
 import { CAPABILITIES } from '../model/capabilities.ts';
-import { isSettled, type FunctionRecord, type SettledRoutes } from '../model/function.ts';
+import {
+  isSettled,
+  type FunctionRecord,
+  type Route,
+  type RoutesOutcome,
+  type SettledRoutes,
+} from '../model/function.ts';
 import { canonical } from './canonical.ts';
 
 /**
- * GR2, GR5. Adds the settled routes to the record that replaces `current`.
- * @param isDeployment the change adds a revision, or is the next step of a canary
+ * `deployment`: the change adds a revision, or is the next step of a canary. `choice`: a user picks existing revisions. `rejection`: a
+ * canary has failed, and must not serve as a fallback.
  */
+export type RouteCause = 'deployment' | 'choice' | 'rejection';
+
+export const areSameRoutes = (a: readonly Route[], b: readonly Route[]): boolean =>
+  canonical(a) === canonical(b);
+
+/** GR2, GR5. Adds the settled routes to the record that replaces `current`. */
 export function inheritSettled(
   current: FunctionRecord | undefined,
   next: FunctionRecord,
   clusterVersion: number,
-  isDeployment: boolean,
+  cause: RouteCause,
 ): FunctionRecord {
   if (current === undefined || next === current) return next;
   if (clusterVersion < CAPABILITIES.settledRoutes) return next;
-  const { settled, routes } = current;
-  const isRerouted = canonical(routes) !== canonical(next.routes);
-  if (isRerouted && !isDeployment && clusterVersion >= CAPABILITIES.chosenRoutes)
-    return { ...next, settled: { specIndex: current.specIndex, routes: next.routes } };
-  if (isRerouted || !isSettled(current)) return { ...next, settled: settled ?? { specIndex: 0, routes } };
-  // A change of tags or settings needs no second command.
-  return settled === undefined ? next : { ...next, settled: { specIndex: next.specIndex, routes } };
+  if (areSameRoutes(current.routes, next.routes)) {
+    const { settled } = current;
+    if (settled === undefined) return next;
+    // A change of tags or settings needs no second command.
+    return {
+      ...next,
+      settled: isSettled(current) ? { specIndex: next.specIndex, routes: next.routes } : settled,
+    };
+  }
+  const { specIndex, routes } = current.settled ?? { specIndex: 0, routes: current.routes };
+  if (cause === 'deployment' || clusterVersion < CAPABILITIES.chosenRoutes)
+    return { ...next, settled: { specIndex, routes } };
+  if (
+    cause === 'choice' &&
+    clusterVersion >= CAPABILITIES.routeOutcomes &&
+    !areSameRoutes(routes, next.routes)
+  )
+    return { ...next, settled: { specIndex, routes, isChoice: true } };
+  // Without a fallback, the routes get the index of the replaced record, so that no earlier change can settle afterwards.
+  return { ...next, settled: { specIndex: current.specIndex, routes: next.routes } };
 }
 
-/** GR1. Later changes may have overtaken the command, even the deletion of the function. */
-export function acceptsSettled(record: FunctionRecord, { specIndex, routes }: SettledRoutes): boolean {
-  const isKept = routes.every(({ revision }) => record.revisions.some(({ id }) => id === revision));
-  return isKept && !isSettled(record, specIndex);
+/**
+ * GR1. Later changes may have overtaken the command, even the deletion of the function.
+ * @returns the record's next settled routes, or undefined if they stay
+ */
+export function afterServing(record: FunctionRecord, served: SettledRoutes): SettledRoutes | undefined {
+  const isKept = served.routes.every(({ revision }) => record.revisions.some(({ id }) => id === revision));
+  if (!isKept || isSettled(record, served.specIndex)) return undefined;
+  // The marks describe the newest routes, so they stay if only earlier ones have served.
+  return areSameRoutes(served.routes, record.routes) ? served : { ...record.settled, ...served };
+}
+
+/** GR5, GR6. @returns the record's next settled routes, or undefined if they stay */
+export function afterOutcome(record: FunctionRecord, outcome: RoutesOutcome): SettledRoutes | undefined {
+  const { settled, routes } = record;
+  if (settled === undefined || isSettled(record)) return undefined;
+  if (outcome === 'failed') return settled.hasFailed ? undefined : { ...settled, hasFailed: true };
+  return settled.isChoice && { specIndex: settled.specIndex, routes };
 }

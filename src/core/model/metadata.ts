@@ -2,7 +2,7 @@
 import type { Digest, FunctionName, FunctionUid, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { AuditRecord, Author } from './audit.ts';
 import type { CanaryPlan, CanaryVerdict } from './canary.ts';
-import type { FunctionSpec, Revision, SettledRoutes } from './function.ts';
+import type { FunctionSpec, Revision, RoutesOutcome, SettledRoutes } from './function.ts';
 import type { HostsEdit } from './host.ts';
 import type { HttpsEdit } from './https.ts';
 import type { Order } from './order.ts';
@@ -77,6 +77,8 @@ export interface RouteFunction extends TrafficChange {
   readonly verdict?: CanaryVerdict;
   /** From the leader: these routes have served. The other changes are empty. */
   readonly settled?: SettledRoutes;
+  /** From the leader, about the routes of the generation `ifGeneration`. The other changes are empty. */
+  readonly outcome?: RoutesOutcome;
   /** From the leader: the Procfile line with this key has finished. The other changes are empty. */
   readonly finished?: number;
 }

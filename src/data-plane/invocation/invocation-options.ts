@@ -30,6 +30,8 @@ export interface InvocationOptions {
   readonly viaPeer: boolean;
   /** Its address names no revision, so an owner may pass it to the one that has the traffic. */
   readonly followsRoutes?: boolean;
+  /** Whether it follows the routes, and a rollback has since left its revision without traffic and endpoints. */
+  readonly isRolledBack?: (() => boolean) | undefined;
   /** The peer chose another revision, so the request may be forwarded once more. */
   readonly isRerouted?: boolean;
   /** Undefined: anonymous, or already in the headers from a peer. */

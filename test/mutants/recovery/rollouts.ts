@@ -114,14 +114,15 @@ export const rollouts: readonly Mutant[] = [
   {
     ...mutant(
       'rollback-undone',
-      'after a rollback at scale zero, a failed start brings the revision back (GR5)',
+      'after a slow rollback has succeeded, the replaced revision starts again (GR5)',
       {
         file: 'src/core/metadata/settled-routes.ts',
-        find: 'clusterVersion >= CAPABILITIES.chosenRoutes',
-        replace: 'clusterVersion < 0',
+        find: 'return settled.isChoice && { specIndex: settled.specIndex, routes };',
+        replace:
+          'return settled.isChoice && { specIndex: settled.specIndex, routes: routes && settled.routes };',
       },
     ),
-    checks: ['sim'],
+    tests: ['test/sim/failed-starts.test.ts'],
   },
   {
     ...mutant(
@@ -129,8 +130,8 @@ export const rollouts: readonly Mutant[] = [
       'the last good revision serves, although the new one has only begun to start (FB2)',
       {
         file: 'src/core/leader/rollouts/fallback.ts',
-        find: 'Math.max(changedMs, node.awaitedSinceMs ?? s.nowMs)',
-        replace: 'changedMs',
+        find: '?? s.nowMs, awaitedSinceMs)',
+        replace: '?? s.nowMs, 0 * awaitedSinceMs)',
       },
     ),
     tests: ['test/property/recovery/role-regressions.slow.test.ts', 'test/sim/last-good.test.ts'],

@@ -13,8 +13,8 @@ const NEVER_YIELDS: Edit = {
 };
 const NEVER_FAILS: Edit = {
   file: 'src/control-plane/functions/settler.ts',
-  find: "if (wait.kind === 'coming') return laggards;",
-  replace: "if (wait.kind === 'coming' || laggards.length > 0) return laggards;",
+  find: "wait.kind !== 'coming') throw",
+  replace: "wait.kind !== 'coming' && laggards.length < 0) throw",
 };
 
 /** The property of the latest command catches these (test/sim/order/play.ts). */

@@ -118,7 +118,7 @@ export class CallCluster {
       const reply = await Promise.race([sent, this.sleep(PATIENCE_MS)]).catch((error: unknown) => {
         const isRefused =
           isBatonError(error) && /invalid|not-found|conflict|unsupported|trial/.test(error.code);
-        if (isRefused) throw error;
+        if (isRefused || (isBatonError(error) && error.message.includes('does not start'))) throw error;
         this.world.tell(`${method}: ${explain(error)}`);
       });
       if (reply !== undefined) return reply;

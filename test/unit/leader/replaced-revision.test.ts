@@ -19,6 +19,20 @@ describe('a revision that has lost its traffic', () => {
     expect(scales(stage)).toEqual({ 2: 2 });
   });
 
+  it('stays gone if an open request is reported only after its withdrawal', () => {
+    const stage = serving(1);
+    const first = firstOf(stage);
+    stage.put('hello', 1, NEXT);
+    stage.run(5_000);
+    for (const inFlight of [0, 1]) {
+      stage.loads = [{ revision: first.id, inFlight, queued: 0 }];
+      stage.run(1_000);
+      stage.loads = [];
+      stage.run(1_000);
+    }
+    expect(scales(stage)).toEqual({ 2: 1 });
+  });
+
   it('serves on while requests wait for it, which would start it again', () => {
     const stage = serving(2);
     const first = firstOf(stage);

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MetadataState, type Applied } from '../../../src/core/metadata/metadata-state.ts';
 import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
-import { isSettled, type FunctionRecord } from '../../../src/core/model/function.ts';
+import { isSettled, type FunctionRecord, type RoutesOutcome } from '../../../src/core/model/function.ts';
 import type { ProposedCommand, RouteFunction } from '../../../src/core/model/metadata.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import {
@@ -126,5 +126,44 @@ describe('after a second deployment', () => {
     apply(settle(record()));
     deploy(6, { keep: 2 });
     expect(numbers()).toEqual([5, 6]);
+  });
+});
+
+describe('after a rollback', () => {
+  let second: FunctionRecord;
+
+  const report = (outcome: RoutesOutcome, ifGeneration = record().generation): Applied =>
+    apply({ ...route('a', {}), ifGeneration, outcome });
+
+  function rollBack(version: number): void {
+    clusterVersion = version;
+    deploy(1);
+    second = deploy(2);
+    apply(settle(second));
+    apply(route('a', { routes: 'back' }));
+  }
+
+  it('a log of 0.11 has no fallback', () => {
+    rollBack(CAPABILITIES.routeOutcomes - 1);
+    expect(record().settled).toEqual({ specIndex: second.specIndex, routes: record().routes });
+  });
+
+  it('the replaced routes are the fallback until its command succeeds (GR5)', () => {
+    rollBack(CAPABILITIES.routeOutcomes);
+    const { specIndex, routes } = second;
+    report('confirmed', record().generation - 1);
+    expect(record().settled).toEqual({ specIndex, routes, isChoice: true });
+    report('confirmed');
+    expect(record().settled).toEqual({ specIndex, routes: record().routes });
+  });
+
+  it('a failure outlasts a tag and a snapshot, and ends with other routes (GR6)', () => {
+    rollBack(CAPABILITIES.routeOutcomes);
+    report('failed');
+    apply(route('a', { tags: { one: 1 } }));
+    const copy = MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
+    expect(copy.list()).toMatchObject([{ settled: { isChoice: true, hasFailed: true } }]);
+    expect(copy.hash()).toBe(state.hash());
+    expect(deploy(3).settled).toEqual({ specIndex: second.specIndex, routes: second.routes });
   });
 });

@@ -8,8 +8,8 @@
  * file that they name.
  *
  *   ID1  A revision keeps its minimum, and a sandbox for each request that it has. During a rollout it keeps
- *        all, unless that rollout itself waits for room. Without that exception, a full worker whose
- *        functions were all deployed again would never change.
+ *        all, unless that rollout is stalled (sandboxes/stalled.ts) or itself waits for room. Without that exception,
+ *        a full worker whose functions were all deployed again would never change.
  *   ID2  The sandboxes that have been idle longest go first, and only if the taker then fits on their worker
  *        or in their quota (victims.ts).
  *   ID3  A giver forgets its past load, because its average would start the sandbox again (make-room.ts).
@@ -30,6 +30,7 @@ import { capacityOf } from '../../autoscaler/kpa.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { isKept } from './kept.ts';
+import { isHandingOver, isStalled, keptWhileStalled } from '../sandboxes/stalled.ts';
 import { isStuckBehind } from './successors.ts';
 
 /**
@@ -47,11 +48,17 @@ const WON_MS = 60_000;
 export function spareOf(s: LeaderState, node: RevisionNode | undefined, takerHas: number): number {
   if (node === undefined || node.queuedSinceMs !== undefined) return 0;
   const isRollout = s.rollouts.open.has(node.record.uid);
-  if (isRollout && !isStuckBehind(s, node) && ![...node.placed].every((one) => isKept(s, one))) return 0;
+  if (
+    isHandingOver(s, node.record) &&
+    !isStuckBehind(s, node) &&
+    ![...node.placed].every((one) => isKept(s, one))
+  )
+    return 0;
   const { load, spec, rolloutFloor } = node;
   // A revision that is being replaced has no traffic, and so no `node.min`, but it still serves. Its
   // `rolloutFloor` may be 0 too, if it has given room to its successor. So the configured minimum counts.
   const min = isRollout ? spec.scaling.min : node.min;
+  const irreplaceable = isStalled(s, node.record) ? keptWhileStalled(s, node) : 0;
   let ready = 0;
   let finishing = 0;
   for (const { id, state, roomFor } of node.placed) {
@@ -63,7 +70,7 @@ export function spareOf(s: LeaderState, node: RevisionNode | undefined, takerHas
     load > 0 ? Math.max(Math.ceil(load / Math.min(1, capacityOf(spec).target)), spec.scaling.activation) : 0;
   const isInUse = s.nowMs - node.busyMs < LATELY_MS;
   const share = s.nowMs - node.claims.preemptedMs < WON_MS ? takerHas : Math.min(takerHas, isInUse ? 1 : 0);
-  const kept = Math.max(min, rolloutFloor, needed - finishing, share);
+  const kept = Math.max(min, rolloutFloor, irreplaceable, needed - finishing, share);
   return Math.max(0, ready - kept);
 }
 

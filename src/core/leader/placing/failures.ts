@@ -33,6 +33,8 @@ const PROVEN_MS = 8_000;
  */
 const SHORTEST_TIMEOUT_MS = 500;
 const LINE_CHARACTERS = 200;
+/** The reasons with which workers end a start at its `startTimeoutMs`. */
+const TIMED_OUT = /\b(?:the function|its template) .* within \d+ ms/;
 
 /**
  * Lets the revision start again at once. Call this after a change that may have removed the cause of its
@@ -41,6 +43,12 @@ const LINE_CHARACTERS = 200;
 export function endBackoff(node: RevisionNode): void {
   edit(node.failures).count = 0;
   edit(node.failures).backoffUntilMs = 0;
+  edit(node.failures).isLasting = false;
+}
+
+/** Lets the revision start once more at once. If that start fails too, the pauses continue to grow. */
+export function skipPause(s: LeaderState, { failures }: RevisionNode): void {
+  edit(failures).backoffUntilMs = Math.min(failures.backoffUntilMs, s.nowMs);
 }
 
 const livedMs = (s: LeaderState, { readySinceMs }: Placed): number => s.nowMs - (readySinceMs ?? s.nowMs);
@@ -105,6 +113,7 @@ function fail(
   const isForgotten = s.nowMs >= node.failures.backoffUntilMs + FORGOTTEN_MS;
   if (isForgotten || [...node.placed].some((one) => hasStarted(s, node, one))) edit(node.failures).count = 0;
   edit(node.failures).count++;
+  if (node.failures.count > 1 || TIMED_OUT.test(reason)) edit(node.failures).isLasting = true;
   edit(node.failures).lastMs = s.nowMs;
   const pauseMs =
     node.failures.count === 1 ? firstPauseMs : FIRST_BACKOFF_MS * 2 ** (node.failures.count - 1);

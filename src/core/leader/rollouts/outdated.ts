@@ -20,17 +20,22 @@
  *        as dead, and the user's command has already reported that the old secrets are out of use.
  *   OU6  A restart makes the present sandboxes outdated, and those that are resumed or forked from them. Only
  *        this leader knows of it, so the client repeats the call after a failover.
+ *   OU7  A revision that is being replaced keeps its outdated sandboxes: its code may not work with the new
+ *        secrets, and the rollout withdraws them anyway. But if the rollout is stalled, a later restart or
+ *        change of secrets replaces them.
  */
 import type { FunctionUid } from '../../../lib/ids.ts';
 import { compareFence } from '../../model/fence.ts';
-import type { FunctionRecord } from '../../model/function.ts';
+import { percentOf, type FunctionRecord } from '../../model/function.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
 import { decideNextTick, watchScale } from '../agenda/agenda.ts';
 import { yieldToRestart } from '../capacity/last-sandbox.ts';
-import { leastOf, wouldFit } from '../capacity/successors.ts';
+import { isPublished, isStalled, isStandIn } from '../sandboxes/stalled.ts';
+import { isRoomToCome, leastOf, wouldFit } from '../capacity/successors.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import { rememberHost } from '../placing/avoidance.ts';
-import { endBackoff } from '../placing/failures.ts';
+import { describeFailures, endBackoff } from '../placing/failures.ts';
+import { scaleOf } from '../sandboxes/counts.ts';
 import { unmark } from '../sandboxes/marks.ts';
 import {
   clearMoveReason,
@@ -44,6 +49,7 @@ import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { countOutdatedInstances, noteFunction, restartProcesses } from '../tasks/processes.ts';
 import { edit } from './edit.ts';
+import { keepOne } from './fallback.ts';
 import { publish } from './handover.ts';
 
 /**
@@ -54,7 +60,11 @@ export function secretsChanged(s: LeaderState, uid: FunctionUid): void {
   const record = s.revisions.function(uid);
   if (record === undefined) return;
   const stamp = s.options.secretsStampOf?.(record.name) ?? 0;
-  for (const node of s.revisions.touchedOf(record)) node.setSecretsStamp(stamp);
+  for (const node of s.revisions.touchedOf(record)) {
+    node.setSecretsStamp(stamp);
+    // These secrets are meant for the code that serves, unlike staged ones that came with its successor (OU7).
+    if (isStandIn(s, node)) edit(node).restarted = new Set(Array.from(node.placed, ({ id }) => id));
+  }
   replaceOutdated(s, record);
 }
 
@@ -78,7 +88,6 @@ export function restart(s: LeaderState, record: FunctionRecord): number {
 }
 
 function replaceOutdated(s: LeaderState, record: FunctionRecord): void {
-  edit(s.rollouts).yielded.delete(record.uid);
   recheckPaused(s, record.revisions);
   noteFunction(s, record);
   for (const node of s.revisions.touchedOf(record)) {
@@ -140,7 +149,8 @@ export function withdrawOutdated(s: LeaderState, node: RevisionNode, leaving: re
   if (node.placed.size === 1) {
     const [last] = outdated;
     const hasYielded = last !== undefined && yieldToRestart(s, node, last)?.sandboxes.includes(last) === true;
-    if (hasYielded) edit(s.rollouts).yielded.add(node.record.uid);
+    // The command reports whether the replacement starts, even if its callers give up first.
+    if (hasYielded && node.percent > 0) keepOne(s, node);
     return hasYielded;
   }
   const first = outdated.find((placed) => wouldFit(leastOf(s, node), placed.worker, [placed]));
@@ -150,8 +160,7 @@ export function withdrawOutdated(s: LeaderState, node: RevisionNode, leaving: re
 }
 
 /**
- * Counts the function's sandboxes and instances that may be outdated and are not withdrawn yet. If the only
- * sandbox had to stop first, its missing replacement counts too.
+ * Counts the function's sandboxes and instances that may be outdated and are not withdrawn yet.
  * @returns undefined while a new leader does not know all sandboxes and data planes
  */
 export function countOutdated(s: LeaderState, uid: FunctionUid): number | undefined {
@@ -159,21 +168,51 @@ export function countOutdated(s: LeaderState, uid: FunctionUid): number | undefi
   const record = s.revisions.function(uid);
   const nodes = record === undefined ? [] : s.revisions.touchedOf(record);
   const placed = nodes.flatMap((node) => [...node.placed]);
-  const stopsFirst = ({ spec }: RevisionNode): boolean =>
-    spec.routing.stopFirst === true || s.rollouts.yielded.has(uid);
-  const awaitsReplacement =
-    nodes.some((node) => stopsFirst(node) && node.percent > 0 && node.desired > 0) &&
-    !placed.some(({ state }) => state === 'ready');
   const instances = record === undefined ? 0 : countOutdatedInstances(s, s.tasks.byFunction.get(record.name));
   return (
     instances +
-    Number(awaitsReplacement) +
     placed.filter(
       (one) =>
         one.state === 'unconfirmed' ||
         (movesFor(s, one, 'outdated') && one.state !== 'withdrawing' && one.state !== 'draining'),
     ).length
   );
+}
+
+/** Returns the revisions that are to serve the function now: those with traffic, or their stand-ins. */
+function servingOf(s: LeaderState, uid: FunctionUid): RevisionNode[] {
+  const record = s.revisions.function(uid);
+  const nodes = record === undefined ? [] : s.revisions.touchedOf(record);
+  const settled = record?.settled !== undefined && isStalled(s, record) ? record.settled : record;
+  return nodes.filter(({ id }) => settled !== undefined && percentOf(settled, id) > 0);
+}
+
+/** Whether a revision that is to serve has no sandbox, and one is on its way or fails to start. */
+export function awaitsStart(s: LeaderState, uid: FunctionUid): boolean {
+  return servingOf(s, uid).some((node) => {
+    if (node.desired + node.rolloutFloor === 0 || scaleOf(s, node).ready > 0) return false;
+    const kind = node.obstacle?.kind;
+    if (kind === 'room') return isRoomToCome(s, node) || s.capacity.preemptions.has(node);
+    return kind !== 'owner' && kind !== 'workers';
+  });
+}
+
+/** A revision that is to serve, and of which no sandbox has started since the restart or the change of secrets. */
+export interface FailedReplacement {
+  readonly number: number;
+  readonly why: string;
+  /** Whether an outdated sandbox of the function still serves. */
+  readonly isServed: boolean;
+}
+
+export function failedReplacement(s: LeaderState, uid: FunctionUid): FailedReplacement | undefined {
+  const isCurrent = (one: Placed): boolean => one.state === 'ready' && !movesFor(s, one, 'outdated');
+  const node = servingOf(s, uid).find(
+    (one) => one.failures.count > 0 && one.hasFailed && ![...one.placed].some(isCurrent),
+  );
+  if (node === undefined) return undefined;
+  const isServed = s.revisions.touchedOf(node.record).some((one) => isPublished(s, one));
+  return { number: node.revision.number, why: describeFailures(node), isServed };
 }
 
 /** Returns the live data planes that have not applied the batch of endpoints with this number. */

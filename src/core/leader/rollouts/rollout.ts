@@ -21,9 +21,10 @@
  *        which functions they do not follow yet.
  */
 import type { FunctionUid } from '../../../lib/ids.ts';
-import { isInUse, isSettled, type FunctionRecord } from '../../model/function.ts';
+import { isInUse, isSettled, percentOf, type FunctionRecord } from '../../model/function.ts';
 import { startWaitOf } from '../../model/routed-function.ts';
 import { decideNextTick, wake, watchScale } from '../agenda/agenda.ts';
+import { isPublished } from '../sandboxes/stalled.ts';
 import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import type { RevisionNode } from '../nodes.ts';
 import { endBackoff } from '../placing/failures.ts';
@@ -31,7 +32,7 @@ import { scaleOf } from '../sandboxes/counts.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
-import { continueRollout, restIfIdle } from './fallback.ts';
+import { continueRollout, isAwaited, keepOne, restIfIdle } from './fallback.ts';
 import { publishReady } from './handover.ts';
 import { gaining, replaced, STEADY, surplusOf, withoutFloor, withSurplus } from './phase.ts';
 
@@ -61,8 +62,8 @@ export function inheritRollout(s: LeaderState, node: RevisionNode): void {
  * Whether no data plane can be using the revision, because none of its sandboxes is published. During
  * reconstruction that is not known, and the result is false.
  */
-export function isUnheardOf(s: LeaderState, { placed }: RevisionNode): boolean {
-  return s.isReconstructed && ![...placed].some(({ id }) => s.writer.has(id));
+export function isUnheardOf(s: LeaderState, node: RevisionNode): boolean {
+  return s.isReconstructed && !isPublished(s, node);
 }
 
 /**
@@ -75,18 +76,34 @@ export function keepMinimum(s: LeaderState, node: RevisionNode): void {
 }
 
 /**
- * Begins the rollout of a revision that gains traffic (RO1). Its backoff ends, and its earlier load is no
- * evidence for a scale-down.
+ * Begins the rollout of a revision that gains traffic (RO1). Its earlier load is no evidence for a
+ * scale-down.
  * @param scale the sandboxes that it gets regardless of its load
  */
 export function gainTraffic(s: LeaderState, node: RevisionNode, scale: number): void {
-  endBackoff(node);
   node.watchAnew(s.nowMs);
   node.size.renewLeast(s.nowMs);
   const floor = reachable(node, Math.max(scale, node.rolloutFloor));
-  const isHeldBack = scale > 0 && ![...node.placed].some(({ id }) => s.writer.has(id));
+  const isHeldBack = scale > 0 && !isPublished(s, node);
   edit(node).rollout = gaining(node.rollout, { phase: isHeldBack ? 'held-back' : 'growing', floor });
   watchScale(s, node.id);
+}
+
+/**
+ * Tries the function's unsettled routes anew for a command that chooses them, even if it has changed nothing.
+ * @param mustStart a function without sandboxes gets one, so that the command can report whether it starts
+ */
+export function retryRollout(s: LeaderState, record: FunctionRecord, mustStart: boolean): void {
+  if (isSettled(record)) return;
+  const nodes = record.routes.flatMap(({ revision }) => s.revisions.get(revision) ?? []);
+  const gains = nodes.some(({ id, percent }) => percent > percentOf(record.settled ?? record, id));
+  for (const node of nodes) {
+    if (isPublished(s, node) || node.spec.routing.web === false || (gains && !isAwaited(s, node))) continue;
+    if (node.hasFailed) endBackoff(node);
+    if (!mustStart) continue;
+    keepOne(s, node);
+    continueRollout(s, record);
+  }
 }
 
 /** Limits a floor to the revision's maximum. A higher one would never be reached, and so never be lifted. */
@@ -232,6 +249,5 @@ export function renewRollout(s: LeaderState, uid: FunctionUid): void {
 
 /** Forgets the rollout of a deleted function. */
 export function dropRollout(s: LeaderState, uid: FunctionUid): void {
-  edit(s.rollouts).yielded.delete(uid);
   edit(s.rollouts).open.delete(uid);
 }

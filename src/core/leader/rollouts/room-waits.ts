@@ -4,8 +4,8 @@
  * they do not, control-plane/functions/settler.ts calls `roomWaitOf`. Depending on the result, it keeps
  * waiting, replies, or fails with an error that names the cause. Nothing here changes the state.
  *
- * A revision is chosen if the user has picked it among the existing ones, as in a rollback. No fallback
- * undoes such a choice, so any lasting obstacle is an error. A newly deployed revision may wait while the
+ * Starts that keep failing are always an error. A lack of room is one for a chosen revision, which the user has
+ * picked among the existing ones, as in a rollback. A newly deployed revision may wait for room while the
  * previous one serves. That is an error only if the two can never run side by side.
  */
 import type { WorkerId } from '../../../lib/ids.ts';
@@ -16,6 +16,7 @@ import { isRoomToCome } from '../capacity/successors.ts';
 import { fitRequestOf, type RevisionNode } from '../nodes.ts';
 import { describeFailures } from '../placing/failures.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
+import { isPublished, pendingOf } from '../sandboxes/stalled.ts';
 import type { LeaderState } from '../state.ts';
 import { stopFirstHint } from './stop-first.ts';
 
@@ -27,17 +28,25 @@ interface Stuck {
   readonly replaced: number | undefined;
 }
 
+/** When a failed revision is started again: after growing pauses, for the next request, or only by a command. */
+export type NextTry = 'backoff' | 'request' | 'command';
+
 export type RoomWait =
-  /** Room is being made, or the start has just got it. */
-  | { readonly kind: 'coming' }
+  /** Room is being made, or a start has just begun or is repeated. `isUrgent`: a start decides what serves next. */
+  | { readonly kind: 'coming'; readonly isUrgent: boolean }
   /** A chosen revision has no room. `cordoned`: a worker that could run it. */
   | (Stuck & { readonly kind: 'no-room'; readonly cordoned: WorkerId | undefined })
   /** A deployed revision fits only in place of the last sandbox, which stays. */
   | (Stuck & { readonly kind: 'not-twice'; readonly hint: string })
-  /** The starts of a chosen revision fail. `isServed`: another one serves in its place. */
-  | (Stuck & { readonly kind: 'down'; readonly isServed: boolean });
+  /** The revision's starts fail. `serving`: the numbers of the revisions that get its requests. */
+  | (Stuck & { readonly kind: 'down'; readonly serving: readonly number[]; readonly nextTry: NextTry });
 
-const COMING: RoomWait = { kind: 'coming' };
+/** The workers' default for `startTimeoutMs`. A command waits for the result of a start that has no more time. */
+const USUAL_START_MS = 10_000;
+/** For the report of a timeout. */
+const REPORT_MS = 2_000;
+/** A start that may take longer is slow after this time, which is a little less than one wait for the data planes. */
+const SLOW_MS = 4_000;
 
 /**
  * Returns the obstacle of the function's revisions that still lack their first sandbox. A lasting one comes
@@ -46,33 +55,58 @@ const COMING: RoomWait = { kind: 'coming' };
  *   sandboxes or for a future worker
  */
 export function roomWaitOf(s: LeaderState, record: FunctionRecord): RoomWait | undefined {
-  const nodes = s.revisions.touchedOf(record);
-  const isServed = nodes.some((node) => scaleOf(s, node).ready > 0);
-  const waits = nodes
-    .filter((node) => node.percent > 0 && node.rolloutFloor > 0 && scaleOf(s, node).ready === 0)
-    .flatMap((node) => waitOf(s, node, isServed) ?? []);
+  const waits = pendingOf(s, record)
+    .filter(
+      (node) => scaleOf(s, node).ready === 0 && (node.desired + node.rolloutFloor > 0 || node.hasFailed),
+    )
+    .flatMap((node) => waitOf(s, node) ?? []);
   return waits.find(({ kind }) => kind !== 'coming') ?? waits[0];
 }
 
-function waitOf(s: LeaderState, node: RevisionNode, isServed: boolean): RoomWait | undefined {
-  const { obstacle, failures, claims, spec } = node;
+function waitOf(s: LeaderState, node: RevisionNode): RoomWait | undefined {
+  const { obstacle, failures, spec } = node;
   const numbers = { number: node.revision.number, replaced: replacedBy(s, node)?.revision.number };
+  if (node.hasFailed)
+    return { kind: 'down', ...numbers, why: describeFailures(node), ...fallbackOf(s, node) };
+  const isServed = s.revisions.touchedOf(node.record).some((one) => scaleOf(s, one).ready > 0);
   const isStarting = scaleOf(s, node).starting > 0;
-  // After one failure, the start on another host may only be slow.
-  const toleratedFailures = isServed && isStarting ? 1 : 0;
-  if (failures.count > toleratedFailures && isChosen(node))
-    return { kind: 'down', ...numbers, why: describeFailures(node), isServed };
+  const isUrgent = isStarting || failures.count > 0 || (!isServed && node.requestsSinceMs !== undefined);
+  const coming = { kind: 'coming', isUrgent } as const;
+  if (obstacle?.kind === 'stop-first' || !s.isReconstructed) return coming;
   if (obstacle?.kind !== 'room' || isStarting) {
-    const lackedMs = claims.lack?.seenMs ?? Number.NEGATIVE_INFINITY;
-    return failures.count === 0 && s.nowMs - lackedMs < s.options.followTimeoutMs ? COMING : undefined;
+    const isUndecided = node.scale === undefined || node.desired === 0;
+    return isUndecided || failures.count > 0 || !isSlow(s, node) ? coming : undefined;
   }
-  if (!isServed && isRoomToCome(s, node)) return COMING;
+  if (!isServed && isRoomToCome(s, node)) return coming;
   const { why } = obstacle;
   if (isChosen(node)) return { kind: 'no-room', ...numbers, why, cordoned: cordonedFor(s, node) };
-  if (failures.count > 0 || obstacle.quota !== undefined) return undefined;
+  if (obstacle.quota !== undefined) return undefined;
   const { kind } = verdictOn(s, rolloutSuccessor(s, node));
   if (kind === 'not-twice') return { kind, ...numbers, why, hint: stopFirstHint(spec) };
-  return kind === 'crowded' || kind === 'no-room' ? undefined : COMING;
+  return kind === 'crowded' || kind === 'no-room' ? undefined : coming;
+}
+
+/** Whether the revision's start has taken so long that its command should not wait for the result. */
+function isSlow(s: LeaderState, { claims, lastPacedMs, placed, spec }: RevisionNode): boolean {
+  const { startTimeoutMs = USUAL_START_MS } = spec.sandbox;
+  const endsSoon = placed.size > 0 && startTimeoutMs <= USUAL_START_MS;
+  const beganMs = Math.max(claims.lack?.seenMs ?? Number.NEGATIVE_INFINITY, lastPacedMs);
+  return s.nowMs - beganMs >= (endsSoon ? startTimeoutMs + REPORT_MS : SLOW_MS);
+}
+
+/** Describes the service in place of a failed revision. A last good revision counts unless it fails too. */
+function fallbackOf(s: LeaderState, failed: RevisionNode): { serving: number[]; nextTry: NextTry } {
+  const { record, rolloutFloor, min } = failed;
+  const settled = record.settled?.routes.flatMap(({ revision }) => s.revisions.get(revision) ?? []) ?? [];
+  const good = settled.filter((one) => one !== failed && (isPublished(s, one) || !one.failures.isLasting));
+  const others = s.revisions.touchedOf(record).filter((one) => one !== failed);
+  const serving = good.length > 0 ? good : others.filter((one) => isPublished(s, one));
+  const numbers = serving.map(({ revision }) => revision.number).sort((a, b) => a - b);
+  const isRunning = serving.some(({ placed, desired }) => placed.size + desired > 0);
+  if (!isRunning) return { serving: numbers, nextTry: rolloutFloor + min > 0 ? 'backoff' : 'request' };
+  const isSole = [failed, ...serving].some(({ spec }) => spec.routing.stopFirst === true);
+  const fitsBeside = failed.placed.size > 0 || verdictOn(s, rolloutSuccessor(s, failed)).kind === 'fits';
+  return { serving: numbers, nextTry: fitsBeside && !isSole ? 'backoff' : 'command' };
 }
 
 /**

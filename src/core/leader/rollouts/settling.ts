@@ -7,6 +7,7 @@
  * sandbox. A missing report is no evidence. `routeProgress` only reads the state, and the settler polls it.
  */
 import { percentOf, type FunctionRecord, type Route } from '../../model/function.ts';
+import { isPublished } from '../sandboxes/stalled.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
 import type { LeaderState } from '../state.ts';
 import { isResting } from './fallback.ts';
@@ -40,7 +41,7 @@ export function routeProgress(s: LeaderState, record: FunctionRecord): RouteProg
 function isServing(s: LeaderState, record: FunctionRecord, { revision, percent }: Route): boolean {
   const node = s.revisions.get(revision);
   if (node === undefined) return false;
-  if ([...node.placed].some(({ id }) => s.writer.has(id))) return true;
+  if (isPublished(s, node)) return true;
   return node.rolloutFloor === 0 && percent <= percentOf(record.settled ?? record, revision);
 }
 

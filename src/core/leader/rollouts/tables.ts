@@ -60,11 +60,6 @@ export class RolloutTables {
    */
   readonly open: ReadonlyMap<FunctionUid, number> = new Map();
   /**
-   * Functions whose last sandbox has stopped to make room for its replacement, at their latest restart or
-   * change of secrets.
-   */
-  readonly yielded: ReadonlySet<FunctionUid> = new Set();
-  /**
    * The API requests that wait for data planes to follow their routes, by the number of the wait (waits.ts).
    */
   readonly waits: ReadonlyMap<number, RoutesWait> = new Map();

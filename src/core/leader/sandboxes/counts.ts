@@ -10,8 +10,9 @@
 import type { CurrentScale } from '../../autoscaler/kpa.ts';
 import { isEnding, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
-import { movesFor } from './move-reasons.ts';
+import { isRestarted, movesFor } from './move-reasons.ts';
 import { isForeign } from './ownership.ts';
+import { isStalled, isStandIn } from './stalled.ts';
 import { isToMove } from './withdrawal.ts';
 
 /**
@@ -50,12 +51,14 @@ const NONE: readonly Placed[] = [];
 /** Returns the revision's sandboxes that must move (move-reasons.ts) and are still part of its scale. */
 export function leavingOf(s: LeaderState, node: RevisionNode): readonly Placed[] {
   if (s.sandboxes.moving.size === 0) return NONE;
-  // A revision that is being replaced gets no replacements for sandboxes with old secrets: its code may not
-  // work with the new ones, and the rollout withdraws those sandboxes anyway.
+  // A revision that is being replaced keeps its outdated sandboxes (rollouts/outdated.ts).
   const isReplaced = s.rollouts.open.has(node.record.uid) && node.percent === 0;
+  const stays = (placed: Placed): boolean =>
+    movesFor(s, placed, 'outdated') &&
+    !(isRestarted(node, placed) && isStandIn(s, node) && isStalled(s, node.record));
   let leaving: Placed[] | undefined;
   for (const placed of node.placed) {
-    if (!isToMove(s, placed) || (isReplaced && movesFor(s, placed, 'outdated'))) continue;
+    if (!isToMove(s, placed) || (isReplaced && stays(placed))) continue;
     if (isStopping(placed) || isForeign(s, node, placed)) continue;
     (leaving ??= []).push(placed);
   }

@@ -15,12 +15,13 @@ import type { ScaleDecision } from '../../autoscaler/revision-scaler.ts';
  * - `cpu-use`: its sandboxes each fill a core (floor).
  * - `no-web`: the function has only background processes, and takes no requests (ceiling).
  * - `cpu-limit`: its workers have no CPU for further sandboxes (ceiling).
+ * - `replaced`: it has no traffic, and no present request needs another sandbox (ceiling).
  * - `spare`: a data plane gets no response from its sandboxes, and needs another (floor).
  * - `followers`: it is replaced, but data planes may still use it (floor).
  * - `reconstruction`: a new leader does not know all sandboxes yet, and scales nothing down (floor).
  */
 export type Controller =
-  'rollout' | 'cpu-use' | 'no-web' | 'cpu-limit' | 'spare' | 'followers' | 'reconstruction';
+  'rollout' | 'cpu-use' | 'no-web' | 'cpu-limit' | 'replaced' | 'spare' | 'followers' | 'reconstruction';
 
 export interface Bound {
   readonly by: Controller;

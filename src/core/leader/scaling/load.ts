@@ -14,17 +14,13 @@ import { limits } from '../../../lib/limits.ts';
 import { watchScale } from '../agenda/agenda.ts';
 import { hastenInventories } from '../cluster/inventories.ts';
 import type { RevisionNode } from '../nodes.ts';
+import { stuckBefore } from '../rollouts/fallback.ts';
 import { endRetirement, publishReady } from '../rollouts/handover.ts';
 import { isStopping } from '../sandboxes/counts.ts';
 import type { LeaderState } from '../state.ts';
 import { hastenStarts } from './awaited-starts.ts';
 import { edit } from './edit.ts';
 import { evaluate } from './evaluate.ts';
-
-/** Queues the revision for `observeMore`. A report may name more revisions than one step should handle. */
-export function observeLater(s: LeaderState, id: RevisionId): void {
-  edit(s.scaling).unobserved.add(id);
-}
 
 /** Observes a bounded number of the queued revisions. Call this on each tick. */
 export function observeMore(s: LeaderState): void {
@@ -64,6 +60,14 @@ export function observe(s: LeaderState, id: RevisionId): void {
     }
     lastServed = Math.max(lastServed, dataPlane.lastServed.get(id) ?? 0);
   }
+  for (const { id: stuck } of stuckBefore(s, node))
+    for (const { loads } of s.liveDataPlanes()) {
+      const load = loads.get(stuck);
+      total += load?.queued ?? 0;
+      queued += load?.queued ?? 0;
+      queuedCalls += load?.queuedCalls ?? 0;
+      calls += load?.queuedCalls ?? 0;
+    }
   edit(node).queuedSinceMs = queued === 0 ? undefined : (node.queuedSinceMs ?? s.nowMs);
   edit(node).calls = calls;
   edit(node).waitingRequests = Math.max(0, queued - queuedCalls);

@@ -4,6 +4,7 @@
  * changing. It has a budget of starts for each tick, so that a burst cannot block the leader. Background
  * processes draw on the same budget.
  */
+import type { RevisionId } from '../../../lib/ids.ts';
 import { dequeue, unwatchScale } from '../agenda/agenda.ts';
 import type { RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
@@ -36,4 +37,9 @@ export function takeStart(s: LeaderState): boolean {
   if (s.scaling.startsLeft === 0) return false;
   edit(s.scaling).startsLeft--;
   return true;
+}
+
+/** Queues the revision for `observeMore` in load.ts. A report may name more revisions than one step should handle. */
+export function observeLater(s: LeaderState, id: RevisionId): void {
+  edit(s.scaling).unobserved.add(id);
 }

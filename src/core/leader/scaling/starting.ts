@@ -22,10 +22,12 @@ import { mayUseReserve } from '../capacity/reserve.ts';
 import { isEnding, type Lack, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import { awaitsHolder, placeInReserve, placeNext } from '../placing/placing.ts';
 import { isGivingRoom, noteRoomGiven } from '../rollouts/handover.ts';
+import { isRuledOut } from '../rollouts/replaced.ts';
 import { clearForStart } from '../rollouts/stop-first.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { mark } from '../sandboxes/marks.ts';
 import { ownerOfNew } from '../sandboxes/ownership.ts';
+import { isPending } from '../sandboxes/stalled.ts';
 import { isToMove } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { claimableOf, placeOptional, roomRequestOf } from './cpu-limit.ts';
@@ -40,8 +42,8 @@ import { takeStart } from './rounds.ts';
 type Urgency = 'replacement' | 'required' | 'optional';
 
 /**
- * Like {@link tryStart}, for a sandbox that the load does not ask for: a replacement, a spare for a data
- * plane that cannot reach the others, or one of the last good revision. If room is lacking, it also makes
+ * Like {@link tryStart}, for a sandbox that the load does not ask for: a replacement, or a spare for a data
+ * plane that cannot reach the others. If room is lacking, it also makes
  * some, but no sandbox that another function uses or has lately used stops for it.
  */
 export function start(
@@ -51,6 +53,7 @@ export function start(
   chosen?: WorkerNode,
   owner?: SandboxOwner,
 ): Placed | Lack | undefined {
+  if (isRuledOut(node)) return { why: 'a later command has replaced its revision' };
   const started = tryStart(s, node, urgency, chosen, owner);
   if (started === undefined || !('why' in started) || isGivingRoom(s, node)) return started;
   const staying = [...node.placed].filter((placed) => !isEnding(placed) && !isToMove(s, placed));
@@ -70,6 +73,11 @@ export function claim(
   missing: number,
   atMost: Shortage['atMost'],
 ): void {
+  // Code that has failed to start gets room only for waiting requests, while nothing else serves them.
+  if (isPending(s, node) && node.hasFailed) {
+    const isServed = s.revisions.touchedOf(node.record).some(({ placed }) => placed.size > 0);
+    if (isServed || node.queuedSinceMs === undefined) return;
+  }
   const starts = claimableOf(s, node, missing);
   const victims = claimRoom(s, node, { request: roomRequestOf(s, node), quota, starts, atMost });
   if (quota !== undefined) return;

@@ -49,6 +49,8 @@ function boundText(
       return undefined;
     case 'cpu-limit':
       return 'no CPU for more';
+    case 'replaced':
+      return 'no further start, because it has no traffic';
     case 'spare':
       return 'a spare, because a worker is suspect';
     case 'followers':

@@ -218,6 +218,12 @@ export interface Route {
 export interface SettledRoutes {
   readonly specIndex: number;
   readonly routes: readonly Route[];
+  /** A user has chosen the newer routes among the existing revisions, and the command has not succeeded yet. */
+  readonly isChoice?:
+    | boolean
+    | undefined;
+  /** A revision of the newer routes has failed to start. */
+  readonly hasFailed?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1866,7 +1872,7 @@ export const Route: MessageFns<Route> = {
 };
 
 function createBaseSettledRoutes(): SettledRoutes {
-  return { specIndex: 0, routes: [], _unknownFields: {} };
+  return { specIndex: 0, routes: [], isChoice: undefined, hasFailed: undefined, _unknownFields: {} };
 }
 
 export const SettledRoutes: MessageFns<SettledRoutes> = {
@@ -1876,6 +1882,12 @@ export const SettledRoutes: MessageFns<SettledRoutes> = {
     }
     for (const v of message.routes) {
       Route.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.isChoice !== undefined) {
+      writer.uint32(24).bool(message.isChoice);
+    }
+    if (message.hasFailed !== undefined) {
+      writer.uint32(32).bool(message.hasFailed);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1915,6 +1927,22 @@ export const SettledRoutes: MessageFns<SettledRoutes> = {
             }
 
             message.routes.push(Route.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isChoice = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.hasFailed = reader.bool();
             continue;
           }
         }

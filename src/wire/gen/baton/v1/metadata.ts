@@ -172,7 +172,11 @@ export interface RouteFunction {
   readonly isReversible?: boolean | undefined;
   readonly verdict?: CanaryVerdict | undefined;
   readonly settled?: SettledRoutes | undefined;
-  readonly finished?: number | undefined;
+  readonly finished?:
+    | number
+    | undefined;
+  /** The outcome of routes that have not served yet. True: a start has failed. False: their command succeeds. */
+  readonly hasFailed?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2138,6 +2142,7 @@ function createBaseRouteFunction(): RouteFunction {
     verdict: undefined,
     settled: undefined,
     finished: undefined,
+    hasFailed: undefined,
     _unknownFields: {},
   };
 }
@@ -2173,6 +2178,9 @@ export const RouteFunction: MessageFns<RouteFunction> = {
     }
     if (message.finished !== undefined) {
       writer.uint32(1936).uint32(message.finished);
+    }
+    if (message.hasFailed !== undefined) {
+      writer.uint32(1944).bool(message.hasFailed);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2276,6 +2284,14 @@ export const RouteFunction: MessageFns<RouteFunction> = {
             }
 
             message.finished = reader.uint32();
+            continue;
+          }
+          case 243: {
+            if (tag !== 1944) {
+              break;
+            }
+
+            message.hasFailed = reader.bool();
             continue;
           }
         }
