@@ -25,12 +25,12 @@ export function readSourceText(file: string): string {
 
 /** The same for bytes, which may be a part of a file. */
 export function decodeLeniently(bytes: Uint8Array): string {
-  return withLineFeeds(legacyHookDecode(bytes));
+  return plainLines(legacyHookDecode(bytes));
 }
 
 /** As {@link decodeExactly}, with a line feed for every line end. */
 export function decodeText(bytes: Uint8Array, source: string): string {
-  return withLineFeeds(decodeExactly(bytes, source, 'save it as plain text in UTF-8'));
+  return plainLines(decodeExactly(bytes, source, 'save it as plain text in UTF-8'));
 }
 
 /**
@@ -43,13 +43,14 @@ export function decodeExactly(bytes: Uint8Array, source: string, hint: string): 
   // UTF-16 without a mark can be valid UTF-8, but has NULs. In valid UTF-8, U+FFFD is the author's own.
   const at = text.search(isUtf8(bytes) ? /\0/ : /[\0\ufffd]/);
   if (at === -1) return text;
-  const line = withLineFeeds(text.slice(0, at)).split('\n').length;
+  const line = plainLines(text.slice(0, at)).split('\n').length;
   throw new BatonError('invalid-argument', `${source}, line ${line}: not UTF-8 text`, {
     fields: { path: source },
     hint,
   });
 }
 
-function withLineFeeds(text: string): string {
-  return text.replaceAll(/\r\n?/g, '\n');
+/** Where files were joined, a further byte order mark begins a line. It would change a key or a pattern. */
+function plainLines(text: string): string {
+  return text.replaceAll(/\r\n?/g, '\n').replaceAll('\n\ufeff', '\n');
 }

@@ -22,7 +22,7 @@ const CONTENT = /-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\\n|\r?\n)|^baton b
 export const CLUSTER_TOKEN: RegExp = /baton_(?:join_|host_)?[\da-f]{64}/;
 const CALLER_KEY = /baton_key_[\da-f]{64}/;
 const PUBLIC_PEM = /-----BEGIN (?:CERTIFICATE|(?:RSA )?PUBLIC KEY)-----/;
-const VARIABLE = /^\s*(?:export )?[A-Z_][A-Z\d_]*=/;
+const VARIABLE = /^(?:export )?[A-Z_][A-Z\d_]*=/;
 
 /** A directory with one of these is a module or a package. */
 const CODE_MARK = /^(?:__init__\.py|index\.[cm]?[jt]sx?|package\.json|pyproject\.toml)$/;

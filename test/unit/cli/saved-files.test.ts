@@ -26,6 +26,7 @@ const READ: readonly Saved[] = [
   ['UTF-8 with a byte order mark', (text) => `\ufeff${text}`],
   ['UTF-16 LE with a byte order mark', (text) => utf16(`\ufeff${text}`, false)],
   ['UTF-16 BE with a byte order mark', (text) => utf16(`\ufeff${text}`, true)],
+  ['the byte order marks of joined files', (text) => text.replaceAll(/^(?=\S)/gm, '\ufeff')],
   ['the line ends of Windows', (text) => text.replaceAll('\n', '\r\n')],
   ['the line ends of an old Macintosh', (text) => text.replaceAll('\n', '\r')],
   ['no end of the last line', (text) => text.trimEnd()],
@@ -83,11 +84,6 @@ describe('a function document', () => {
   it.each<readonly [...Saved, string]>([
     ...UNDECODABLE,
     [
-      'with the byte order mark of a second file',
-      (text) => text.replace('env', '\ufeffenv'),
-      'line 3: an invisible character (U+FEFF) — replace it, or put the text in quotes',
-    ],
-    [
       'with non-breaking spaces',
       (text) => text.replaceAll(' ', '\u00a0'),
       'line 1: a non-breaking space (U+00A0) instead of a regular space — replace it, or put the text in quotes',
@@ -136,10 +132,6 @@ describe('a file of variables', () => {
 
   it.each([
     ...READ,
-    [
-      'the byte order marks of joined files',
-      (text) => text.replaceAll(/^(?=\S)/gm, '\ufeff'),
-    ] satisfies Saved,
     [
       'non-breaking spaces around values',
       (text) => text.replaceAll('=', '=\u00a0').replaceAll('\u00a0"', '"'),
