@@ -64,12 +64,6 @@ export const limits = {
   artifactBytes: 1_073_741_824,
   /** Parts of an artifact. @exceeded `invalid-argument`. */
   artifactParts: 256,
-  /**
-   * Artifact size, compressed, that every worker can fetch during an [upgrade](../operate/upgrade.md).
-   * @exceeded Only upgraded workers run it, once all replicas are upgraded.
-   * @remarks This is the limit of release 8021aab, whose workers fetch no larger artifact.
-   */
-  smallArtifactBytes: 67_108_864,
   /** Artifact size, unpacked. @exceeded `too-large`. */
   unpackedBytes: 1_073_741_824,
   /** Files, directories and links in an artifact. @exceeded `too-large`. */

@@ -1,6 +1,6 @@
 /**
  * A lock between processes: a file that only one of them can create. The file of a holder that has ended is taken over.
- * Earlier releases read these files too, so each user of the lock keeps its own format.
+ * The last release reads these files too, so each user of the lock keeps its own format.
  */
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { systemClock } from '../adapters/system/clock.ts';

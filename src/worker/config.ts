@@ -8,7 +8,7 @@ import type { LogExporter } from '../ports/log-exporter.ts';
 import type { OutputFile } from '../ports/output-file.ts';
 import type { GrantedVolume, SandboxDriver } from '../ports/sandbox-driver.ts';
 import type { SecretOpener } from '../ports/secret-crypto.ts';
-import type { Clock, Logger, Random } from '../ports/system.ts';
+import type { Clock, Logger } from '../ports/system.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
 import type { WorkerStateFile } from '../ports/worker-state.ts';
 import type { ProcessFacts } from '../core/model/process-info.ts';
@@ -42,7 +42,6 @@ export interface WorkerPorts {
   readonly clock: Clock;
   /** The source of `clock.wall`, which this role keeps current. Undefined: that is the machine's own time. */
   readonly clusterTime?: ClusterTime;
-  readonly random: Random;
   readonly bus: Bus;
   readonly driver: SandboxDriver;
   readonly artifacts: UnpackedArtifacts;

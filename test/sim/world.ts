@@ -432,7 +432,6 @@ export class World {
       },
       {
         ...process.roleTime,
-        random,
         bus: this.network.connect(process, `worker-${entry.id}`),
         driver,
         artifacts: entry.code,

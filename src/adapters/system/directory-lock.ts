@@ -2,7 +2,7 @@
  * One process per directory, by two locks:
  *
  *   - the kernel's, on the directory itself. It holds between containers, ends with its holder, and is not part of a copy;
- *   - a file that names the holder by pid and start time. It is the only one that older versions know, and hosts without the first.
+ *   - a file that names the holder by pid and start time. It is the only one on hosts without the first.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, existsSync, fstatSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -58,7 +58,7 @@ function openLocked(directory: string): number | undefined {
   return undefined;
 }
 
-/** @param directoryId differs in a copy of the directory. Older versions neither write nor read it. */
+/** @param directoryId differs in a copy of the directory. A file of an earlier release lacks it. */
 function writeHolder(path: string, directoryId: string): void {
   const { pid, startedAt } = inProc('self') ?? { pid: process.pid, startedAt: '' };
   const refusal = (text: string): BatonError | undefined => {

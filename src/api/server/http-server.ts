@@ -38,6 +38,9 @@ import { isFromOtherPage, sendPreflight, shareWithReplicas } from './origins.ts'
 import type { ApiService } from './service.ts';
 import type { ProcessFacts } from '../../core/model/process-info.ts';
 
+/** An upload without a length goes to another replica unless this one has room for this size. */
+const ASSUMED_UPLOAD_BYTES = 67_108_864;
+
 const CLOSE_GRACE_MS = 2_000;
 /** Node's default, which it drops together with `requestTimeout`. */
 const HEADERS_MS = 60_000;
@@ -226,7 +229,7 @@ export class HttpServer {
           message,
           uploadOf(request, call.deadline),
           secret,
-          { expectedBytes: Number(request.headers['content-length'] ?? limits.smallArtifactBytes) },
+          { expectedBytes: Number(request.headers['content-length'] ?? ASSUMED_UPLOAD_BYTES) },
         )
       : await this.#service.call(route.calls as UnaryMethod, message, false, secret);
     sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));

@@ -149,7 +149,6 @@ function devWorker(
     },
     {
       clock: systemClock,
-      random: systemRandom(),
       bus: broker.connect('worker-w1'),
       driver: processDriver({
         directory: own,

@@ -143,7 +143,6 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
         {
           clock: clusterClock,
           clusterTime,
-          random: systemRandom(),
           bus: own,
           driver,
           artifacts: cache,

@@ -236,7 +236,7 @@ export interface ProcessRow {
 /** The leader's link to a task's worker. `lost`: the worker has been silent for `limits.lostRunMs`. */
 export type WorkerLink =
   | { readonly state: 'unheard' | 'lost' }
-  /** `sealingKey` undefined: the worker is too old for tasks. */
+  /** `sealingKey` undefined: the worker cannot open sealed requests. */
   | { readonly state: 'up'; readonly incarnation: Incarnation; readonly sealingKey: string | undefined };
 
 export interface DataPlaneRow {

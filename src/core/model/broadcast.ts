@@ -28,21 +28,21 @@ export interface Beacon {
   readonly storedSeq?: number | undefined;
   readonly specIndex: number;
   /** The sum of `routingDigest` over the functions as of specIndex. */
-  readonly specDigest?: number | undefined;
-  /** How long a data plane counts as live after a report. */
-  readonly leaseMs?: number | undefined;
+  readonly specDigest: number;
   /** The same for the keys of callers. */
-  readonly keyDigest?: number | undefined;
+  readonly keyDigest: number;
+  /** How long a data plane counts as live after a report. */
+  readonly leaseMs: number;
   /** The public key that verifies vouchers (wire/voucher.ts). */
   readonly voucherKey?: string | undefined;
   /** Of the certificates for callers. */
-  readonly certificateDigest?: number | undefined;
+  readonly certificateDigest: number;
   /** Undefined: none is due. */
   readonly checks?: { readonly rows: readonly ConnectionCheck[] } | undefined;
   /** Peers of data planes from which the leader has no messages. Undefined: none. */
   readonly silent?: { readonly rows: readonly ConnectionCheck[] } | undefined;
-  /** The leader's setting, which data planes apply to their peers. Undefined: its release does not announce it. */
-  readonly suspicionMs?: number | undefined;
+  /** The leader's setting, which data planes apply to their peers. */
+  readonly suspicionMs: number;
   /** The cluster's time. Absent: the leader knows no agreed time. */
   readonly wallMs?: number | undefined;
   /** Undefined: no quota keeps a sandbox from starting. */

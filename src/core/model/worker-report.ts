@@ -67,13 +67,13 @@ export interface WorkerHeartbeat extends WorkerReadings {
   readonly isolation: string;
   /** It can run images, and functions without egress. */
   readonly isolates: boolean;
-  /** The host ports that its jails may reach, as `hostPortsText` writes them. Undefined: it has no jails, or is older. */
+  /** The host ports that its jails may reach, as `hostPortsText` writes them. Undefined: it has no jails. */
   readonly hostPorts?: string;
   /** The same for all workers on one machine or Kubernetes node. */
   readonly hostId?: string;
   /** Its version (capabilities.ts). Undefined: 0. */
   readonly specVersion?: number;
-  /** The public key for which the leader seals secrets. Undefined: the worker is older. */
+  /** The public key for which the leader seals secrets. Undefined: it cannot open secrets. */
   readonly sealingKey?: string | undefined;
   /** Sent in a hello, and every few seconds. */
   readonly info?: ProcessInfo | undefined;

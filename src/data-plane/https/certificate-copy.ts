@@ -66,8 +66,8 @@ export class CertificateCopy {
   }
 
   /** Called with the digest of each beacon. */
-  onDigest(digest: number | undefined): void {
-    const isCurrent = digest === undefined || (digest === this.#digest && !this.#isUnsaved);
+  onDigest(digest: number): void {
+    const isCurrent = digest === this.#digest && !this.#isUnsaved;
     if (isCurrent) this.firstPull = 'done';
     else if (this.firstPull === 'unknown')
       this.firstPull = this.#front.certificates.all().length === 0 ? 'missing' : 'outdated';

@@ -43,7 +43,7 @@ export class Confirmation {
     });
   }
 
-  onHeard(heard: Incarnation | undefined): void {
+  onHeard(heard: Incarnation): void {
     const { logger } = this.#options;
     switch (this.#options.self.told(heard)) {
       case 'raised':

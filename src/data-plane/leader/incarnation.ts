@@ -31,12 +31,8 @@ export class OwnIncarnation {
     return this.#isHeard;
   }
 
-  /** @param heard the latest incarnation of this id that the leader knows; all zeroes: none; undefined: the reply lacks it */
-  told(heard: Incarnation | undefined): Standing {
-    if (heard === undefined) {
-      this.#isHeard = true;
-      return 'heard';
-    }
+  /** @param heard the latest incarnation of this id that the leader knows; all zeroes: none */
+  told(heard: Incarnation): Standing {
     const order = orderIncarnation(heard, this.#incarnation);
     switch (order) {
       case 'same':

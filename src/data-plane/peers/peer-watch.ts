@@ -94,7 +94,7 @@ export class PeerWatch {
   onBeacon({ suspicionMs, checks, silent }: Pick<Beacon, 'suspicionMs' | 'checks' | 'silent'>): void {
     const { peers, self } = this.#options;
     const nowMs = this.#clock.now();
-    peers.unreachableMs = Math.max(suspicionMs ?? UNREACHABLE_MS.unannounced, UNREACHABLE_MS.least);
+    peers.unreachableMs = Math.max(suspicionMs, UNREACHABLE_MS.least);
     for (const target of checks?.rows ?? [])
       if (target.kind === 'worker' || target.id !== self) this.#probe(peers.use(target, nowMs), true);
     if (checks !== undefined) peers.sweep(nowMs, this.#watched);

@@ -18,7 +18,7 @@ export interface PullerOptions {
   readonly clock: Clock;
   readonly link: LeaderLink;
   /** Called with the latest incarnation of this data plane that the leader knows. */
-  readonly onHeard: (heard: Incarnation | undefined) => void;
+  readonly onHeard: (heard: Incarnation) => void;
   /** Called before `onSnapshot` if the pull took longer than a reply may. */
   readonly onLate?: () => void;
   /** Called with the complete encoded snapshot. */

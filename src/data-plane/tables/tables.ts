@@ -73,7 +73,7 @@ export interface TablesOptions {
   /** Called when a leader with this lower fence needs a report. */
   readonly onLowerFence: (fence: Fence) => void;
   /** Called with the latest incarnation of this data plane that the leader knows. */
-  readonly onHeard: (heard: Incarnation | undefined) => void;
+  readonly onHeard: (heard: Incarnation) => void;
   /** Called after functions have changed. */
   readonly onSpecs: () => void;
   /** Called after a complete snapshot of the functions. */
@@ -84,7 +84,7 @@ export interface TablesOptions {
   readonly onEffects: () => void;
   readonly onBeacon: (beacon: Beacon) => void;
   /** Called with the digest of the certificates in each beacon. */
-  readonly onCertificates?: (digest: number | undefined) => void;
+  readonly onCertificates?: (digest: number) => void;
   readonly onUsage: (usage: NonNullable<SpecBatch['usage']>) => void;
 }
 

@@ -73,12 +73,12 @@ test('affinity is suggested only where it changes something', () => {
 });
 
 test('Socket.IO in Node gets the advice that its adapter and its keys leave open', () => {
-  const advice = (hasAdapter: boolean, keys: object, hasSessions = !hasAdapter): string =>
-    linesFor({}, keys, {}, false, { socketIo: { hasAdapter }, implied: { hasSessions } }).join();
+  const advice = (hasAdapter: boolean, keys: object): string =>
+    linesFor({}, keys, {}, false, { socketIo: { hasAdapter }, implied: { hasSessions: !hasAdapter } }).join();
   const cookie = { loadBalancing: 'cookie' };
   expect(advice(false, { max: 1 })).toMatch(/so it has max=1; more sandboxes need an adapter/);
   expect(advice(false, cookie)).toMatch(/warning: .* need an adapter/);
-  expect(advice(false, {}, false), 'older defaults').toMatch(/warning: Socket.IO .* needs --max 1/);
+  expect(advice(false, { max: 0 })).toMatch(/warning: Socket.IO .* needs --max 1/);
   expect(advice(true, {})).toMatch(/^api: Socket.IO .* need --set loadBalancing=cookie$/);
   expect([advice(true, cookie), advice(true, { max: 1 })]).toEqual(['', '']);
 });

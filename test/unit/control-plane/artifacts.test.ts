@@ -422,7 +422,7 @@ describe('the artifact of a revision that is gone', () => {
     ['the disk has room', () => (freeBytes = DISK_BYTES)],
     ['a leader has asked for it again', () => leader().artifacts.hold(ARTIFACT, 'http://r2')],
     ['a revision names it again', () => named.add(ARTIFACT)],
-    ['a replica of 0.4 may lead', () => (mayRemoveEarly = false)],
+    ['its log has entries that are not applied', () => (mayRemoveEarly = false)],
     ['this replica has no leader', () => (isCurrent = false)],
   ])('stays if %s', async (_case, change) => {
     await seconds(20);

@@ -1,6 +1,7 @@
 /** Another data plane hands over a request for a revision that this one does not know, or whose settings the sender does not know. */
 import { beforeEach, expect, it } from 'vitest';
 import { revisionId } from '../../../src/lib/ids.ts';
+import { treatAsNew } from '../../fixtures/new-setting.ts';
 import { routed } from '../dispatch/fixtures.ts';
 import { ant, Plane } from './plane-fixture.ts';
 
@@ -49,6 +50,7 @@ it('is refused when the data plane stops', async () => {
 });
 
 it('is refused if its sender is too old to have enforced the function’s settings', async () => {
+  treatAsNew('access');
   plane.start(7);
   await plane.quiet();
   plane.callFromOldPeer(7);

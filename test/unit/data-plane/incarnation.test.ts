@@ -30,8 +30,4 @@ describe('the incarnation of a data plane', () => {
     expect(own.told({ ms: 1_001, nonce: 3 })).toBe('rival');
     expect(own.incarnation).toEqual({ ms: 1_000, nonce: 7 });
   });
-
-  it('counts as heard after a reply without an incarnation', () => {
-    expect(started().told(undefined)).toBe('heard');
-  });
 });

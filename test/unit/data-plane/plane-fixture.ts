@@ -1,8 +1,10 @@
 /** A data plane on a memory bus, with a leader that the test speaks for, and sandboxes that do as they are told. */
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import type { EndpointChange } from '../../../src/core/model/broadcast.ts';
+import { OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
 import type { DataPlaneReport, LookupReply } from '../../../src/core/model/data-plane-report.ts';
-import type { RoutedFunction } from '../../../src/core/model/function.ts';
+import { NO_INCARNATION } from '../../../src/core/model/fence.ts';
+import { routingDigest, type RoutedFunction } from '../../../src/core/model/function.ts';
 import { DATA_PLANE_DEFAULTS } from '../../../src/data-plane/config.ts';
 import { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { hopHeaders } from '../../../src/data-plane/http/peer-hop.ts';
@@ -41,6 +43,7 @@ import {
   encodePullReply,
 } from '../../../src/wire/data-plane-codec.ts';
 import { kindOf, subjects } from '../../../src/wire/subjects.ts';
+import { EMPTY_BEACON } from '../../fixtures/beacons.ts';
 import { SimFront, type SimAnswer } from '../../sim/sim-http.ts';
 import { endpoint, owner, routed } from '../dispatch/fixtures.ts';
 import { quiet } from '../system/quiet-logger.ts';
@@ -107,6 +110,7 @@ export class Plane {
   #pullDelayMs = 0;
   #seq = 0;
   #specIndex = 8;
+  readonly #functions = new Map([[functionUid(7), ant(7)]]);
   readonly #clock: ManualClock = new ManualClock();
   readonly #front: SimFront;
   readonly #peerFront: SimFront = new SimFront();
@@ -157,9 +161,9 @@ export class Plane {
 
   /** @param voucherKey the public key that verifies vouchers */
   beacon(voucherKey?: string): void {
-    const digest = { high: 0, low: 0 };
     const at = { endpointSeq: this.#seq, specIndex: this.#specIndex, ...(voucherKey && { voucherKey }) };
-    const beacon = encodeBeacon({ fence: FENCE, ...at, digest, complete: true, http: '', grpc: '' });
+    const specDigest = [...this.#functions.values()].reduce((sum, fn) => (sum + routingDigest(fn)) >>> 0, 0);
+    const beacon = encodeBeacon({ ...EMPTY_BEACON, fence: FENCE, ...at, specDigest, complete: true });
     this.#leader.publish(names.beacon(replicaId('r1')), beacon);
   }
 
@@ -232,10 +236,13 @@ export class Plane {
     this.#peerFront.send('/function/ant', hopHeaders(hop, 't'), (answer) => this.answers.push(answer));
   }
 
-  /** The same from release 8021aab, which does not send the version of its settings. */
+  /** The same from a data plane of the last release. */
   callFromOldPeer(revision: number): void {
     const hop = { revision: revisionId(revision), queueMs: 60_000, position: { fence: FENCE, seq: 0 } };
-    const headers = hopHeaders(hop, 't').filter(([name]) => name !== 'x-baton-settings-version');
+    const headers: HeaderList = hopHeaders(hop, 't').map(([name, value]) => [
+      name,
+      name === 'x-baton-settings-version' ? `${OLDEST_PEER_VERSION}` : value,
+    ]);
     this.#peerFront.send('/function/ant', headers, (answer) => this.answers.push(answer));
   }
 
@@ -252,6 +259,8 @@ export class Plane {
   #tell(specIndex: number, put: RoutedFunction[], deleted: FunctionUid[]): void {
     const batch = { fence: FENCE, prevSpecIndex: this.#specIndex, specIndex, put, deleted };
     this.#specIndex = specIndex;
+    for (const uid of deleted) this.#functions.delete(uid);
+    for (const fn of put) this.#functions.set(fn.uid, fn);
     this.#leader.publish(names.specs(replicaId('r1')), encodeSpecBatch(batch));
   }
 
@@ -303,7 +312,8 @@ export class Plane {
                   owners: [],
                   withdrawn: [],
                 });
-          const part = encodePullReply({ fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard: undefined });
+          const heard = this.reports.at(-1)?.incarnation ?? NO_INCARNATION;
+          const part = encodePullReply({ fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard });
           const send = (): void => this.#leader.publish(reply, part);
           this.pulls++;
           return this.#pullDelayMs === 0 ? send() : void this.#clock.after(this.#pullDelayMs, send);

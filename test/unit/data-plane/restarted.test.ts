@@ -7,6 +7,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import { FileTable } from '../../../src/adapters/table-file/file.ts';
 import { EndpointWriter } from '../../../src/core/endpoints/endpoint-writer.ts';
+import { NO_INCARNATION } from '../../../src/core/model/fence.ts';
+import { routingDigest } from '../../../src/core/model/function.ts';
 import { DATA_PLANE_DEFAULTS } from '../../../src/data-plane/config.ts';
 import { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { clusterId, dataPlaneId, replicaId } from '../../../src/lib/ids.ts';
@@ -17,8 +19,9 @@ import {
   encodeEndpointSnapshot,
   encodeSpecSnapshot,
 } from '../../../src/wire/broadcast-codec.ts';
-import { decodePull, encodePullReply } from '../../../src/wire/data-plane-codec.ts';
+import { decodeDataPlaneMessage, decodePull, encodePullReply } from '../../../src/wire/data-plane-codec.ts';
 import { kindOf, subjects } from '../../../src/wire/subjects.ts';
+import { EMPTY_BEACON } from '../../fixtures/beacons.ts';
 import { SimFront } from '../../sim/sim-http.ts';
 import { endpoint, routed } from '../dispatch/fixtures.ts';
 import { quiet } from '../system/quiet-logger.ts';
@@ -38,6 +41,7 @@ class Run {
   readonly dataPlane: DataPlane;
   readonly #writer: EndpointWriter = new EndpointWriter(FENCE);
   readonly #front: SimFront = new SimFront();
+  #heard = NO_INCARNATION;
   losesEndpointPulls = false;
 
   constructor() {
@@ -85,6 +89,8 @@ class Run {
     this.#writer.put(endpoint('socket', { address: 'unix:/run/socket' }));
     this.#writer.takeBatches();
     this.#leader.subscribe(names.leadInbox(FENCE.term), ({ subject, payload, reply }) => {
+      const message = kindOf(subject) === 'report' ? decodeDataPlaneMessage(payload) : undefined;
+      if (message?.kind === 'report') this.#heard = message.incarnation;
       if (kindOf(subject) !== 'pull') return;
       const { stream, chunk } = decodePull(payload);
       if (stream === 'endpoints' && this.losesEndpointPulls) return;
@@ -92,7 +98,7 @@ class Run {
         stream === 'specs'
           ? encodeSpecSnapshot({ fence: FENCE, specIndex: 8, functions: [routed()] })
           : encodeEndpointSnapshot(this.#writer.snapshot());
-      const answer = { fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard: undefined };
+      const answer = { fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard: this.#heard };
       this.#leader.publish(reply, encodePullReply(answer));
     });
     this.beacon();
@@ -102,7 +108,12 @@ class Run {
 
   beacon(): void {
     const state = { endpointSeq: this.#writer.seq, digest: this.#writer.digest(), specIndex: 8 };
-    const beacon = encodeBeacon({ fence: FENCE, ...state, complete: false, http: '', grpc: '' });
+    const beacon = encodeBeacon({
+      ...EMPTY_BEACON,
+      fence: FENCE,
+      ...state,
+      specDigest: routingDigest(routed()),
+    });
     this.#leader.publish(names.beacon(replicaId('r1')), beacon);
   }
 

@@ -18,6 +18,7 @@ import {
 import { decodePull, encodePullReply } from '../../../src/wire/data-plane-codec.ts';
 import { kindOf, subjects } from '../../../src/wire/subjects.ts';
 import type { Identity } from '../../../src/tls/identity.ts';
+import { EMPTY_BEACON } from '../../fixtures/beacons.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { endpoint, owner, routed, SELF, type RecordOptions } from '../dispatch/fixtures.ts';
 import { quiet } from '../system/quiet-logger.ts';
@@ -112,7 +113,7 @@ export async function liveParts(
           });
     leader.publish(
       reply,
-      encodePullReply({ fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard: undefined }),
+      encodePullReply({ fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard: SELF.incarnation }),
     );
   });
   const callers = new SocketFront({ lastCallMs: 0, ...front });
@@ -144,9 +145,8 @@ export async function liveParts(
     },
   );
   await plane.start();
-  const digest = { high: 0, low: 0 };
-  const at = { endpointSeq: 1, specIndex: SPEC_INDEX, digest, complete: true };
-  leader.publish(names.beacon(replicaId('r1')), encodeBeacon({ fence: FENCE, ...at, http: '', grpc: '' }));
+  const at = { endpointSeq: 1, specIndex: SPEC_INDEX, complete: true };
+  leader.publish(names.beacon(replicaId('r1')), encodeBeacon({ ...EMPTY_BEACON, fence: FENCE, ...at }));
   await eventually('the tables', LONG_MS, () => plane.isReady);
   return { plane, front: callers, upstream };
 }

@@ -13,6 +13,7 @@ import { UPTIME_HEADER, writeUptime } from '../../../src/lib/uptime.ts';
 import { HostNames } from '../../../src/os/host-names.ts';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
 import { listenForProbes } from '../../../src/sandbox/process/probe-listener.ts';
+import { EMPTY_BEACON } from '../../fixtures/beacons.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { quiet } from '../system/quiet-logger.ts';
 import { ManualClock } from '../turn-loop/manual-clock.ts';
@@ -112,7 +113,7 @@ async function watched(kind: ConnectionCheck['kind'], isGrpc: boolean, hasTls = 
   const pass = (ms: number): void => {
     for (let n = 0; n < ms / PEER_TICK_MS; n++) clock.advance(PEER_TICK_MS);
   };
-  const leaderAgrees = (): void => watch.onBeacon({ silent: { rows: [peer] } });
+  const leaderAgrees = (): void => watch.onBeacon({ ...EMPTY_BEACON, silent: { rows: [peer] } });
   return {
     requests: sandbox.requests,
     post,
@@ -223,7 +224,7 @@ it('sends about 100 probes a second to a large fleet that it cannot reach', asyn
   let probes = 0;
   watch.upstream.probe = () => void probes++;
   const worker = (n: number): ConnectionCheck => ({ kind: 'worker', id: `w${n}`, address: `tls:${HOST}:1` });
-  watch.onBeacon({ checks: { rows: Array.from({ length: 1_000 }, (_, n) => worker(n)) } });
+  watch.onBeacon({ ...EMPTY_BEACON, checks: { rows: Array.from({ length: 1_000 }, (_, n) => worker(n)) } });
   pass(4_000);
   probes = 0;
   pass(10_000);

@@ -1,16 +1,14 @@
 /** Workers skip a beacon whose fence they know, without decoding it. */
 import { expect, it } from 'vitest';
 import { encodeBeacon, encodedFenceOf, hasFence } from '../../../src/wire/broadcast-codec.ts';
+import { EMPTY_BEACON } from '../../fixtures/beacons.ts';
 
 const beacon = (epoch: number, term: number, endpointSeq = 0): Uint8Array =>
   encodeBeacon({
+    ...EMPTY_BEACON,
     fence: { epoch, term },
     endpointSeq,
     digest: { high: endpointSeq, low: 0 },
-    specIndex: 0,
-    complete: false,
-    http: '',
-    grpc: '',
   });
 
 it('recognizes a fence in a beacon whose other fields have changed', () => {

@@ -3,13 +3,13 @@ import { beforeEach, expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import type { SandboxStatus } from '../../../src/core/model/sandbox.ts';
 import { clusterId, replicaId, sandboxId, workerId } from '../../../src/lib/ids.ts';
-import { prng } from '../../../src/lib/prng.ts';
 import type { SandboxExit, SandboxDriver } from '../../../src/ports/sandbox-driver.ts';
 import { encodeBeacon } from '../../../src/wire/broadcast-codec.ts';
 import { subjects } from '../../../src/wire/subjects.ts';
 import { decodeWorkerReport, encodeCommand, encodeNotice } from '../../../src/wire/worker-codec.ts';
 import { workerDefaults } from '../../../src/worker/config.ts';
 import { Worker } from '../../../src/worker/worker.ts';
+import { EMPTY_BEACON } from '../../fixtures/beacons.ts';
 import { createSandbox } from '../../fixtures/functions.ts';
 import { quiet } from '../system/quiet-logger.ts';
 import { ManualClock } from '../turn-loop/manual-clock.ts';
@@ -81,7 +81,6 @@ beforeEach(async () => {
     },
     {
       clock,
-      random: { ...prng(1), fork: (name) => prng(name) },
       bus: broker.connect('w1'),
       driver,
       artifacts: {
@@ -99,8 +98,8 @@ beforeEach(async () => {
     },
   );
   await worker.start();
-  const beacon = { fence: FENCE, endpointSeq: 0, digest: { high: 0, low: 0 }, specIndex: 1, complete: true };
-  bus.publish(names.beacon(leader), encodeBeacon({ ...beacon, http: '', grpc: '' }));
+  const beacon = { ...EMPTY_BEACON, fence: FENCE, specIndex: 1, complete: true };
+  bus.publish(names.beacon(leader), encodeBeacon(beacon));
   const envelope = {
     fence: FENCE,
     incarnation: { ms: clock.wall(), nonce: NONCE },

@@ -11,7 +11,6 @@ import { systemClock } from '../../../src/adapters/system/clock.ts';
 import type { Task } from '../../../src/core/model/task.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { clusterId, replicaId, sandboxId, workerId } from '../../../src/lib/ids.ts';
-import { prng } from '../../../src/lib/prng.ts';
 import type { SandboxExit, SandboxDriver } from '../../../src/ports/sandbox-driver.ts';
 import { subjects } from '../../../src/wire/subjects.ts';
 import { encodeCommand } from '../../../src/wire/worker-codec.ts';
@@ -77,7 +76,6 @@ async function startWorker() {
     },
     {
       clock: systemClock,
-      random: { ...prng(1), fork: (name) => prng(name) },
       bus: broker.connect('w1'),
       driver,
       artifacts: Object.assign(new ArtifactCache(join(directory, 'unpacked'), store, { fetch }), {

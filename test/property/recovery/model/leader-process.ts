@@ -27,6 +27,7 @@ import type { Stream } from '../network.ts';
 import { LEASE_MS, SUSPICION_MS } from './timing.ts';
 import { leaderOptions } from '../../../unit/leader/options.ts';
 import { routedFunction } from '../../../../src/core/model/routed-function.ts';
+import { EMPTY_BEACON } from '../../../fixtures/beacons.ts';
 
 const TICK_MS = 20;
 const BEACON_MS = 100;
@@ -154,13 +155,12 @@ export class LeaderProcess implements LeaderMember {
     if (!this.#mayPublish) return;
     this.flush();
     const beacon = {
+      ...EMPTY_BEACON,
       fence: this.fence,
       endpointSeq: this.core.endpointSeq,
       digest: this.core.digest(),
       specIndex: this.#published,
       complete: this.core.isReconstructed,
-      http: '',
-      grpc: '',
     };
     for (const id of this.#world.workerIds)
       this.#sendTo(id, 'beacons', () => this.#world.worker(id)?.onBeacon(beacon));

@@ -119,6 +119,11 @@ export const beacon: Arbitrary<Beacon> = fc.record({
   endpointSeq: uint64,
   digest: fc.record({ high: uint32, low: uint32 }),
   specIndex: uint64,
+  specDigest: uint32,
+  keyDigest: uint32,
+  certificateDigest: uint32,
+  leaseMs: uint32,
+  suspicionMs: uint32,
   complete: bool,
   http: text,
   grpc: text,
@@ -225,7 +230,7 @@ export const pullReply: Arbitrary<PullReply> = fc.record({
   chunk: uint32,
   chunks: uint32,
   bytes,
-  heard: fc.option(incarnation, { nil: undefined }),
+  heard: incarnation,
 });
 
 const command: Arbitrary<WorkerCommand> = fc.oneof(
