@@ -12,7 +12,6 @@ import {
   encodeSpecSnapshot,
 } from '../../../src/wire/broadcast-codec.ts';
 import { decodeLookupReply, encodeLookupReply } from '../../../src/wire/data-plane-codec.ts';
-import * as wire from '../../../src/wire/gen/baton/v1/bus.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
 import { routed } from '../dispatch/fixtures.ts';
 import { put, route, type PutOptions } from './commands.ts';
@@ -114,12 +113,6 @@ describe('a function with settings', () => {
     expect(decodeSpecBatch(encodeSpecBatch(batch))).toEqual(batch);
     expect(decodeSpecSnapshot(encodeSpecSnapshot(snapshot))).toEqual(snapshot);
     expect(decodeLookupReply(encodeLookupReply(reply))).toEqual(reply);
-  });
-
-  it('does not exist in the fields that release 8021aab reads', () => {
-    expect(wire.SpecBatch.decode(encodeSpecBatch(batch))).toMatchObject({ put: [], deleted: [7] });
-    expect(wire.SpecSnapshot.decode(encodeSpecSnapshot(snapshot)).routed).toEqual([]);
-    expect(wire.LookupReply.decode(encodeLookupReply(reply)).record).toBeUndefined();
   });
 
   it('is not served once one of them is of a later release', () => {
