@@ -53,7 +53,7 @@ export interface Beacon {
   readonly computing?: { readonly revisions: readonly RevisionId[] } | undefined;
   /** Revisions whose requests wait for a slow cold start. Undefined: none. */
   readonly starting?: { readonly revisions: readonly RevisionId[] } | undefined;
-  /** Withdrawn sandboxes whose streams must end now, because callers wait for their room. Undefined: the leader is of release 0.11. */
+  /** Withdrawn sandboxes whose streams must end now, because callers wait for their room. UPGRADE(0.11): its leaders send none. */
   readonly overdue?: { readonly sandboxes: readonly SandboxId[] } | undefined;
   /** Reconstruction has ended: snapshots are complete. */
   readonly complete: boolean;
