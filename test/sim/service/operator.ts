@@ -16,6 +16,8 @@ interface Warnings {
   readonly trialSkipped?: string;
 }
 
+const lastingOf = (flaw: Flaw | undefined): Flaw | undefined => (flaw === 'failsOnce' ? undefined : flaw);
+
 export class Operator {
   readonly #cluster: ServiceCluster;
   readonly #app: AppHistory;
@@ -55,7 +57,7 @@ export class Operator {
   async #run(kind: CommandKind, flaw: Flaw | undefined): Promise<void> {
     const versions = this.#versionsFor(kind);
     if (versions === undefined) return;
-    const secret = kind === 'secret' ? `${flaw ?? 'good'} ${++this.#requests}` : undefined;
+    const secret = kind === 'secret' ? `${lastingOf(flaw) ?? 'good'} ${++this.#requests}` : undefined;
     const command: Command = { kind, versions, secret, outcome: undefined, text: '', ...this.#fromNow() };
     const defect = this.#plant(command, flaw);
     this.#app.commands.push(command);
@@ -91,7 +93,7 @@ export class Operator {
 
   /** Gives the command's code or secret its flaw. A rollback to code without a flaw finds that code repaired. */
   #plant({ kind, versions: [version] }: Command, flaw: Flaw | undefined): Defect | undefined {
-    const lasting = flaw === 'failsOnce' ? undefined : flaw;
+    const lasting = lastingOf(flaw);
     if (flaw === 'failsOnce') this.#addDefect(undefined, flaw);
     if (kind === 'secret') return lasting && this.#addDefect(undefined, lasting);
     if (kind !== 'restart' || lasting !== undefined) this.#setFlaw(version, lasting);

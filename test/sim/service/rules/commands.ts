@@ -27,13 +27,19 @@ const hasRun = (app: AppHistory, { fromMs, toMs, secret }: Command, version: str
     (run) => run.version === version && (secret ?? run.secret) === run.secret,
   );
 
+/** Whether a sandbox runs throughout the command, and is not just finishing its requests. */
+const isInService = (app: AppHistory, { fromMs, toMs }: Command): boolean =>
+  app.requests.some(({ by, fromMs: sentMs }) => by !== undefined && by.fromMs < fromMs && sentMs > toMs);
+
 export const exit0: Rule = function* (_history, app) {
   for (const command of app.commands.filter((one) => hasSucceeded(one) && isAlone(app, one))) {
     const { kind, fromMs, toMs, versions, outcome } = command;
-    const isAtZero = during(app.runs, toMs).length === 0;
-    // Exemption `untried`.
-    if (kind === 'restart' || (kind === 'untried' && isAtZero)) continue;
-    const missing = versions.filter((version) => !hasRun(app, command, version));
+    // Exemptions `untried` and `skipped`.
+    const isUntried = kind === 'untried' || (kind === 'deploy' && command.text !== '');
+    if (kind === 'restart' || (isUntried && !isInService(app, command))) continue;
+    // Exemption `gains`.
+    const started = kind === 'split' ? versions.slice(0, 1) : versions;
+    const missing = started.filter((version) => !hasRun(app, command, version));
     if (kind === 'secret' && app.runs.some((run) => run.secret === command.secret)) continue;
     const starts = app.starts.filter(
       ({ atMs, version }) => fromMs <= atMs && atMs <= toMs - SLACK_MS && missing.includes(version),

@@ -26,6 +26,8 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   stays: 'Its last sandbox stays if it could not start again.',
   final: 'If the chosen code ceases to start after that, the function is down.',
   slow: 'A start that takes over four seconds may end the command with a warning and exit code 0.',
+  skipped: 'Neither does a deployment whose trial is skipped.',
+  gains: 'A change of traffic starts only the revisions that gain traffic.',
   untried: '`--no-trial` does not wait for a function at zero',
   fallback:
     "If a deployment's start fails or takes over five seconds while no sandbox serves, the code that served before starts too.",
