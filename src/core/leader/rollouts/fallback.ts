@@ -116,6 +116,15 @@ export function stuckBefore(s: LeaderState, node: RevisionNode): RevisionNode[] 
 }
 
 /**
+ * Whether the revision still counts the requests of one that is no longer stuck (FB3). No data plane reports
+ * those as its own, so no report would end that load.
+ */
+export function hasStaleQueue(s: LeaderState, node: RevisionNode): boolean {
+  if (node.queuedSinceMs === undefined || stuckBefore(s, node).length > 0) return false;
+  return s.liveDataPlanes().every(({ loads }) => (loads.get(node.id)?.queued ?? 0) === 0);
+}
+
+/**
  * Sets the floors of a rollout that is stuck or stalled (FB3, FB5). Call this before each decision about one of
  * its revisions.
  * @returns the last good revisions whose load must be observed again, because it depends on this revision

@@ -25,7 +25,7 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   givenUp: 'After that, no serving sandbox stops for this code until a new command.',
   stays: 'Its last sandbox stays if it could not start again.',
   final: 'If the chosen code ceases to start after that, the function is down.',
-  slow: 'A start that takes over four seconds may end the command with a warning and exit code 0.',
+  slow: 'A slow start may end the command with a warning and exit code 0',
   skipped: 'Neither does a deployment whose trial is skipped.',
   gains: 'A change of traffic starts only the revisions that gain traffic.',
   untried: '`--no-trial` does not wait for a function at zero',
