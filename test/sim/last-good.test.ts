@@ -97,7 +97,8 @@ describe.each<[string, Keys, Keys]>([
     await untilZero();
     const deployed = deploy({ ...keys, ...fault });
     // Its minimum starts the new revision without a request.
-    await (keys.min === 1 ? expect(deployed).rejects.toThrow('does not start') : deployed);
+    if (keys.min === 1) await expect(deployed).rejects.toThrow('does not start');
+    else await deployed;
     await cluster.sleep(1_000);
     await restartAll();
     expect(await served()).toEqual([1, 1]);

@@ -34,7 +34,7 @@ export type NextTry = 'backoff' | 'request' | 'command';
 export type RoomWait =
   /** Room is being made, or a start has just begun or is repeated. `isUrgent`: a start decides what serves next. */
   | { readonly kind: 'coming'; readonly isUrgent: boolean }
-  /** A chosen revision has no room. `cordoned`: a worker that could run it. */
+  /** A chosen revision, or the repeat of a failed start, has no room. `cordoned`: a worker that could run it. */
   | (Stuck & { readonly kind: 'no-room'; readonly cordoned: WorkerId | undefined })
   /** A deployed revision fits only in place of the last sandbox, which stays. */
   | (Stuck & { readonly kind: 'not-twice'; readonly hint: string })
@@ -79,7 +79,10 @@ function waitOf(s: LeaderState, node: RevisionNode): RoomWait | undefined {
   }
   if (!isServed && isRoomToCome(s, node)) return coming;
   const { why } = obstacle;
-  if (isChosen(node)) return { kind: 'no-room', ...numbers, why, cordoned: cordonedFor(s, node) };
+  // A failed start is no success, so the command waits for the room of its repeat, or fails.
+  if (failures.count > 0 && s.nowMs - failures.lastMs < SLOW_MS) return coming;
+  if (isChosen(node) || failures.count > 0)
+    return { kind: 'no-room', ...numbers, why, cordoned: cordonedFor(s, node) };
   if (obstacle.quota !== undefined) return undefined;
   const { kind } = verdictOn(s, rolloutSuccessor(s, node));
   if (kind === 'not-twice') return { kind, ...numbers, why, hint: stopFirstHint(spec) };
