@@ -8,7 +8,7 @@ The files hold the secrets of a cluster, so they are never replaced by new ones.
 Only baton generate kubernetes can be repeated: it changes what its flags name.
 
 Examples:
-  baton generate compose --workers 4
+  baton generate compose --isolation jail --workers 4
   baton generate kubernetes --image registry.example.com/baton:0.12.0 --isolation jail
   baton generate kubernetes --workers 128 --set worker.labels.disk=ssd
   baton generate hosts a.example b.example c.example
@@ -41,7 +41,7 @@ export function addGenerateCommands(program: UserCommand): void {
     add('compose', 'generate the files for deploy/compose.yaml', (it, flags) =>
       it.generateSite('compose', [], flags),
     ),
-    'auto',
+    'required for a new directory',
   )
     .option('--data-planes <n>', 'number of data planes (default: 2)')
     .option('--workers <n>', 'number of workers (default: 2)');
@@ -49,7 +49,7 @@ export function addGenerateCommands(program: UserCommand): void {
     add('kubernetes', 'generate or update a directory for kubectl apply -k', (it, flags) =>
       it.generateSite('kubernetes', [], flags),
     ),
-    'auto',
+    'required for a new directory',
   )
     .option('--image <name>', 'the image of all containers, built from deploy/Containerfile')
     .option('--url <url>', 'base URL for callers (default: https://127.0.0.1:8080, a forwarded port)')
@@ -61,7 +61,7 @@ export function addGenerateCommands(program: UserCommand): void {
     add('hosts', 'generate a directory for each host, for the units in deploy/systemd', (it, flags, hosts) =>
       it.generateSite('hosts', hosts, flags),
     ),
-    'jail',
+    'default: jail',
   )
     .argument('<host...>', 'names or IP addresses; each host runs a data plane and a worker')
     .option('--replicas <n>', 'the first 3 or 5 hosts also run a replica and a NATS server (default: 3)');
@@ -85,8 +85,5 @@ function withSiteOptions(command: UserCommand, isolation: string): UserCommand {
     .option('--out <dir>', `directory to create (default: .baton/${command.name()})`)
     .option('--cluster <name>', 'name of the cluster (default: a random name)')
     .option('--no-tls', 'create no certificates, and use no TLS')
-    .option(
-      '--isolation <mode>',
-      `whether functions run in jails: auto, jail or none (default: ${isolation})`,
-    );
+    .option('--isolation <mode>', `whether functions run in jails: auto, jail or none (${isolation})`);
 }

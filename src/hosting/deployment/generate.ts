@@ -26,6 +26,8 @@ import { composeSite, type Site } from './site.ts';
 const FILES = { hosts: hostsFiles, compose: composeFiles } as const;
 const MAX_OF_A_KIND = 256;
 const LABEL_HINT = 'use 1 to 63 characters from a-z, 0-9 and "-"';
+const COMPOSE_JAILS =
+  'jails need privileged workers: export COMPOSE_FILE=deploy/compose.yaml:deploy/compose.jails.yaml';
 /** They stand beside the hosts' folders. */
 const OWN_NAMES: ReadonlySet<string> = new Set(['authority', 'clients', 'keys', 'api-token']);
 
@@ -69,6 +71,18 @@ function isolationOf({ isolation: text }: SiteFlags): Isolation | undefined {
   const isolation = ISOLATIONS.find((known) => known === text);
   if (text !== undefined && isolation === undefined) throw wrong('--isolation', 'use jail, auto or none');
   return isolation;
+}
+
+/**
+ * Containers can have jails only if they are privileged, so neither choice is a safe default.
+ * @throws BatonError `invalid-argument` if the directory is new, and the flag is missing
+ */
+function demandIsolation(layout: Layout, out: string, isolation: Isolation | undefined): void {
+  if (layout === 'hosts' || isolation !== undefined || existsSync(out)) return;
+  throw new BatonError('invalid-argument', `--isolation: missing, and ${out} is a new directory`, {
+    fields: { path: '--isolation' },
+    hint: 'add --isolation jail, which needs privileged workers; or --isolation none, if each function may read the secrets of all others',
+  });
 }
 
 function kubernetesOptionsOf(flags: SiteFlags): KubernetesOptions {
@@ -158,6 +172,7 @@ async function writeInto(
 
 /** It says whether the credentials are new: in the wrong working directory, a command that should change a cluster creates another. */
 async function generateKubernetes(out: string, options: KubernetesOptions): Promise<Generated> {
+  demandIsolation('kubernetes', out, options.isolation);
   const isNew = !isGenerated(out);
   const generated = await writeInto(out, (directory) =>
     isNew
@@ -170,7 +185,11 @@ async function generateKubernetes(out: string, options: KubernetesOptions): Prom
   return { ...generated, notes: [outcome, boundsText(out)] };
 }
 
-export function generateSite(layout: Layout, hosts: readonly string[], flags: SiteFlags): Promise<Generated> {
+export async function generateSite(
+  layout: Layout,
+  hosts: readonly string[],
+  flags: SiteFlags,
+): Promise<Generated> {
   const { cluster, replicas = '3', out = join('.baton', layout) } = flags;
   if (cluster !== undefined && !isLabel(cluster)) throw wrong('--cluster', LABEL_HINT);
   if (layout !== 'hosts' && hosts.length > 0) throw wrong('LAYOUT', 'give only one layout');
@@ -179,9 +198,11 @@ export function generateSite(layout: Layout, hosts: readonly string[], flags: Si
   if (layout === 'kubernetes') return generateKubernetes(out, kubernetesOptionsOf(flags));
   const site = siteOf(layout, hosts, flags);
   const isolation = isolationOf(flags) ?? site.isolation;
-  return writeInto(out, (directory) =>
+  demandIsolation(layout, out, isolationOf(flags));
+  const generated = await writeInto(out, (directory) =>
     create(directory, () => writeSite(directory, layout, { ...site, isolation })),
   );
+  return layout === 'compose' && isolation === 'jail' ? { ...generated, notes: [COMPOSE_JAILS] } : generated;
 }
 
 export function generateRenewal(out = '.'): Promise<Generated> {

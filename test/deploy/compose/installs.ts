@@ -1,12 +1,17 @@
 /** New installations of this version. */
 import assert from 'node:assert/strict';
-import { block } from '../../setup/manual.ts';
+import { block, replaced } from '../../setup/manual.ts';
 import { deployAndCall, untilWhole } from '../operator.ts';
 import { eventually, step, words, type Shell } from '../steps.ts';
 import { removeProject, withoutBuild } from './engine.ts';
 import { startJailedWorker } from './jailed-worker.ts';
 
-const INSTALL = withoutBuild(block('Compose'));
+/** The manual's variant without jails. A later step starts a worker with jails by itself. */
+const INSTALL = replaced(
+  replaced(withoutBuild(block('Compose')), '--isolation jail', '--isolation none'),
+  ':deploy/compose.jails.yaml',
+  '',
+);
 const HELLO = /"hello, world"/g;
 
 /** Deploys `hello`, and calls each URL that the command prints. */

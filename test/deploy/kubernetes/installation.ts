@@ -7,9 +7,12 @@ import { connect, firstCommands, ofPods, rolledOut, SETTLE_MS, untilHealthy } fr
 
 const OTHER_NODES = 'node-2 node-3';
 
+/** The manual's installation in its variant without jails, which `switchToJails` then adds. */
+const withoutJails = (): string => replaced(block('Kubernetes'), '--isolation jail', '--isolation none');
+
 export async function install(operator: Shell): Promise<void> {
   await operator(`kubectl cordon ${OTHER_NODES}`);
-  const installed = operator(block('Kubernetes'));
+  const installed = operator(withoutJails());
   await step('with one node, the installation waits, and baton status explains why', () =>
     Promise.race([untilExplained(operator), installed.then(() => assert.fail('it did not wait'))]),
   );
@@ -38,7 +41,7 @@ export function switchToJails(operator: Shell): Promise<void> {
 export function installOnOneNode(operator: Shell): Promise<void> {
   return step('the overlay for one node completes a waiting installation', async () => {
     await operator(`kubectl cordon ${OTHER_NODES}
-      ${replaced(block('Kubernetes'), /^for .*rollout status.*$/m, '')}`);
+      ${replaced(withoutJails(), /^for .*rollout status.*$/m, '')}`);
     await eventually(async () => assert.ok('control-plane-2' in (await ofPods(operator, '.status.phase'))));
     await operator(block('Kubernetes', 2));
     await rolledOut(operator);

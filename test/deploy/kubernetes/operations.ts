@@ -66,7 +66,7 @@ async function scaleDown(operator: Shell): Promise<void> {
 /** It also sets the numbers of pods back. */
 async function applyAgain(operator: Shell): Promise<void> {
   const pods = await uids(operator);
-  await keepsHistory(operator, block('Kubernetes'));
+  await keepsHistory(operator, replaced(block('Kubernetes'), ' --isolation jail', ''));
   const after = await uids(operator);
   for (const [pod, uid] of Object.entries(pods)) assert.equal(after[pod], uid, `${pod} was replaced`);
 }

@@ -25,7 +25,7 @@ await step('the compose files are valid, and one with a misspelt key is not', as
 });
 
 await step('render a generated directory, the variants and the Ingress', async () => {
-  await makeFiles(['kubernetes', '--out', `${FOLDER}/generated`]);
+  await makeFiles(['kubernetes', '--isolation', 'none', '--out', `${FOLDER}/generated`]);
   await sh(`mkdir ${RENDERED}; kubectl kustomize ${FOLDER}/generated >${RENDERED}/generated.yaml
     cd deploy/kustomize; cp components/ingress/ingress.yaml ${RENDERED}
     for name in $(dirname */kustomization.yaml); do kubectl kustomize $name >${RENDERED}/$name.yaml; done`);

@@ -131,7 +131,7 @@ describe('the command', () => {
 
   it('writes a folder that only its owner enters', async () => {
     const out = join(root, 'a', 'files');
-    const made = await makeFiles(['compose', '--out', out, '--workers', '3']);
+    const made = await makeFiles(['compose', '--isolation', 'none', '--out', out, '--workers', '3']);
     expect(made.files.sort()).toEqual(readdirSync(out).sort());
     expect(readdirSync(out)).toContain('w3.json');
     expect(statSync(out).mode & 0o777).toBe(0o700);
@@ -141,7 +141,7 @@ describe('the command', () => {
 
   it('never touches what is there: fresh secrets would lock a cluster out', async () => {
     const out = join(root, 'files');
-    await makeFiles(['compose', '--out', out]);
+    await makeFiles(['compose', '--isolation', 'none', '--out', out]);
     const before = readFileSync(join(out, 'r1.json'), 'utf8');
     expect((await refusal(['compose', '--out', out]))?.code).toBe('already-exists');
     expect(readFileSync(join(out, 'r1.json'), 'utf8')).toBe(before);
@@ -150,7 +150,7 @@ describe('the command', () => {
   it('makes fresh secrets, and a fresh name, each time', async () => {
     const [one, two] = await Promise.all(
       ['one', 'two'].map(async (name) => {
-        await makeFiles(['compose', '--out', join(root, name)]);
+        await makeFiles(['compose', '--isolation', 'none', '--out', join(root, name)]);
         return controlPlaneOf(readFileSync(join(root, name, 'r1.json'), 'utf8'));
       }),
     );
@@ -178,7 +178,7 @@ describe('the command', () => {
   it.each([
     [['hosts', 'a', 'b', 'c'], 'a/worker.yaml', 'jail'],
     [['hosts', 'a', 'b', 'c', '--isolation', 'none'], 'a/worker.yaml', 'none'],
-    [['compose'], 'w1.json', 'auto'],
+    [['compose', '--isolation', 'auto'], 'w1.json', 'auto'],
     [['compose', '--isolation', 'jail'], 'w1.json', 'jail'],
   ])('%j writes %s with the isolation %s', async (argv, file, isolation) => {
     await makeFiles([...argv, '--no-tls', '--out', join(root, 'files')]);
@@ -187,7 +187,7 @@ describe('the command', () => {
 
   it('writes Secrets for Kubernetes', async () => {
     const out = join(root, 'k');
-    await makeFiles(['kubernetes', '--out', out, '--cluster', 'mine']);
+    await makeFiles(['kubernetes', '--isolation', 'none', '--out', out, '--cluster', 'mine']);
     const secrets = documents(readFileSync(join(out, 'secrets.yaml'), 'utf8')) as {
       kind: string;
       metadata: { name: string; namespace: string };

@@ -25,8 +25,8 @@ async function generate(...argv: string[]): Promise<{ code: number; out: string;
 }
 
 it.each([
-  ['compose', '--workers', '3', '--data-planes', '1', '--no-tls'],
-  ['kubernetes', '--no-tls'],
+  ['compose', '--workers', '3', '--data-planes', '1', '--no-tls', '--isolation', 'jail'],
+  ['kubernetes', '--no-tls', '--isolation', 'none'],
   ['hosts', 'a', 'b', 'c', 'd', 'e', '--replicas', '5', '--no-tls'],
 ])('%s lists its files as JSON', async (...argv) => {
   const directory = join(root, argv[0]);
@@ -41,7 +41,10 @@ it('kubernetes says whether the credentials are new, and which bounds apply', as
       .split('\n')
       .slice(1, -1);
   const bounds = 'bounds for kubectl scale: workers 5, data planes 16';
-  expect(await notes('--workers', '5')).toEqual([expect.stringContaining('of a new cluster'), bounds]);
+  expect(await notes('--workers', '5', '--isolation', 'jail')).toEqual([
+    expect.stringContaining('of a new cluster'),
+    bounds,
+  ]);
   expect(await notes('--workers', '3')).toEqual(['updated, with the same credentials', bounds]);
 });
 
@@ -60,6 +63,8 @@ it('renews certificates, issues a client certificate and adds a key', async () =
 
 it.each([
   [['compose', '--workers', '0'], /^baton: --workers: invalid value — use a number from 1 to 256\n$/],
+  [['compose'], /--isolation: missing.* — add --isolation jail/],
+  [['kubernetes', '--one-node'], /--isolation: missing.* — add --isolation jail/],
   [['compose', '--replicas', '5'], /unknown option '--replicas'/],
   [['hosts', 'a', 'b'], /HOST: invalid value — give 3 to 256 different hosts/],
   [['swarm'], /unknown command 'swarm'/],

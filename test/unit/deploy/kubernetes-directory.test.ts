@@ -18,7 +18,12 @@ beforeEach(() => void (out = join(mkdtempSync(join(tmpdir(), 'baton-kubernetes-'
 afterEach(() => rmSync(join(out, '..'), { recursive: true }));
 
 const generate = async (flags: Partial<SiteFlags> = {}): Promise<unknown> =>
-  generateSite('kubernetes', [], { out, tls: true, ...flags });
+  generateSite('kubernetes', [], {
+    out,
+    tls: true,
+    ...(!existsSync(out) && { isolation: 'auto' }),
+    ...flags,
+  });
 const read = (name: string): string => readFileSync(join(out, name), 'utf8');
 const kustomization = (): Record<string, string[]> =>
   documents(read('kustomization.yaml'))[0] as Record<string, string[]>;

@@ -19,7 +19,7 @@ it.each([
   const out = join(parent, 'out');
   const written = ['keys/secrets.key', ...copies];
   const ids = (): string[] => readKeyFile(join(out, 'keys/secrets.key')).map(({ id }) => id);
-  await makeFiles([...layout, '--no-tls', '--out', out]);
+  await makeFiles([...layout, '--isolation', 'none', '--no-tls', '--out', out]);
   for (const file of written) rmSync(join(out, file));
 
   expect((await makeFiles(['key', '--out', out])).files).toEqual(written);
