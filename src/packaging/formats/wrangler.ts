@@ -78,6 +78,23 @@ export function wranglerEntries(shown: string, file: string): { hasMain: boolean
 }
 
 /**
+ * Cloudflare serves a Worker at its routes, and at workers.dev unless `workers_dev` is false. `preview_urls`
+ * concerns single versions, and baton deploys no `env`. So neither gives the Worker an address.
+ * @returns undefined if it has a public address
+ * @throws BatonError `invalid-argument` if the file cannot be parsed
+ */
+export function privateWorkerIn(file: string): { main: string | undefined; hasAssets: boolean } | undefined {
+  const content = contentOf(basename(file), file, readSourceText(file));
+  if (!isMap(content) || content['workers_dev'] !== false) return undefined;
+  if ([content['route'], content['routes']].flat().some(Boolean)) return undefined;
+  const { main, assets, pages_build_output_dir: pages } = content;
+  return {
+    main: typeof main === 'string' ? resolve(dirname(file), main) : undefined,
+    hasAssets: (assets ?? pages) !== undefined,
+  };
+}
+
+/**
  * @param shown the directory as the user named it
  * @throws BatonError `invalid-argument`: the file is wrong, or has bindings that baton lacks
  */

@@ -63,7 +63,11 @@ export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
 /** A project may keep wrangler's file beside a server for Node. */
 function hasOtherStart(project: Project): boolean {
   const isForNode = expandedCalls(project).some(runsNode);
-  return isForNode || project.has('Procfile') || FRAMEWORKS.some((name) => project.packages.has(name));
+  return isForNode || project.has('Procfile') || hasFramework(project);
+}
+
+export function hasFramework(project: Project): boolean {
+  return FRAMEWORKS.some((name) => project.packages.has(name));
 }
 
 async function stepsOf(project: Project, { file, config }: Wrangler): Promise<Steps> {

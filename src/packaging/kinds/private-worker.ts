@@ -1,0 +1,54 @@
+/** Finds out whether deployed code is a Cloudflare Worker that has no public address there. */
+import { dirname, relative, resolve } from 'node:path';
+import { isBatonError } from '../../lib/errors.ts';
+import { contains } from '../files/left-out.ts';
+import { privateWorkerIn, wranglerFile } from '../formats/wrangler.ts';
+import { findModule } from '../node/manifest.ts';
+import type { KindName } from './names.ts';
+import type { Project } from './project.ts';
+import { hasFramework } from './worker.ts';
+
+/** Deployed code. `project` is undefined for a single file. */
+interface Code {
+  readonly path: string;
+  readonly kind: KindName | undefined;
+  readonly project: Project | undefined;
+}
+
+/**
+ * The Worker's entry may be deployed without wrangler's file, which is then in a directory above it.
+ * @returns the reason why a new function must not be public, if there is one
+ */
+export function reasonToCloseWorker(code: Code): string | undefined {
+  for (let place = resolve(code.path); place !== dirname(place); place = dirname(place)) {
+    const file = wranglerFile(place);
+    if (file !== undefined && keepsPrivate(file, code))
+      return `${relative('.', file)} has workers_dev = false and no route`;
+  }
+  return undefined;
+}
+
+function keepsPrivate(file: string, { path, kind, project }: Code): boolean {
+  const worker = readLeniently(file);
+  if (worker === undefined) return false;
+  const { main, hasAssets } = worker;
+  if (dirname(file) !== resolve(path))
+    return main !== undefined && contains(resolve(path), findModule(main) ?? main);
+  // A project may keep a private Worker, such as a job, beside its public site or server.
+  if (kind === 'site') return hasAssets;
+  return (
+    kind === 'worker' ||
+    project?.request.kind === 'module' ||
+    (project !== undefined && hasFramework(project))
+  );
+}
+
+/** A deployment that uses the file reports its mistakes itself. */
+function readLeniently(file: string): ReturnType<typeof privateWorkerIn> {
+  try {
+    return privateWorkerIn(file);
+  } catch (error) {
+    if (isBatonError(error)) return undefined;
+    throw error;
+  }
+}
