@@ -39,7 +39,11 @@ beforeAll(async () => {
   await fresh.up('--replicas', '1', '--workers', '1', '--data-planes', '1');
   [from, to] = [clientOf(old), clientOf(fresh)];
   const { digest: artifact, entry } = await old.upload(VERSIONED);
-  for (const [VERSION, more] of Object.entries({ one: {}, two: {}, three: { traffic: 10, tag: 'next' } }))
+  for (const [VERSION, more] of Object.entries({
+    one: { oldRevisions: 'public' },
+    two: {},
+    three: { traffic: 10, tag: 'next' },
+  }))
     await from.putFunction({ name: 'shop', artifact, entry, env: { VERSION }, ...more }, ANY);
   // Its artifact fits no gRPC message, and its revisions together no command.
   const code = artifactKeysOf([

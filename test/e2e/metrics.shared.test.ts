@@ -121,7 +121,15 @@ it('the alerts, the Grafana dashboard and the manual name only metrics and label
 
 it('a canary that fails every fifth request is rolled back, and top and revisions show its errors', async () => {
   await underTraffic(async () => {
-    const { code, stderr } = await deploy(5, '--canary', '50', '--step', '1h');
+    const { code, stderr } = await deploy(
+      5,
+      '--canary',
+      '50',
+      '--step',
+      '1h',
+      '--set',
+      'oldRevisions=public',
+    );
     expect(stderr).toMatch(
       /baton: metered: canary revision 2 was rolled back at 50%: \d+ of \d+ requests failed/,
     );

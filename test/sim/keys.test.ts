@@ -187,10 +187,23 @@ it('a function that was just made internal stays so after a restart without a le
   expect(await cluster.statuses('worker', [['x-baton-voucher', voucher]])).toEqual([200]);
 });
 
+it('a replaced revision is closed until oldRevisions opens it, also after a restart without a leader', async () => {
+  const cluster = await Cluster.boot(6);
+  await cluster.deploy('shop', {});
+  await cluster.deploy('shop', { env: { V: '2' } });
+  expect(await cluster.statuses('shop--1', [])).toEqual([404]);
+  await cluster.deploy('shop', { env: { V: '2' }, oldRevisions: 'public' });
+  await cluster.deploy('shop', { env: { V: '3' } });
+  expect(await cluster.statuses('shop--1', [])).toEqual([200]);
+  await cluster.deploy('shop', { env: { V: '3' }, oldRevisions: 'internal' });
+  await cluster.restartWithoutLeader();
+  expect(await cluster.statuses('shop--1', [])).toEqual([404]);
+});
+
 it('an old revision that was just closed stays so after a restart without a leader', async () => {
   const cluster = await Cluster.boot(6);
   await cluster.deploy('shop', { tag: 'first' });
-  await cluster.deploy('shop', { env: { V: '2' }, oldRevisions: 'internal' });
+  await cluster.deploy('shop', { env: { V: '2' } });
   expect(await cluster.statuses('shop--1', [])).toEqual([200]);
   await cluster.pass(1_000);
   await cluster.mutate((service, requestId) =>

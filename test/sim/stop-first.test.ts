@@ -175,7 +175,7 @@ it('waits for a sandbox that was paused, scaled to zero or deleted, and replaces
 
 it('refuses by name whatever needs a second instance', async () => {
   await play({}, async () => {
-    await deploy('a');
+    await deploy('a', { oldRevisions: 'public' });
     await deploy('b');
     for (const keys of [{ max: 2 }, { min: 2 }, { keepPausedMs: 1 }, { clone: true }, { traffic: 10 }])
       await expect(async () => deploy('c', keys)).rejects.toThrow(

@@ -1,5 +1,6 @@
 /** API calls for functions, their revisions and their traffic. */
 import { z } from 'zod';
+import { keptSettings } from '../../core/model/settings.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import { holdWarnings } from '../../core/triggers/changes.ts';
 import { functionUid, isLabel } from '../../lib/ids.ts';
@@ -166,7 +167,7 @@ export const putFunction: Call<'putFunction'> = {
         (one) => urlOfRoute(one, backend.https.table(), backend.leading().dataPlanes()) || [],
       ),
       certificates: visibleRows(certificates, by).map(certificateRowView),
-      keptSettings: Object.keys(record.settings ?? {}).filter((key) => !Object.hasOwn(settings, key)),
+      keptSettings: keptSettings(record.settings, settings),
       triggers: hasTriggers ? backend.triggers().view(record) : [],
       triggerWarnings: warnings,
       volumeWarnings: backend.leading().unmountedVolumes(record),

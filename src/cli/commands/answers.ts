@@ -2,7 +2,7 @@
 import { keysText } from '../../lib/wording.ts';
 import {
   isSettingName,
-  SETTINGS,
+  defaultOf,
   type FunctionMessage,
   type PutFunctionReply,
   type RouteFunctionReply,
@@ -52,7 +52,7 @@ export function tellNotices(context: Context, name: string, notices: readonly st
 
 export function noteKeptSettings(context: Context, { name, keptSettings }: PutFunctionReply): void {
   for (const key of keptSettings) {
-    const initial = isSettingName(key) ? SETTINGS[key].default : undefined;
+    const initial = isSettingName(key) ? defaultOf(key) : undefined;
     const fix = initial === undefined ? '' : `; to remove it, write ${key}: ${JSON.stringify(initial)}`;
     context.progress(`${name}: ${key} was omitted, and stays in force${fix}`);
   }

@@ -120,6 +120,10 @@ function tell(
     context.progress(`${name}: no canary, because there is no other revision to compare it with`);
   if (Number(document['traffic'] ?? 100) < (traffic[revision] ?? 0))
     context.progress(`${name}: this revision gets all traffic, because it is the only one`);
+  if (!traffic[revision] && !document['tag'] && document['web'] !== false)
+    context.progress(
+      `${name}: revision ${revision} has no traffic; call it with: baton invoke ${name}--${revision}; to give it a URL: baton traffic ${name} --tag v${revision}=${revision}`,
+    );
 }
 
 type Answer = Omit<

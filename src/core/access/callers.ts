@@ -8,7 +8,7 @@ import { reaches } from '../model/token.ts';
 /** @param address the function's name, or the address of one of its revisions */
 export function isInternalAt(fn: RoutedFunction, address: FunctionName): boolean {
   if (fn.settings?.access === 'internal') return true;
-  if (fn.settings?.oldRevisions !== 'internal' || address === fn.name) return false;
+  if (address === fn.name || fn.settings?.oldRevisions === 'public') return false;
   const id = revisionAt(fn, splitAddress(address)?.which ?? '');
   return id === undefined || !isInUse(fn, { id });
 }

@@ -27,7 +27,7 @@ import {
 } from '../model/function.ts';
 import type { PutFunction, RouteFunction } from '../model/metadata.ts';
 import { stillFinished } from '../model/procfile.ts';
-import { settingsAfter } from '../model/settings.ts';
+import { settingsAfter, withoutPublicRevisions } from '../model/settings.ts';
 import { canonical, canonicalSpec } from './canonical.ts';
 import { inheritSettled } from './settled-routes.ts';
 import { withLineage } from './trigger-lineage.ts';
@@ -49,6 +49,7 @@ export function deploy(
   const { id, number } = revision;
   const revisions = known === undefined ? [...(current?.revisions ?? []), revision] : current?.revisions;
   let settings = settingsAfter(current?.settings, command);
+  if (clusterVersion < CAPABILITIES.publicRevisions) settings = withoutPublicRevisions(settings);
   const listed = command.settings?.triggers ?? [];
   if (current !== undefined && listed.length > 0 && clusterVersion >= CAPABILITIES.triggerLineage)
     settings = { ...settings, triggers: withLineage(current, listed, revision) };

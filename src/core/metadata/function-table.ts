@@ -20,7 +20,7 @@ import type {
   RouteRefusal,
 } from '../model/metadata.ts';
 import { ArtifactIndex } from './artifact-index.ts';
-import { withoutDefaults, type FunctionSettings } from '../model/settings.ts';
+import { withoutDefaults, withoutPublicRevisions, type FunctionSettings } from '../model/settings.ts';
 import { withFinished } from '../model/procfile.ts';
 import type { PrefixRule } from '../model/token.ts';
 import { canonical } from './canonical.ts';
@@ -179,7 +179,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
           ? asked.spec
           : { ...asked.spec, sandbox: { ...sandbox, defaults: undefined, setKeys: undefined } };
       // It omits settings that are all at their defaults if the function has none.
-      return hashLane(canonical({ settings: withoutDefaults(settings), ...asked, spec }));
+      const counted = withoutPublicRevisions(settings);
+      return hashLane(canonical({ settings: withoutDefaults(counted), ...asked, spec }));
     }
     if (content.kind === 'route-function')
       return hashLane(canonical({ ...content, isReversible: undefined }));

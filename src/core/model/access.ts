@@ -45,7 +45,10 @@ export interface AccessSettings {
   readonly jwt?: JwtRule;
   /** Only with the access `internal`: names of functions, and prefixes that end in `*`. Absent: all functions. */
   readonly callers?: readonly string[];
-  /** `internal`: the address of a revision without traffic or a tag is hidden like an internal function. `access` applies as well. */
+  /**
+   * Unless it is `public`, the address of a revision without traffic or a tag is hidden like an internal
+   * function. `access` applies as well. A stored `internal` also concerns Lambda projects (protected-routes.ts).
+   */
   readonly oldRevisions?: 'public' | 'internal';
   readonly cors?: CorsRule;
   readonly rateLimit?: RateLimit;

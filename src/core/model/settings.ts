@@ -62,6 +62,8 @@ interface Setting<Name extends SettingName> {
   readonly sample: FunctionSettings & Required<Pick<FunctionSettings, Name>>;
   /** This value is the same as none, and is not stored. */
   readonly default?: FunctionSettings[Name];
+  /** Instead of `default`: callers are treated as with none, but it is stored, as earlier releases did. */
+  readonly storedDefault?: FunctionSettings[Name];
   /** Data planes do not receive it, so their version does not matter. */
   readonly isLeaderOnly?: true;
   /** A deployment that omits it keeps it. That always holds for a setting that restricts callers. */
@@ -101,7 +103,9 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<Name> } = {
   oldRevisions: {
     effect: 'restricts-callers',
     sample: { oldRevisions: 'internal' },
-    default: 'public',
+    storedDefault: 'internal',
+    later: (value) =>
+      value === 'public' ? [{ name: 'oldRevisions: public', since: 'publicRevisions' }] : [],
   },
   cors: {
     effect: 'restricts-requests',
@@ -149,6 +153,11 @@ export function settingsWithEffect(...effects: readonly SettingEffect[]): readon
   return SETTING_NAMES.filter((name) => effects.includes(SETTINGS[name].effect));
 }
 
+/** The value that holds while the setting is absent, if it can be written. */
+export function defaultOf(name: SettingName): unknown {
+  return SETTINGS[name].default ?? SETTINGS[name].storedDefault;
+}
+
 /** A deployment that omits such a setting keeps it, because the default would remove a protection. */
 export function isSticky(name: SettingName): boolean {
   return SETTINGS[name].effect === 'restricts-callers' || SETTINGS[name].isSticky === true;
@@ -191,6 +200,11 @@ export function withoutDefaults(settings: FunctionSettings | undefined): Functio
   return filtered(settings, (name, value) => canonical(value) !== canonical(SETTINGS[name].default));
 }
 
+/** Up to 0.11, `oldRevisions: public` was the default and was not stored. The hashes of logs depend on that. */
+export function withoutPublicRevisions(settings: FunctionSettings | undefined): FunctionSettings | undefined {
+  return filtered(settings, (name, value) => name !== 'oldRevisions' || value !== 'public');
+}
+
 /** Without the fields that the cluster adds to triggers. */
 export function asDeployed(settings: FunctionSettings): FunctionSettings {
   const triggers = settings.triggers?.map(({ since: _since, position: _position, ...trigger }) => trigger);
@@ -208,6 +222,12 @@ export function newSettings(
   after: FunctionSettings | undefined,
 ): FunctionSettings | undefined {
   return filtered(after, (name, value) => canonical(value) !== canonical(before?.[name]));
+}
+
+/** The settings that are in force although a deployment has omitted them, and that differ from their default. */
+export function keptSettings(inForce: FunctionSettings | undefined, given: FunctionSettings): SettingName[] {
+  const kept = filtered(inForce, (name, value) => !Object.hasOwn(given, name) && value !== defaultOf(name));
+  return Object.keys(kept ?? {}) as SettingName[];
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * A page that was opened before a deployment loads scripts of its own build later. A site passes such a request on to its previous revision.
- * That is a call between functions, so it also works with `oldRevisions: internal`.
+ * That is a call between functions, so it reaches a revision without traffic.
  */
 import { logError } from '../log-error.ts';
 import type { SiteRequest } from './file-responses.ts';

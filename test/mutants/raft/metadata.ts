@@ -92,8 +92,8 @@ export const metadata: readonly Mutant[] = [
     edits: [
       {
         file: FUNCTIONS,
-        find: 'withoutDefaults(settings), ...asked, spec }));',
-        replace: 'withoutDefaults(settings), ...asked, spec, deployment: _by }));',
+        find: 'withoutDefaults(counted), ...asked, spec }));',
+        replace: 'withoutDefaults(counted), ...asked, spec, deployment: _by }));',
       },
     ],
     checks: ['tests'],

@@ -19,7 +19,7 @@ type Probe = Partial<Pick<InboundRequest, 'target' | 'method' | 'headers' | 'con
 const signer = new VoucherSigner('c', 'the-token-of-the-workers');
 const FAR_FUTURE_MS = 4_000_000_000_000;
 
-/** A function without settings admits all of these. Add one if a new restriction refuses none of them. */
+/** A function with `OPEN` admits all of these. Add one if a new restriction refuses none of them. */
 const ANONYMOUS: readonly Probe[] = [
   {},
   { method: 'POST', contentLength: 100_000_000 },
@@ -28,6 +28,8 @@ const ANONYMOUS: readonly Probe[] = [
   { headers: [['authorization', 'Bearer guessed']] },
   { headers: [['origin', 'https://stranger.example']], upgrade: 'websocket' },
 ];
+/** Of the restrictions, only that of old revisions is a default. */
+const OPEN = { oldRevisions: 'public' } as const;
 const VOUCHER = [VOUCHER_HEADER, signer.sign('function', 'stranger', '', FAR_FUTURE_MS)] as const;
 /** The same requests from another function. They never take the fast path around the gate. */
 const FROM_FUNCTION = ANONYMOUS.map((probe) => ({ ...probe, headers: [...(probe.headers ?? []), VOUCHER] }));
@@ -39,7 +41,7 @@ async function refusals(settings: FunctionSettings, probes: readonly Probe[]): P
   const plane = await Plane.open(front);
   plane.beacon(signer.publicKey);
   const fn = routed({ name: 'ant', revisions: [7, 8], routes: [[8, 100]] });
-  plane.change({ ...fn, specIndex: 20, settings: routedSettings(settings) ?? {} });
+  plane.change({ ...fn, specIndex: 20, settings: routedSettings({ ...OPEN, ...settings }) ?? {} });
   await plane.quiet();
   const refused: string[] = [];
   for (const [at, probe] of probes.entries()) {
@@ -60,7 +62,7 @@ async function refusalsBy(name: SettingName, probes: readonly Probe[]): Promise<
   return (await refusals(sample, probes)).filter((refusal) => !without.includes(refusal));
 }
 
-it('a function without settings admits every probe', async () => {
+it('a function without restrictions admits every probe', async () => {
   expect(await refusals({}, ALL)).toEqual([]);
 });
 

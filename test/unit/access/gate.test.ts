@@ -49,9 +49,13 @@ it.each<Parameters<Ask>>([
   ['/function/NAME', 'OPTIONS', preflight(ORIGIN)],
   ['/', 'GET', [], 'NAME.baton.localhost'],
   ['/', 'GET', [], 'NAME'],
+  ['/', 'GET', [], 'NAME.baton.localhost.'],
+  ['/function/NAME', 'GET', [], '', 'websocket'],
+  ['/function/NAME', 'POST', [['prefer', 'respond-async']]],
+  ['/shop.Orders/List', 'POST', [['content-type', 'application/grpc']], 'NAME.baton.localhost'],
 ])(
-  'oldRevisions: internal hides only revisions without traffic or a tag: %s %s',
-  async (target, method, headers, host = '') => {
+  'outsiders reach only revisions with traffic or a tag, unless oldRevisions is public: %s %s',
+  async (target, method, headers, host = '', upgrade) => {
     const fn = routed({ name: 'ant', revisions: [7, 8, 9], routes: [[9, 100]], tags: { kept: 8 } });
     const hiddenWith = async (settings: FunctionSettings): Promise<string[]> => {
       const ask = await planeWith(settings, fn);
@@ -62,12 +66,14 @@ it.each<Parameters<Ask>>([
           method,
           headers,
           host.replace('NAME', name),
+          upgrade,
         );
         if (status === '404') hidden.push(name);
       }
       return hidden;
     };
-    expect(await hiddenWith({})).toEqual([]);
+    expect(await hiddenWith({})).toEqual(['ant--1']);
+    expect(await hiddenWith({ oldRevisions: 'public' })).toEqual([]);
     expect(await hiddenWith({ oldRevisions: 'internal' })).toEqual(['ant--1']);
     expect(await hiddenWith({ oldRevisions: 'internal', access: 'key', cors })).toEqual(['ant--1']);
   },

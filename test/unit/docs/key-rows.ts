@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { functionDocument } from '../../../src/api/resources/function-keys/document.ts';
 import { formatKeysSchema } from '../../../src/cli/project/format-keys.ts';
 import { FILE_KEYS } from '../../../src/cli/project/functions-file.ts';
-import { isSettingName, SETTINGS } from '../../../src/core/model/settings.ts';
+import { isSettingName, defaultOf } from '../../../src/core/model/settings.ts';
 import type { KeyText } from '../../../src/lib/key-text.ts';
 
 export interface KeyRow extends KeyText {
@@ -78,7 +78,7 @@ export function functionKeyRows(): KeyRow[] {
       ? {
           ...row,
           section: 'Function settings',
-          byDefault: row.byDefault || valueText(SETTINGS[row.key].default),
+          byDefault: row.byDefault || valueText(defaultOf(row.key)),
         }
       : row,
   );

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { ProposedCommand, PutFunction } from '../../../src/core/model/metadata.ts';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
+import { keptSettings, type FunctionSettings } from '../../../src/core/model/settings.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import {
   decodeSpecBatch,
@@ -37,6 +38,33 @@ function withShop(): MetadataState {
   apply(state, put('f'), putWith(SHOP, { version: 2 }));
   return state;
 }
+
+describe('oldRevisions: public', () => {
+  const PUBLIC = { oldRevisions: 'public' } as const;
+
+  it('removes the setting in a log of 0.11, and leaves the hash that an omitted one leaves', () => {
+    const closed = new MetadataState();
+    apply(closed, putWith({ oldRevisions: 'internal' }), putWith(PUBLIC));
+    expect(closed.get(F)?.settings).toBeUndefined();
+    const command = putWith(SHOP);
+    const [omitted, given] = [new MetadataState(), new MetadataState()];
+    apply(omitted, command);
+    apply(given, { ...command, settings: { ...SHOP, ...PUBLIC } });
+    expect(given.hash()).toBe(omitted.hash());
+  });
+
+  it('is stored by an upgraded cluster, and stays when a deployment omits it', () => {
+    const state = new MetadataState();
+    state.apply(1, { ...putWith(PUBLIC), clusterVersion: CAPABILITIES.publicRevisions });
+    apply(state, putWith({}, { version: 2 }));
+    expect(state.get(F)?.settings).toEqual(PUBLIC);
+  });
+
+  it('is reported as kept, unlike the default', () => {
+    expect(keptSettings(PUBLIC, {})).toEqual(['oldRevisions']);
+    expect(keptSettings({ oldRevisions: 'internal' }, {})).toEqual([]);
+  });
+});
 
 describe('settings', () => {
   it('change without a new revision, and not at all if they are the same', () => {

@@ -191,7 +191,9 @@ function send(
   switch (change.kind) {
     case 'deploy': {
       const { spec, percent: traffic, tag } = change;
-      const document = toFunctionDocument({ name: functionName(name), spec, traffic, tag });
+      // Histories call any revision by its number.
+      const settings = { oldRevisions: 'public' } as const;
+      const document = toFunctionDocument({ name: functionName(name), spec, settings, traffic, tag });
       const request = { requestId, ifGeneration, function: documentToWire(document), trial };
       return service.call('putFunction', request, false);
     }
