@@ -6,6 +6,7 @@ import { defaultName } from '../cli/project/default-name.ts';
 import { dotenvFiles, readDotenv } from '../cli/project/dotenv.ts';
 import { DEFAULTS_NOTICE, functionsIn, type Described } from '../cli/project/functions-file.ts';
 import { importProject, lambdaFileAt } from '../cli/lambda-project/import.ts';
+import { demandNoLocalPlaceholder } from '../cli/deploy/wrong-values.ts';
 import { merge } from '../cli/layers/merge.ts';
 import { placeholderWarnings } from '../cli/warnings/placeholders.ts';
 import {
@@ -102,10 +103,12 @@ export class DevPlan {
       const beside = dotenvFiles(one)
         .filter((file) => one.envFiles?.includes(file) !== true)
         .flatMap((file) => variableChanges(variables.get(file) ?? {}));
-      const document = { ...merge({ file: one.document, dotenv: beside, flags: changes }).document };
+      const layers = { file: one.document, dotenv: beside, flags: changes };
+      if (imported === undefined) demandNoLocalPlaceholder(one, layers);
+      const document = { ...merge(layers).document };
       this.#notes = [
         ...this.#notes,
-        ...placeholderWarnings(document).map((line) => `${one.document.name}: ${line}`),
+        ...placeholderWarnings(document, one.literalVariables).map((line) => `${one.document.name}: ${line}`),
       ];
       if (document['port'] !== undefined)
         this.#notes = [

@@ -16,6 +16,7 @@ import type { Overrides } from '../project/project.ts';
 import { recall } from '../deploy/remembered.ts';
 import type { Change } from '../project/settings.ts';
 import { localSurroundings } from '../deploy/surroundings.ts';
+import { demandRightValues } from '../deploy/wrong-values.ts';
 import { printable } from '../terminal/terminal.ts';
 import { tellNotices } from './answers.ts';
 import type { DeployFlags } from './deploy-flags.ts';
@@ -67,6 +68,7 @@ export async function printPlans(
     text += `${name}: ${lines.map(printable).join('\n')}\n`;
   }
   context.value({ rows }, () => text);
+  await demandRightValues(context, functions, { replica: flags.replica, isPlan: true });
   if (await mayCheck(context, flags))
     await context.withClient((client) => demandAccepted(client, all, flags, preview?.values), flags.replica);
 }

@@ -48,7 +48,7 @@ export async function reportDeployment(
         ...described,
         reply,
         ...(described.base === undefined && { again }),
-        hints: { host, ...(i === 0 && variableHints(untaken)) },
+        hints: { host, ...(i === 0 && variableHints(untaken, flags.preview !== undefined)) },
       };
     }),
   );
@@ -84,12 +84,12 @@ async function printOutcome(
   demandCompleted(ended);
 }
 
-/** A new variable makes it a new hint. */
-function variableHints(untaken: ReturnType<typeof untakenVariables>): Hints {
+/** A new variable makes it a new hint. The file may be production's, so it is not proposed for a preview. */
+function variableHints(untaken: ReturnType<typeof untakenVariables>, isPreview: boolean): Hints {
   return Object.fromEntries(
     [...untaken].map(([file, names]) => [
       `variables ${names.join(' ')}`,
-      `variables in ${file} are not set: ${keysText(names)}; --env-file ${file} sets them`,
+      `variables in ${file} are not set: ${keysText(names)}; ${isPreview ? '--env-file FILE gives the preview values of its own' : `--env-file ${file} sets them`}`,
     ]),
   );
 }

@@ -25,7 +25,7 @@ export function addPreviewOptions(command: UserCommand): void {
     .optionsGroup('Preview:')
     .option(
       '--preview <name>',
-      'deploy beside production as FUNCTION--NAME, without its secrets and triggers',
+      'deploy beside production as FUNCTION--NAME, without its secrets, envFile and triggers',
       previewName,
     )
     .option(

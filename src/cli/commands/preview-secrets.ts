@@ -48,6 +48,16 @@ export function secretValues(
   return values;
 }
 
+/** The secrets that `--inherit-secret` copies from one function of production. */
+export async function inheritedKeys(
+  client: ApiClient,
+  original: string,
+  asked: readonly string[] = [],
+): Promise<readonly string[]> {
+  if (asked.length === 0) return [];
+  return (await keysAtDeployment(client, original)).filter((key) => asked.includes(key));
+}
+
 /** Stages the secrets, so that they take effect with the deployment. If that fails, none is left without a function that expires. */
 export async function withSecrets<T>(
   context: Context,

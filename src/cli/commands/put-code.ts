@@ -17,6 +17,7 @@ import { deployOptions, imagePlatform, pathRequest, withCode, type Prepared } fr
 import type { Overrides } from '../project/project.ts';
 import { recall } from '../deploy/remembered.ts';
 import { confirmStagedSecrets } from '../warnings/staged-secrets.ts';
+import { demandRightValues } from '../deploy/wrong-values.ts';
 import { destinationOf } from '../deploy/upload.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction } from './current.ts';
@@ -46,6 +47,7 @@ export async function deployCode(
   const { image = '', replica } = flags;
   const options = deployOptions(context, given, flags, changes);
   if (path === undefined) demandNoFormatKeys(formatKeysOf(given.document, '', '.'));
+  await demandRightValues(context, [given], { replica });
   const described = await recall(context, given, { changes, replica });
   let code: Code;
   if (path === undefined) {

@@ -22,6 +22,7 @@ import { confirmRemovals } from '../warnings/removed-variables.ts';
 import { recall, type RecallOptions } from '../deploy/remembered.ts';
 import { demandSecrets } from '../project/required-secrets.ts';
 import type { Change } from '../project/settings.ts';
+import { demandRightValues } from '../deploy/wrong-values.ts';
 import { SharedCode } from '../deploy/shared-code.ts';
 import { regionWarnings, replacedValueWarnings } from '../warnings/variable-warnings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
@@ -52,16 +53,17 @@ export async function prepareAll(
   demandDistinct(described);
   // A wrong flag is reported even if nothing needs a platform.
   platformOf(flags.platform);
+  await demandRightValues(context, described, options);
   const prepared: Prepared[] = [];
   const shared = new SharedCode();
   for (const given of described) {
     const one = await recall(context, given, options);
     prepared.push(await prepare(one, deployOptions(context, one, flags), shared));
   }
-  for (const { document, packaged } of prepared)
+  for (const { document, packaged, literalVariables } of prepared)
     tellNotices(context, String(document.name), [
       ...noticesOf(document, packaged),
-      ...placeholderWarnings(document),
+      ...placeholderWarnings(document, literalVariables),
     ]);
   return prepared;
 }

@@ -12,12 +12,24 @@ const QUOTED = /^[^\S\n]*(?:"((?:\\[^]|[^"\\])*)"|'([^']*)'|`([^`]*)`)[^\S\n]*(?
 const QUOTE = /^["'`]/;
 const ESCAPES: Readonly<Record<string, string>> = { '\\n': '\n', '\\"': '"', '\\\\': '\\' };
 
+export interface Assignment {
+  readonly name: string;
+  readonly value: string;
+  /** It is in single quotes, in which no tool expands `$`. */
+  readonly isLiteral: boolean;
+}
+
+/** As {@link parseAssignments}. The last assignment of a name counts. */
+export function parseVariables(text: string, source: string): Readonly<Record<string, string>> {
+  return Object.fromEntries(parseAssignments(text, source).map(({ name, value }) => [name, value]));
+}
+
 /**
  * @param source names the text in errors
  * @throws BatonError `invalid-argument` that names the line
  */
-export function parseVariables(text: string, source: string): Readonly<Record<string, string>> {
-  const variables: Record<string, string> = {};
+export function parseAssignments(text: string, source: string): readonly Assignment[] {
+  const assignments: Assignment[] = [];
   for (let at = 0; at < text.length;) {
     const [line = ''] = text.slice(at).split('\n', 1);
     const [beginning, name] = NAME.exec(line) ?? [];
@@ -25,10 +37,11 @@ export function parseVariables(text: string, source: string): Readonly<Record<st
     if (beginning !== undefined && name !== undefined) {
       const written = text.slice(at + beginning.length);
       const quoted = QUOTED.exec(written);
-      variables[name] = quoted === null ? plain(line.slice(beginning.length)) : unquoted(quoted);
-      const problem = quoted === null ? problemOf(variables[name]) : undefined;
+      const value = quoted === null ? plain(line.slice(beginning.length)) : unquoted(quoted);
+      const problem = quoted === null ? problemOf(value) : undefined;
       if (problem !== undefined)
         throw invalid(text, at, source, `the value of ${name} has ${problem}`, `write ${name}="VALUE"`);
+      assignments.push({ name, value, isLiteral: quoted?.[2] !== undefined });
       if (quoted !== null) length = beginning.length + quoted[0].length;
     } else if (!/^\s*(#|$)/.test(line)) {
       // The line is not shown: it may hold a secret.
@@ -43,7 +56,7 @@ export function parseVariables(text: string, source: string): Readonly<Record<st
     }
     at += length + 1;
   }
-  return variables;
+  return assignments;
 }
 
 /** As in a shell, a comment begins after a space. */

@@ -42,6 +42,10 @@ interface ImportedLayer {
 }
 
 export interface PreviewLayer {
+  /** Of the preview's function. */
+  readonly name: string;
+  /** The names of the secrets that flags give it. */
+  readonly secrets: readonly string[];
   /** Undefined: production has no such function. */
   readonly production: Stored | undefined;
   /** Replaces the hosts of production, except in flags that are meant for the preview. */

@@ -66,8 +66,12 @@ function projectFileAt(path: string): string | undefined {
 }
 
 /** @throws BatonError `invalid-argument` if the flags do not say which function they are about */
-export async function projectFunctions(file: string, overrides: Overrides): Promise<readonly Described[]> {
-  const all = await functionsIn(file);
+export async function projectFunctions(
+  file: string,
+  overrides: Overrides,
+  isPreview = false,
+): Promise<readonly Described[]> {
+  const all = await functionsIn(file, isPreview);
   const { name, command, changes } = overrides;
   if (all.length === 1) return all.map((described) => overridden(described, overrides));
   const names = [...new Set(all.map(({ document }) => String(document.name)))].join(', ');

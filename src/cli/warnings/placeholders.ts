@@ -1,16 +1,29 @@
-/** Other tools expand `${NAME}` in their files. baton does not, and warns. */
+/** Other tools expand `${NAME}` in their files. baton does not: it refuses a project file's value that is only a placeholder, and warns of others. */
 import { printable } from '../terminal/terminal.ts';
 
 /** `${NAME}`, `${NAME:-default}`, `${env:NAME}` and `${{ secrets.NAME }}` anywhere; `$NAME` as the whole value. Group 1 or 2 is the name. */
 const PLACEHOLDER = /\$\{[{ ]*([A-Za-z_][\w.]{0,63})[^}]{0,256}\}|^\$([A-Z_][A-Z0-9_]{0,63})$/;
+/** One of those forms as the whole value. A default may have placeholders of its own. */
+const WHOLE =
+  /^(?:\$\{\{ *[A-Za-z_][^{}]*\}\}|\$\{[A-Za-z_][\w.]*(?:[-:?+=](?:[^{}]|\{[^{}]*\})*)?\}|\$[A-Z_][A-Z0-9_]{0,63})$/;
 /** Workers expand these in a command. */
 const ADDRESS = /\$\{?(?:PORT|HOST)\b\}?/g;
 /** The next word is a script, whose interpreter expands variables. */
 const BEFORE_SCRIPT = /^(?:-[a-z]{0,2}[ce]|--eval)$/;
 
-/** One line for each variable with a placeholder, and for the command. The rest of a value is not shown: it may be a secret. */
-export function placeholderWarnings(document: Readonly<Record<string, unknown>>): readonly string[] {
-  const variables = Object.entries((document['env'] ?? {}) as Readonly<Record<string, unknown>>);
+export function isOnlyPlaceholder(value: string): boolean {
+  return WHOLE.test(value.trim());
+}
+
+/**
+ * One line for each variable with a placeholder, and for the command. The rest of a value is not shown: it may be a secret.
+ * @param literal the variables whose text is meant as it is
+ */
+export function placeholderWarnings(
+  document: Readonly<Record<string, unknown>>,
+  literal: readonly string[] = [],
+): readonly string[] {
+  const variables = Object.entries(document['env'] ?? {}).filter(([name]) => !literal.includes(name));
   const words = (key: string): string[] =>
     ((document[key] ?? []) as readonly string[])
       .filter((_, i, all) => !BEFORE_SCRIPT.test(all[i - 1] ?? ''))
@@ -20,7 +33,7 @@ export function placeholderWarnings(document: Readonly<Record<string, unknown>>)
       warning(
         `env.${name}`,
         [String(value)],
-        `set the value with the key envFile, --env-file or --env ${name}=VALUE`,
+        `write the value itself, or set it with --env-file or --env ${name}=VALUE`,
       ),
     ),
     ...['command', 'args'].flatMap((key) =>

@@ -26,6 +26,6 @@ export async function confirmRemovals(
   );
   if (/^y(es)?$/i.test(answer.trim())) return;
   throw new BatonError('canceled', `${name} was not changed`, {
-    hint: 'keep them with the key envFile, --env-file or --env; or confirm with --yes',
+    hint: 'keep them with the key env, --env-file or --env; or confirm with --yes',
   });
 }

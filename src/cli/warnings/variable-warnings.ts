@@ -5,7 +5,7 @@ import type { Implied } from '../../packaging/formats/keys.ts';
 import { currentFunction } from '../commands/current.ts';
 import { keysAtDeployment } from '../project/required-secrets.ts';
 
-/** For variables that lose their value, or that a secret hides. @param document valid and complete */
+/** For variables that lose their value, or that a later secret hides. @param document valid and complete */
 export async function replacedValueWarnings(
   client: ApiClient,
   document: unknown,

@@ -1,28 +1,137 @@
-/** Finds the small text files that a checkout without Git LFS has in place of large files (https://github.com/git-lfs/git-lfs/blob/main/docs/spec.md). */
+/**
+ * Finds the small text files that a checkout without Git LFS has in place of large files (https://github.com/git-lfs/git-lfs/blob/main/docs/spec.md).
+ *
+ * A pointer is refused if its use is certain: a site or a framework serves it, a build has inlined it, or the code, a command or a variable
+ * names it or its directory. Any other gets a warning.
+ */
+import { readFileSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { ADAPTER_DIRECTORY, SITE_DIRECTORY } from '../../lib/formats.ts';
-import { IN_PACKAGE, piecesOf, type Entry } from '../artifact/archive.ts';
-import { factOf } from '../files/file-facts.ts';
+import { IN_PACKAGE, type Entry, type FileContent } from '../artifact/archive.ts';
+import type { Plan } from '../artifact/plan.ts';
+import { listed } from '../files/file-choice.ts';
+import { factOf, type FileVersion } from '../files/file-facts.ts';
+import { contains, IGNORE_FILE } from '../files/left-out.ts';
+import { isForDevelopment, referencesIn } from '../files/references.ts';
+import { headOf, invalidPath, linesOf, statOf } from '../files/source.ts';
+import { variableValues } from '../files/variable-files.ts';
 
 const POINTER =
   /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\n(?:ext-.*\r?\n)*oid sha256:[\da-f]{64}\r?\nsize \d+\s*$/;
 const MIN_BYTES = 125;
 const MAX_BYTES = 1_024;
-const MAX_NAMED = 5;
+/** Bundlers write small images into their output as data URLs, and every pointer is small. */
+const INLINED = `;base64,${Buffer.from('version https://git-lfs.github.com/spec/v1').toString('base64')}`;
+const BUNDLE = /\.(?:[cm]?js|css|html)$/;
+const SITE = `${ADAPTER_DIRECTORY}/${SITE_DIRECTORY}/`;
+const ATTRIBUTES = '.gitattributes';
+/** Git's way to take a file out of LFS. Group 1 or 2 is its pattern. */
+const WITHOUT_FILTER = /^(?:"(.+)"|(\S+))\s(?:.*\s)?[-!]filter(?:\s|$)/;
 
-export function lfsWarnings(entries: readonly Entry[]): readonly string[] {
-  const names = entries
-    .filter(isPointer)
-    .map(({ path }) => path.replace(`${ADAPTER_DIRECTORY}/${SITE_DIRECTORY}/`, ''));
-  if (names.length === 0) return [];
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+export interface PointerSearch {
+  /** The function's path, as the user named it. */
+  readonly shown: string;
+  /** The `env` of the function's document. */
+  readonly env?: unknown;
+  readonly taskLines: readonly string[];
+  /** The work copy of a build. */
+  readonly builtIn?: string | undefined;
+  /** A directory in which a framework has put only the files that its server needs. */
+  readonly output?: string | undefined;
+}
+
+type File = Entry & FileContent;
+
+/** @returns warnings @throws BatonError `invalid-argument` */
+export function checkPointers(plan: Plan, search: PointerSearch): readonly string[] {
+  const { shown, builtIn, output } = search;
+  const files = plan.entries.filter((one): one is File => one.kind === 'file' && !IN_PACKAGE.test(one.path));
+  const project = statOf(shown)?.isDirectory() === true ? shown : dirname(shown);
+  const pointers = files.filter(({ source, version }) => isPointer(source, version));
+  const bundled = plan.sources.files.filter(
+    (file) => isPointer(file, statOf(file)) && !pointers.some(({ source }) => isSameFile(source, file)),
+  );
+  const inlining = builtIn === undefined ? [] : files.filter(hasInlinedPointer);
+  if (pointers.length + bundled.length + inlining.length === 0) return [];
+  const home = realpathSync(builtIn ?? project);
+  const named = namedPaths(plan, files, home, search);
+  const isNamed = (file: string): boolean => named.some((path) => contains(path, realpathSync(file)));
+  const isUsed = ({ path, source }: File): boolean =>
+    path.startsWith(SITE) || (output !== undefined && contains(output, source)) || isNamed(source);
+  const literal = literalNames(project);
+  const isWrong = (name: string): boolean => !literal.has(basename(name));
+  const used = [
+    ...pointers.filter(isUsed).map(nameOf),
+    ...bundled.filter(isNamed).map((file) => relative(home, file)),
+  ].filter(isWrong);
+  const inlined = inlining.map(nameOf).filter(isWrong);
+  if (used.length + inlined.length > 0) throw refusal(shown, project, used, inlined);
+  const others = pointers.map(nameOf).filter(isWrong);
+  if (others.length === 0) return [];
   return [
-    `warning: Git LFS pointers are deployed in place of the content of ${names.slice(0, MAX_NAMED).join(', ')}${more}; run git lfs pull, and deploy again`,
+    `warning: Git LFS pointers are deployed in place of the content of ${listed(others)}; if the function reads them, run git lfs pull, and deploy again`,
   ];
 }
 
-function isPointer(entry: Entry): boolean {
-  if (entry.kind !== 'file' || IN_PACKAGE.test(entry.path)) return false;
-  const { source, version } = entry;
-  if (version.size < MIN_BYTES || version.size > MAX_BYTES) return false;
-  return factOf('lfs', source, () => POINTER.test(Buffer.concat([...piecesOf(entry)]).toString()), version);
+function refusal(shown: string, project: string, used: readonly string[], inlined: readonly string[]): Error {
+  const names = [...used, ...inlined.map((name) => `a file that the build has inlined into ${name}`)];
+  const first = basename(used[0] ?? inlined[0] ?? '');
+  const line = `${/^[^\s#!]+$/.test(first) ? first : `"${first}"`} -filter`;
+  return invalidPath(
+    `${shown}: Git LFS pointers would be deployed in place of the content of ${listed(names)}`,
+    `run git lfs pull, and deploy again; add a file that is not needed to ${IGNORE_FILE}; if a pointer’s text is meant, add a line such as '${line}' to ${join(project, ATTRIBUTES)}`,
+  );
+}
+
+const nameOf = ({ path }: File): string => path.replace(SITE, '');
+
+const isSameFile = (one: string, other: string): boolean => realpathSync(one) === realpathSync(other);
+
+function isPointer(file: string, version: FileVersion | undefined): boolean {
+  if (version === undefined || version.size < MIN_BYTES || version.size > MAX_BYTES) return false;
+  return factOf('lfs', file, () => POINTER.test(headOf(file, MAX_BYTES)), version);
+}
+
+function hasInlinedPointer({ path, source, version }: File): boolean {
+  return (
+    BUNDLE.test(path) && factOf('inlined lfs', source, () => readFileSync(source).includes(INLINED), version)
+  );
+}
+
+/** The names, without directories, of the files that the project takes out of LFS. A build may move a file. */
+function literalNames(project: string): ReadonlySet<string> {
+  const matches = linesOf(join(project, ATTRIBUTES)).map((line) => WITHOUT_FILTER.exec(line));
+  return new Set(matches.flatMap((match) => (match === null ? [] : basename(match[1] ?? match[2] ?? ''))));
+}
+
+/** Absolute paths of files and directories. The directories of the code itself say nothing about the other files in them. */
+function namedPaths(
+  plan: Plan,
+  files: readonly File[],
+  home: string,
+  search: PointerSearch,
+): readonly string[] {
+  const packaged = files.filter(({ path }) => !path.startsWith(SITE)).map(({ source }) => source);
+  const code = [...new Set([...packaged, ...plan.sources.files])].filter(
+    (file) => statOf(file) !== undefined && !isForDevelopment(relative(home, file)),
+  );
+  const inCode = code.flatMap((file) => pathsNamedIn(realpathSync(file), home));
+  const words = [...plan.command, ...search.taskLines, ...variableValues(search.env)]
+    .flatMap((text) => text.split(/[\s='"]+/))
+    .map((word) => resolve(home, word.replace(/^\/app\//, '')))
+    .filter((path) => statOf(path)?.isFile() === true);
+  return [...inCode, ...words];
+}
+
+function pathsNamedIn(file: string, home: string): readonly string[] {
+  const { paths, imports } = referencesIn(file);
+  const directory = dirname(file);
+  // A path that ends with a slash is the fixed beginning of a template, which may select other files.
+  const certain = paths.filter(({ isGuess, parts }) => !isGuess && parts.at(-1)?.endsWith('/') !== true);
+  return [
+    ...certain.flatMap(({ parts, isFromModule }) =>
+      (isFromModule ? [directory] : [directory, home]).map((base) => join(base, ...parts)),
+    ),
+    ...imports.filter((name) => /^\..*\.\w+$/.test(name)).map((name) => join(directory, name)),
+  ].filter((path) => !contains(path, directory) && !contains(path, home));
 }

@@ -1,0 +1,191 @@
+/** Refuses variables that would not have the value that their author meant. Errors show no value: it may be a secret. */
+import { isReadBack, presentKeys } from '../../api/client/client.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { shellWord } from '../../packaging/files/source.ts';
+import type { Context } from '../context.ts';
+import { layersOf } from '../layers/described.ts';
+import type { Document } from '../layers/draft.ts';
+import { merge, type Layers } from '../layers/merge.ts';
+import { storedOf } from '../layers/stored.ts';
+import { currentFunction } from '../commands/current.ts';
+import type { Described } from '../project/functions-file.ts';
+import { keysAtDeployment, listedSecrets } from '../project/required-secrets.ts';
+import { isOnlyPlaceholder } from '../warnings/placeholders.ts';
+
+interface Options {
+  readonly replica?: string | undefined;
+  readonly isPlan?: boolean;
+}
+
+/** One function of a command, with all that decides which ways a hint can offer. */
+interface Subject {
+  /** In the cluster. */
+  readonly name: string;
+  readonly described: Described;
+  readonly layers: Layers;
+  /** The flag that must accompany `--env`, with a space after it, or nothing. */
+  readonly selection: string;
+}
+
+/**
+ * Checks all functions before the first is built, since a build gets the variables too.
+ * @throws BatonError `invalid-argument`
+ */
+export async function demandRightValues(
+  context: Context,
+  functions: readonly Described[],
+  options: Options,
+): Promise<void> {
+  for (const described of functions) {
+    const { document, imported } = described;
+    const given = layersOf(described);
+    if (Object.keys(variablesOf(merge(given).document)).length === 0) continue;
+    const name = given.preview?.name ?? String(document.name);
+    const { stored, secrets = [] } = await deployedAs(context, name, options);
+    const needsName = functions.length > 1 && given.preview === undefined && imported === undefined;
+    const selection = needsName ? `--name ${name} ` : '';
+    const subject = { name, described, layers: { ...given, stored }, selection };
+    demandNoneHidden(subject, secrets);
+    demandNoPlaceholder(subject, [...secrets, ...(given.preview?.secrets ?? [])]);
+  }
+}
+
+async function deployedAs(
+  context: Context,
+  name: string,
+  { replica, isPlan = false }: Options,
+): Promise<Pick<Layers, 'stored'> & { readonly secrets?: readonly string[] }> {
+  try {
+    return await context.withClient(async (client) => {
+      const [current, secrets] = await Promise.all([
+        currentFunction(client, name),
+        keysAtDeployment(client, name),
+      ]);
+      return { stored: storedOf(current), secrets };
+    }, replica);
+  } catch (error) {
+    // The deployment reports these itself, after any mistake in the code. A plan needs no cluster.
+    if (isBatonError(error, 'not-found') || isBatonError(error, 'forbidden')) return {};
+    if (isPlan && isBatonError(error, 'unavailable')) return {};
+    throw error;
+  }
+}
+
+/** A variable that is already deployed may stay: the secret came later, and was meant to replace it. */
+function demandNoneHidden(subject: Subject, secrets: readonly string[]): void {
+  const { name, layers } = subject;
+  const { document, sources } = merge(layers);
+  const before = variablesOf(layers.stored?.settings);
+  const isOfFlag = (key: string): boolean => sources.get(`env.${key}`) === 'flag';
+  // A flag that gives a preview a secret outranks the project file, but contradicts another flag.
+  const asked = layers.preview?.secrets ?? [];
+  const keys = Object.entries(variablesOf(document))
+    .filter(([key, value]) => value !== before[key])
+    .map(([key]) => key)
+    .filter((key) => (asked.includes(key) ? isOfFlag(key) : secrets.includes(key)));
+  if (keys.length === 0) return;
+  const effect =
+    keys.length === 1 ? 'a secret of this name replaces it' : 'secrets of these names replace them';
+  throw new BatonError(
+    'invalid-argument',
+    `${pathsText(keys)} would have no effect, because ${effect} in every revision of ${name}`,
+    { fields: { path: 'env' }, hint: hiddenHint(subject, keys, keys.filter(isOfFlag)) },
+  );
+}
+
+function hiddenHint(subject: Subject, keys: readonly string[], ofFlags: readonly string[]): string {
+  const { name, described, layers } = subject;
+  if (keys.some((key) => layers.preview?.secrets.includes(key)))
+    return 'pass either the variable or --inherit-secret';
+  const { tag, traffic } = merge(layers).document;
+  const removal = `to use the secret, ${removalText(subject, keys, ofFlags)}`;
+  // A change of the secret would reach the revisions that serve.
+  if (layers.preview === undefined && (tag ?? traffic) !== undefined)
+    return `to test another value, deploy with --preview ${typeof tag === 'string' ? tag : 'NAME'} instead of --tag and --traffic; ${removal}`;
+  const change = `baton secret set ${name} ${shellWord(keys[0] ?? '')} changes it`;
+  if (keys.some((key) => listedSecrets(described.document)?.includes(key))) return `${removal}; ${change}`;
+  const deletions = keys.map((key) => `baton secret delete ${name} ${shellWord(key)} --stage`).join(' && ');
+  return `${removal}; ${change}; to use the variable, first run ${deletions}`;
+}
+
+function removalText(
+  { described, layers }: Subject,
+  keys: readonly string[],
+  ofFlags: readonly string[],
+): string {
+  const ofFiles = keys.filter((key) => !ofFlags.includes(key));
+  const ofEnvFile = ofFiles.filter((key) => described.fileVariables?.[key] !== undefined);
+  const listing =
+    ofEnvFile.length === 0 ? '' : `, or make envFile skip it with secrets: [${ofEnvFile.join(', ')}]`;
+  // Production needs the variable of the file.
+  const fromFiles =
+    layers.preview === undefined
+      ? `remove ${ofFiles.join(', ')} from the project’s files${listing}`
+      : `pass ${ofFiles.map((key) => `--env ${shellWord(`${key}-`)}`).join(' ')}`;
+  return [
+    ...(ofFlags.length > 0 ? [`omit ${ofFlags.join(', ')} from --env and --env-file`] : []),
+    ...(ofFiles.length > 0 ? [fromFiles] : []),
+  ].join(', and ');
+}
+
+/** @param secrets a placeholder that one of them hides does not go live */
+function demandNoPlaceholder(
+  { name, described, layers, selection }: Subject,
+  secrets: readonly string[],
+): void {
+  // The export of a function has the literal texts that flags have given it.
+  const exported = isReadBack(presentKeys(layers.file ?? {})) ? variablesOf(layers.stored?.settings) : {};
+  const written = variablesOf(layers.file);
+  const keys = placeholdersOf(described, layers).filter(
+    (key) => written[key] !== exported[key] && !secrets.includes(key),
+  );
+  if (keys.length === 0) return;
+  if (layers.preview !== undefined) throw placeholderError(described, keys, flagHint(keys, ''));
+  const commands = keys.map((key) => `baton secret set ${name} ${shellWord(key)}`).join(' && ');
+  const asSecret = `remove the variable, and run ${commands}`;
+  if (keys.some((key) => listedSecrets(described.document)?.includes(key)))
+    throw placeholderError(described, keys, asSecret);
+  // `baton apply` has no flags for variables.
+  const hint =
+    layers.flags === undefined
+      ? `write the value itself, or ${asSecret}; for the literal text, set it only in a file that envFile names, as ${keys[0]}='TEXT'`
+      : `${flagHint(keys, selection)}; or ${asSecret}`;
+  throw placeholderError(described, keys, hint);
+}
+
+/** @param layers with the variables of `.env` files. @throws BatonError `invalid-argument` */
+export function demandNoLocalPlaceholder(described: Described, layers: Layers): void {
+  const keys = placeholdersOf(described, layers);
+  if (keys.length === 0) return;
+  const hint = `write the value or the literal text in a file, as ${keys[0]}='VALUE', and pass --env-file FILE`;
+  throw placeholderError(described, keys, hint);
+}
+
+/** The variables of the project file and its `envFile` that are only a placeholder, and that no other layer overrides. */
+function placeholdersOf({ literalVariables = [] }: Described, layers: Layers): readonly string[] {
+  const { document, sources } = merge(layers);
+  const written = variablesOf(layers.file);
+  return Object.entries(variablesOf(document))
+    .filter(([key, value]) => sources.get(`env.${key}`) === 'file' && value === written[key])
+    .filter(([key, value]) => isOnlyPlaceholder(value) && !literalVariables.includes(key))
+    .map(([key]) => key);
+}
+
+function placeholderError({ where }: Described, keys: readonly string[], hint: string): BatonError {
+  const what = keys.length === 1 ? 'is only a placeholder' : 'are only placeholders';
+  const message = `${where}${pathsText(keys)} ${what}, which baton does not expand`;
+  return new BatonError('invalid-argument', message, { fields: { path: 'env' }, hint });
+}
+
+function flagHint(keys: readonly string[], selection: string): string {
+  const flags = keys.map((key) => `--env ${shellWord(key)}='VALUE'`).join(' ');
+  return `pass the value or the literal text with ${selection}${flags}`;
+}
+
+const pathsText = (keys: readonly string[]): string => keys.map((key) => `env.${key}`).join(', ');
+
+function variablesOf(document: Document = {}): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(document['env'] ?? {}).map(([key, value]) => [key, String(value)]),
+  );
+}
