@@ -77,15 +77,15 @@ export class Context {
   /** Selected on first use, so that a command without a cluster reads no file. */
   get #target(): Target {
     if (this.#selected !== undefined) return this.#selected;
-    const target = (this.#selected = selectTarget(this.flags));
+    const target = selectTarget(this.flags);
     const { context } = this.flags;
     const isIgnored =
       target.kind === 'context' ? target.saved.name !== context : this.flags.server === undefined;
-    if (context !== undefined && isIgnored)
-      this.progress(
-        `warning: ${target.kind === 'context' ? this.directory : target.source} takes precedence over --context`,
-      );
-    return target;
+    if (context === undefined || !isIgnored) return (this.#selected = target);
+    const ofDirectory = this.flags.dir === undefined ? 'BATON_DIR' : '--dir';
+    const source = target.kind === 'servers' ? target.source : ofDirectory;
+    const fix = source === '--dir' ? 'omit --dir' : `run unset ${source}`;
+    throw usage('--context', `${source} selects a cluster too`, `${fix}, or omit --context`);
   }
 
   /** Without a flag or variable: the nearest `.baton`, here or above. */

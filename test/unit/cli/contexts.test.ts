@@ -228,6 +228,18 @@ describe('a context', () => {
     expect((await list('--token', TOKEN)).code).toBe(0);
   });
 
+  it.each([
+    ['BATON_SERVER', '127.0.0.1:1'],
+    ['BATON_DIR', 'other'],
+  ])('is refused as a flag while %s selects another cluster', async (name, value) => {
+    await login(await serve());
+    vi.stubEnv(name, value);
+    const { code, err } = await baton('token', 'list', '--context', 'test');
+    expect([code, err]).toEqual([2, expect.stringContaining(`run unset ${name}, or omit --context`)]);
+    vi.stubEnv(name, undefined);
+    expect((await baton('token', 'list', '--context', 'test')).code).toBe(0);
+  });
+
   it('yields to a token in the environment, and names it if it is refused', async () => {
     await login(await serve());
     vi.stubEnv('BATON_TOKEN', newSecret());
