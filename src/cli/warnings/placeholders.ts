@@ -30,11 +30,7 @@ export function placeholderWarnings(
       .map((word) => word.replaceAll(ADDRESS, ''));
   return [
     ...variables.flatMap(([name, value]) =>
-      warning(
-        `env.${name}`,
-        [String(value)],
-        `write the value itself, or set it with --env-file or --env ${name}=VALUE`,
-      ),
+      warning(`env.${name}`, [String(value)], 'unless you mean this text, write the value itself'),
     ),
     ...['command', 'args'].flatMap((key) =>
       warning(key, words(key), 'only $PORT and $HOST are; use sh -c for others'),

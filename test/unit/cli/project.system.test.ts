@@ -106,7 +106,7 @@ describe('the variables of a project', () => {
   it('keep a placeholder as written, with a warning that hides the rest of the value', async () => {
     write('baton.yaml', 'path: api.py\nenv:\n  URL: db://secret@${DB_HOST:-x}/a\n  PRICE: $5\n');
     expect((await baton('deploy')).err).toBe(
-      'api: warning: env.URL: ${DB_HOST} is not expanded; write the value itself, or set it with --env-file or --env URL=VALUE\n',
+      'api: warning: env.URL: ${DB_HOST} is not expanded; unless you mean this text, write the value itself\n',
     );
     expect(variablesOf('api')).toContain('URL=db://secret@${DB_HOST:-x}/a');
     expect((await baton('deploy', '--env', 'URL=db://a')).err).toBe(IDLE);
