@@ -23,17 +23,24 @@ interface Departure {
   readonly mounts: readonly VolumeMount[];
 }
 
+/** Until a change has taken over, the callers are still with the routes that last served. */
+const asServed = (record: FunctionRecord): FunctionRecord =>
+  isSettled(record) ? record : { ...record, routes: record.settled?.routes ?? record.routes };
+
+/** The writable mounts of the revision with most traffic, and of the one that still has its callers. */
+function mountsInUse(record: FunctionRecord): VolumeMount[] {
+  const all = [record, asServed(record)].flatMap((one) => writableMounts(mainRevision(one).spec.sandbox));
+  return all.filter((mount) => mount === all.find(({ name }) => name === mount.name));
+}
+
 /** @param unmounted the volumes that the command leaves on purpose */
 function departureOf(
   before: FunctionRecord,
   after: FunctionRecord,
   unmounted: readonly string[],
 ): Departure | undefined {
-  const used = writableMounts(mainRevision(before).spec.sandbox).filter(
-    ({ name }) => !unmounted.includes(name),
-  );
-  // Until a deployment has taken over, the callers are still with the routes that last served.
-  const served = isSettled(before) ? before : (before.settled ?? before);
+  const used = mountsInUse(before).filter(({ name }) => !unmounted.includes(name));
+  const served = asServed(before);
   return after.revisions
     .filter(({ id }) => percentOf(after, id) > Math.max(percentOf(before, id), percentOf(served, id)))
     .map((revision) => ({ revision, mounts: used.filter((mount) => !hasData(revision, mount)) }))
@@ -79,8 +86,8 @@ export function volumeRefusalOf(
 }
 
 /**
- * A deployment with partial traffic gives the rest to other revisions. One without the key `volumes` may
- * have inherited it before another deployment added a volume.
+ * A deployment with partial traffic gives the rest to other revisions. One without the key `volumes` inherits
+ * it from the revision with most traffic, which may have changed meanwhile, or may never have started.
  * @param request with its inherited volumes
  * @param listed the key `volumes` as the client sent it
  * @throws BatonError `conflict`
@@ -90,7 +97,7 @@ export function demandKeptVolumes(
   request: PutRequest,
   listed: readonly string[] | undefined,
 ): void {
-  const present = volumeNames(record && mainRevision(record).spec.sandbox.volumes);
+  const present = record === undefined ? [] : mountsInUse(record).map(({ name }) => name);
   if (record === undefined || present.length === 0) return;
   const deployment = { epoch: 0, createdMs: 0, keep: Number.POSITIVE_INFINITY };
   const command = { kind: 'put-function', ...request, deployment } as const;
@@ -104,6 +111,7 @@ export function demandKeptVolumes(
     throw refusal(request.name, departure, hint);
   }
   // A list that names the volume has chosen its data, as with the option `:id=`.
-  if (listed === undefined)
-    throw refusal(request.name, departure, 'another command has mounted it meanwhile, so deploy again');
+  if (listed !== undefined) return;
+  const hint = `to keep the data, add ${mountFlags(departure)}; to leave it on purpose, add ${flags}`;
+  throw refusal(request.name, departure, hint);
 }
