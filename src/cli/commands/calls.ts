@@ -1,6 +1,5 @@
 /** `baton calls`: lists and manages asynchronous calls (docs/functions/jobs.md#asynchronous-calls). */
 import type { AsyncCall } from '../../api/client/client.ts';
-import { RESULT_NOT_KEPT } from '../../core/model/call.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { functionName, isLabel } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
@@ -169,8 +168,8 @@ function callText(call: AsyncCall): string {
     ended: call.endedAt,
     status: call.status || undefined,
     error: call.error || undefined,
-    result: call.truncated
-      ? `error: ${RESULT_NOT_KEPT}`
+    result: call.resultError
+      ? `error: ${call.resultError}`
       : result?.encoding === 'base64'
         ? 'in base64'
         : undefined,
