@@ -38,6 +38,7 @@ import { autoscaler } from './scaling/autoscaler.ts';
 import { placement } from './scaling/placement.ts';
 import { quotas } from './scaling/quotas.ts';
 import { room } from './scaling/room.ts';
+import { service } from './scaling/service.ts';
 import { sessions } from './scaling/sessions.ts';
 
 export const mutants: readonly Mutant[] = [
@@ -63,6 +64,7 @@ export const mutants: readonly Mutant[] = [
   ...quotas,
   ...room,
   ...sessions,
+  ...service,
   ...autoscaler,
   ...calls,
   ...attempts,

@@ -1,0 +1,27 @@
+/** Bugs by which a command or a stream takes a function down. Each names the rule of test/sim/service/rules/judge.ts that it breaks. */
+import type { Edit, Mutant } from '../mutant.ts';
+
+const AWAITED = 'src/core/leader/sandboxes/awaited.ts';
+
+function mutant(id: string, title: string, edit: Edit): Mutant {
+  const tests = ['test/sim/service/service.test.ts'];
+  return { id, group: 'placement', title, source: 'own', edits: [edit], checks: ['tests'], tests };
+}
+
+export const service: readonly Mutant[] = [
+  mutant('streams-before-callers', 'SERVED: a stream keeps the room for which its function’s callers wait', {
+    file: AWAITED,
+    find: 'return overdue.slice(0, MAX_LISTED);',
+    replace: 'return overdue.slice(MAX_LISTED);',
+  }),
+  mutant('need-takes-last-sandbox', 'UNCUT: a neighbour’s need withdraws a last sandbox that has a stream', {
+    file: 'src/core/leader/sandboxes/wanted.ts',
+    find: 'if (!mustServeOn(s, placed)) continue;',
+    replace: 'if (!mustServeOn(s, placed) || s.nowMs > 0) continue;',
+  }),
+  mutant('no-fallback', 'SERVED: the code that served before does not start when the chosen code fails', {
+    file: 'src/core/leader/rollouts/fallback.ts',
+    find: 'return awaitedOf(s, node.record).filter((next) => isStuck(s, next));',
+    replace: 'return awaitedOf(s, node.record).filter((next) => isStuck(s, next) && !next.hasFailed);',
+  }),
+];
