@@ -92,12 +92,13 @@ function replacedSandboxes(s: LeaderState, { taker, quota }: Need): Placed[] {
   const replaced = s.revisions.touchedOf(taker.record).filter(({ percent }) => percent === 0);
   if (replaced.some(({ placed }) => [...placed].some(isEnding))) return [];
   const ready = readyInOrderOfKeeping(s, taker.spec, replaced);
-  return ready.slice(1);
+  return ready.slice(1).sort((a, b) => openRequestsOf(s, a) - openRequestsOf(s, b));
 }
 
 /**
  * Returns the ready sandboxes of these revisions of one function, with those first that should stay longest.
- * Sandboxes of the routes that last served come first, because requests fall back on those.
+ * Sandboxes of the routes that last served come first, because requests fall back on those. Among
+ * them, those with open requests stay longest, because their room would be free late.
  */
 export function readyInOrderOfKeeping(
   s: LeaderState,
@@ -105,9 +106,15 @@ export function readyInOrderOfKeeping(
   nodes: readonly RevisionNode[],
 ): Placed[] {
   const shareOf = ({ id, record }: RevisionNode): number => percentOf(record.settled ?? record, id);
-  const placed = nodes.toSorted((a, b) => shareOf(b) - shareOf(a)).flatMap((node) => [...node.placed]);
-  const ready = placed.filter(({ state }) => state === 'ready');
-  return inOrderOfKeeping(s, spec, ready);
+  const sorted = nodes.toSorted((a, b) => shareOf(b) - shareOf(a));
+  const ready = sorted.flatMap((node) => [...node.placed]).filter(({ state }) => state === 'ready');
+  const requestsOf = (one: Placed): number => {
+    const node = s.revisions.peek(one.revision);
+    if (node === undefined || shareOf(node) === 0) return 0;
+    // Data planes do not list a revision's only sandbox as busy.
+    return node.placed.size === 1 ? node.load : openRequestsOf(s, one);
+  };
+  return inOrderOfKeeping(s, spec, ready).toSorted((a, b) => requestsOf(b) - requestsOf(a));
 }
 
 function predecessorsThenIdle(s: LeaderState, need: Need): Placed[] {

@@ -192,7 +192,8 @@ export function awaitsStart(s: LeaderState, uid: FunctionUid): boolean {
   return servingOf(s, uid).some((node) => {
     if (node.desired + node.rolloutFloor === 0 || scaleOf(s, node).ready > 0) return false;
     const kind = node.obstacle?.kind;
-    if (kind === 'room') return isRoomToCome(s, node) || s.capacity.preemptions.has(node);
+    if (kind === 'room')
+      return node.failures.count > 0 || isRoomToCome(s, node) || s.capacity.preemptions.has(node);
     return kind !== 'owner' && kind !== 'workers';
   });
 }

@@ -22,13 +22,27 @@
  */
 import { isFullHost } from '../../model/memory.ts';
 import { LAST_RESERVE_MIB } from '../../worker/host-room.ts';
-import { isForSecrets, trialSuccessor, verdictOn, yieldToTrial } from '../capacity/last-sandbox.ts';
+import {
+  isForSecrets,
+  serversOn,
+  trialSuccessor,
+  verdictOn,
+  yieldToTrial,
+} from '../capacity/last-sandbox.ts';
 import { EVICTION_MS, makeRoom, victimsOf } from '../capacity/make-room.ts';
 import { lastSizeOf } from '../capacity/memory.ts';
 import type { Need } from '../capacity/needs.ts';
 import { haveExited } from '../capacity/promises.ts';
 import { GROWTH_AFTER_KILL, RevisionSize } from '../capacity/revision-size.ts';
-import { fitRequestOf, type NamedSpec, type Trial, type TrialPlan, type WorkerNode } from '../nodes.ts';
+import {
+  fitRequestOf,
+  isEnding,
+  type NamedSpec,
+  type Placed,
+  type Trial,
+  type TrialPlan,
+  type WorkerNode,
+} from '../nodes.ts';
 import { provenHosts, troublesFor } from '../placing/avoidance.ts';
 import { limitMove } from '../placing/moving.ts';
 import { inReserve, place } from '../placing/placing.ts';
@@ -83,7 +97,11 @@ export function roomForTrial(
   edit(s.rollouts).waitingTrials.delete(trial);
   const usual = placeAs(sized);
   if (typeof usual !== 'string') return { kind: 'worker', worker: usual, sizeMiB };
-  const { sinceMs = s.nowMs, evictedMs = Number.NEGATIVE_INFINITY, victims = [] } = waiting ?? {};
+  const {
+    sinceMs = s.nowMs,
+    evictedMs = Number.NEGATIVE_INFINITY,
+    victims = exitingBeside(first),
+  } = waiting ?? {};
   const mayWait = s.nowMs - sinceMs < LONGEST_WAIT_MS && (first === undefined || wasCrowdedOut(first));
   const isEvicting = s.nowMs - evictedMs < EVICTION_MS && !haveExited(s, victims);
   const successor = trialSuccessor(s, plan, need.leastMiB);
@@ -101,6 +119,12 @@ export function roomForTrial(
   if (isBusy) return { kind: 'busy', why: worker };
   if (verdictOn(s, successor).kind !== 'not-twice') return { kind: 'full', why: worker };
   return { kind: isForSecrets(record, number) ? 'busy' : 'not-twice', why: worker };
+}
+
+/** Returns the sandboxes whose exit gives a killed attempt the memory that it lacked (TW2). */
+function exitingBeside(first: Trial | undefined): Placed[] {
+  if (first === undefined || !wasCrowdedOut(first)) return [];
+  return serversOn(first.placed.worker).filter(isEnding);
 }
 
 /**

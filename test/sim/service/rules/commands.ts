@@ -9,7 +9,7 @@ import {
   type History,
 } from '../history.ts';
 import { choosesCode, commandOf, hasSucceeded, isDeployment, respondedMs, servingAt } from './code.ts';
-import { roomFor, secondsOf, streamingAt, workingAt } from './room.ts';
+import { roomForCommand, secondsOf, streamingAt, workingAt } from './room.ts';
 import { SLACK_MS, type Rule } from './rule.ts';
 
 const describe = ({ kind, versions, fromMs }: Command): string =>
@@ -47,7 +47,10 @@ export const exit0: Rule = function* (_history, app) {
     // Exemption `slow`: a start that is still under way, or has no room yet, is only a warning.
     const hasFailed =
       starts.length > 0 && starts.every(({ flaw }) => flaw === 'broken' || flaw === 'failsOnce');
-    const isWarned = outcome === 'warned';
+    const isAtZero =
+      during(app.runs, fromMs).length === 0 || app.min + during(app.waits, toMs - 1).length === 0;
+    const isSkipped = command.text !== '' && isAtZero;
+    const isWarned = outcome === 'warned' || isSkipped;
     if (isWarned ? hasFailed : !app.canStart(missing, span(toMs)) && missing.length > 0)
       yield { atMs: toMs, text: `${describe(command)} exits with 0, and its code has not started` };
   }
@@ -63,7 +66,7 @@ function hasRoom(history: History, app: AppHistory, command: Command, atMs: numb
   const before = Math.max(app.chosenAt(fromMs).length, servingAt(app, fromMs)?.length ?? 0);
   const beside = (isDeployment(command) && !app.has('stopFirst')) || kind === 'split' ? before : 0;
   const own = Math.max(held, Math.min(streaming, before)) + beside;
-  return roomFor(history, app, atMs, fromMs) >= own + versions.length;
+  return roomForCommand(history, app, atMs, fromMs) >= own + versions.length;
 }
 
 export const refused: Rule = function* (history, app) {

@@ -7,6 +7,8 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   split: 'a traffic split needs room for each of its revisions',
   min: 'Another function keeps the room of its `min`.',
   busy: 'On full workers, it also keeps its last sandbox while that is in use.',
+  command:
+    'A command takes no room from a function that is in use or starting, and fails or warns if it gets none.',
   grace:
     'The five minutes begin when a function first waits for that room, unless the sandbox was surplus before. Later streams do not extend them, but have their own `timeout`.',
   running: 'Queued calls and requests without a response keep their sandbox until their `timeout`',
@@ -26,7 +28,8 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   stays: 'Its last sandbox stays if it could not start again.',
   final: 'If the chosen code ceases to start after that, the function is down.',
   slow: 'A slow start may end the command with a warning and exit code 0',
-  skipped: 'Neither does a deployment whose trial is skipped.',
+  skipped:
+    'Neither does a deployment or a new secret whose trial is skipped for lack of room, with a warning.',
   gains: 'A change of traffic starts only the revisions that gain traffic.',
   untried: '`--no-trial` does not wait for a function at zero',
   fallback:

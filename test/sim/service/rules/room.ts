@@ -43,7 +43,13 @@ export function streamingAt(history: History, app: AppHistory, atMs: number, nee
 }
 
 /** Returns the number of slots that the function need not give to a neighbour who has waited since `neededMs`. */
-function keptBy(history: History, app: AppHistory, atMs: number, neededMs: number): number {
+function keptBy(
+  history: History,
+  app: AppHistory,
+  atMs: number,
+  neededMs: number,
+  takesTurns: boolean,
+): number {
   const revisions = Math.max(app.chosenAt(atMs).length, servingAt(app, atMs)?.length ?? 0);
   const streams = during(app.streams, atMs);
   const responses = during(app.requests, atMs - IN_USE_MS, atMs).flatMap(({ by, toMs }) =>
@@ -52,7 +58,7 @@ function keptBy(history: History, app: AppHistory, atMs: number, neededMs: numbe
   const working = workingAt(app, atMs);
   const held = new Set([...working, ...streamingAt(history, app, atMs, neededMs)]);
   // Exemptions `min` and `busy`. In a quota, functions take turns, after the grace period of their streams.
-  const keepsLast = history.scenario.features.includes('quota')
+  const keepsLast = takesTurns
     ? streams.some(({ by }) => atMs < Math.max(neededMs, by.fromMs) + TIMES.graceMs)
     : streams.length + responses.length + working.length > 0;
   if (!keepsLast && app.min === 0) return held.size;
@@ -63,12 +69,30 @@ function keptBy(history: History, app: AppHistory, atMs: number, neededMs: numbe
   return held.size + revisions - Number(isLatestHeld);
 }
 
-/** Returns the slots for a function that has needed one since `neededMs`, including those of its own sandboxes. */
-export const roomFor = (history: History, app: AppHistory, atMs: number, neededMs: number): number =>
-  neighboursOf(history, app).reduce(
-    (room, other) => room - keptBy(history, other, atMs, neededMs),
+/** Returns the slots for a function whose callers have waited since `neededMs`, including those of its own sandboxes. */
+export function roomFor(history: History, app: AppHistory, atMs: number, neededMs: number): number {
+  const takesTurns = history.scenario.features.includes('quota');
+  return neighboursOf(history, app).reduce(
+    (room, other) => room - keptBy(history, other, atMs, neededMs, takesTurns),
     slotsAt(history, atMs),
   );
+}
+
+/** The same for a command, which gets no turn, and waits for no start of another function. Exemption `command`. */
+export function roomForCommand(history: History, app: AppHistory, atMs: number, neededMs: number): number {
+  return neighboursOf(history, app).reduce(
+    (room, other) => {
+      const starting = other.starts.filter(
+        (start) =>
+          start.flaw !== undefined &&
+          start.atMs - SLACK_MS <= atMs &&
+          atMs <= start.atMs + TIMES.startTimeoutMs,
+      );
+      return room - starting.length - keptBy(history, other, atMs, neededMs, false);
+    },
+    slotsAt(history, atMs),
+  );
+}
 
 /** Returns each second of the span. */
 export const secondsOf = (fromMs: number, toMs: number): number[] =>
