@@ -4,7 +4,7 @@ import { span, type AppHistory, type Choice, type Command } from '../history.ts'
 const isSame = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((version) => b.includes(version));
 
-export const choosesCode = ({ kind }: Command): boolean => kind !== 'secret' && kind !== 'restart';
+const choosesCode = ({ kind }: Command): boolean => kind !== 'secret' && kind !== 'restart';
 
 export const isDeployment = ({ kind }: Command): boolean => kind === 'deploy' || kind === 'untried';
 

@@ -7,8 +7,10 @@ import {
   type Choice,
   type Command,
   type History,
+  type Run,
+  type Span,
 } from '../history.ts';
-import { choosesCode, commandOf, hasSucceeded, isDeployment, respondedMs, servingAt } from './code.ts';
+import { commandOf, hasSucceeded, isDeployment, respondedMs, servingAt } from './code.ts';
 import { roomForCommand, secondsOf, streamingAt, workingAt } from './room.ts';
 import { SLACK_MS, type Rule } from './rule.ts';
 
@@ -83,39 +85,44 @@ export const refused: Rule = function* (history, app) {
   }
 };
 
+/** Whether the code before a deployment may still serve. Exemption `fallback`. */
+function mayFallBack(history: History, app: AppHistory, command: Command, request: Span): boolean {
+  const { fromMs, versions } = command;
+  const hasServed = app.requests.some(
+    ({ by, toMs }) => toMs <= request.fromMs - SLACK_MS && by !== undefined && versions.includes(by.version),
+  );
+  // A neighbour can keep the room, and so delay the start.
+  const mayBeLate =
+    app.flawsOf(versions, span(fromMs, request.toMs)).length > 0 ||
+    history.apps.length > 1 ||
+    during(history.faults, fromMs, request.toMs).length > 0;
+  return isDeployment(command) && mayBeLate && !hasServed;
+}
+
+/** Whether the command should have kept this sandbox from getting the request. */
+function isStale(history: History, app: AppHistory, command: Command, request: Span, by: Run): boolean {
+  const { kind, fromMs, versions, secret } = command;
+  if (kind === 'secret') return by.secret !== secret;
+  if (kind !== 'restart')
+    return !versions.includes(by.version) && !mayFallBack(history, app, command, request);
+  // Exemption `restarted`.
+  const mayReturn = during(history.faults, fromMs, request.toMs).some((one) => one.kind === 'failover');
+  return by.fromMs < fromMs && !mayReturn;
+}
+
 export const takeover: Rule = function* (history, app) {
   for (const command of app.commands.filter((one) => one.outcome === 'done' && isAlone(app, one))) {
-    const { kind, fromMs, toMs, versions, secret } = command;
-    const rivals = app.commands.filter((one) => one !== command && one.fromMs >= toMs);
-    const untilMs = Math.min(...rivals.map((one) => one.fromMs));
-    for (const request of app.requests) {
-      const { by } = request;
-      if (by === undefined || request.fromMs <= toMs || request.toMs >= untilMs) continue;
-      const since = span(fromMs, request.toMs);
-      // Exemption `fallback`.
-      const isHindered =
-        app.flawsOf(versions, since).length > 0 ||
-        history.apps.length > 1 ||
-        during(history.faults, fromMs, request.toMs).length > 0;
-      const mayFallBack =
-        isDeployment(command) && isHindered && !hasRespondedBy(app, versions, request.fromMs - SLACK_MS);
-      // Exemption `restarted`.
-      const mayReturn = during(history.faults, fromMs, request.toMs).some((one) => one.kind === 'failover');
-      const isStale =
-        (choosesCode(command) && !versions.includes(by.version) && !mayFallBack) ||
-        (kind === 'secret' && by.secret !== secret) ||
-        (kind === 'restart' && by.fromMs < fromMs && !mayReturn);
-      if (isStale)
-        return yield {
-          atMs: request.toMs,
-          text: `after ${describe(command)}, ${by.sandbox} (${by.version}) responds`,
-        };
+    const later = app.commands.filter((one) => one !== command && one.fromMs >= command.toMs);
+    const untilMs = Math.min(...later.map(({ fromMs }) => fromMs));
+    for (const request of app.requests.filter(
+      ({ fromMs, toMs }) => fromMs > command.toMs && toMs < untilMs,
+    )) {
+      const { by, toMs: atMs } = request;
+      if (by !== undefined && isStale(history, app, command, request, by))
+        return yield { atMs, text: `after ${describe(command)}, ${by.sandbox} (${by.version}) responds` };
     }
   }
 };
-
-const hasRespondedBy = (app: AppHistory, versions: readonly string[], atMs: number): boolean =>
-  app.requests.some(({ by, toMs }) => toMs <= atMs && by !== undefined && versions.includes(by.version));
 
 /** Returns from when on the code before this choice must not start again. Infinity: it may. */
 function finalMs(app: AppHistory, choice: Choice): number {
