@@ -33,11 +33,16 @@ const hasRun = (app: AppHistory, { fromMs, toMs, secret }: Command, version: str
 const isInService = (app: AppHistory, { fromMs, toMs }: Command): boolean =>
   app.requests.some(({ by, fromMs: sentMs }) => by !== undefined && by.fromMs < fromMs && sentMs > toMs);
 
-export const exit0: Rule = function* (_history, app) {
+/** Exemption `unwarned`. */
+const maySkipTrial = ({ faults }: History, { kind, fromMs, toMs, text }: Command): boolean =>
+  (kind === 'deploy' || kind === 'secret') &&
+  (text !== '' || during(faults, fromMs, toMs).some((fault) => fault.kind === 'failover'));
+
+export const exit0: Rule = function* (history, app) {
   for (const command of app.commands.filter((one) => hasSucceeded(one) && isAlone(app, one))) {
     const { kind, fromMs, toMs, versions, outcome } = command;
     // Exemptions `untried` and `skipped`.
-    const isUntried = kind === 'untried' || (kind === 'deploy' && command.text !== '');
+    const isUntried = kind === 'untried' || (kind === 'deploy' && maySkipTrial(history, command));
     if (kind === 'restart' || (isUntried && !isInService(app, command))) continue;
     // Exemption `gains`.
     const started = kind === 'split' ? versions.slice(0, 1) : versions;
@@ -51,7 +56,7 @@ export const exit0: Rule = function* (_history, app) {
       starts.length > 0 && starts.every(({ flaw }) => flaw === 'broken' || flaw === 'failsOnce');
     const isAtZero =
       during(app.runs, fromMs).length === 0 || app.min + during(app.waits, toMs - 1).length === 0;
-    const isSkipped = command.text !== '' && isAtZero;
+    const isSkipped = maySkipTrial(history, command) && isAtZero;
     const isWarned = outcome === 'warned' || isSkipped;
     if (isWarned ? hasFailed : !app.canStart(missing, span(toMs)) && missing.length > 0)
       yield { atMs: toMs, text: `${describe(command)} exits with 0, and its code has not started` };

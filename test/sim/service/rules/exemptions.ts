@@ -30,6 +30,7 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   slow: 'A slow start may end the command with a warning and exit code 0',
   skipped:
     'Neither does a deployment or a new secret whose trial is skipped for lack of room, with a warning.',
+  unwarned: 'A command that continues under the new leader does not warn that its trial was skipped.',
   gains: 'A change of traffic starts only the revisions that gain traffic.',
   untried: '`--no-trial` does not wait for a function at zero',
   fallback:

@@ -3,6 +3,7 @@ import {
   during,
   neighboursOf,
   seconds,
+  span,
   TIMES,
   type AppHistory,
   type History,
@@ -11,9 +12,6 @@ import {
 } from '../history.ts';
 import { isWorkerLost } from './requests.ts';
 import { DRIFT, SLACK_MS, type Rule } from './rule.ts';
-
-/** Callers have waited at least this long when a stream is cut for them, because the cut comes as late as it can. */
-const PATIENCE_MS = TIMES.queueTimeoutMs / 3;
 
 /** Returns the first time from `sinceMs` on that lies in one of the spans. */
 const firstMs = (spans: readonly Span[], sinceMs: number): number =>
@@ -47,6 +45,16 @@ function surplusMs(app: AppHistory, stream: Stream): number {
   return Math.max(firstMs(others, stream.by.fromMs), inServiceMs(app, stream));
 }
 
+/**
+ * Returns how long requests can wait before the cut. The rest of their time is for the exit, which may take a
+ * third, for the same in a neighbour's turn, and for a trial and a start.
+ */
+function patienceMs({ apps }: History, app: AppHistory, { by }: Stream): number {
+  const isSlow = app.flawsOf([by.version], span(0, by.fromMs)).includes('slow');
+  const startsMs = isSlow ? 2 * TIMES.slowStartMs : 0;
+  return TIMES.queueTimeoutMs * (1 - apps.length / 3) - startsMs - 2 * SLACK_MS;
+}
+
 /** Callers wait for the sandbox's successor, and no queued call holds the sandbox anyway. Exemption `successor`. */
 function isInTheWay(history: History, app: AppHistory, stream: Stream): boolean {
   const { toMs, by } = stream;
@@ -54,7 +62,9 @@ function isInTheWay(history: History, app: AppHistory, stream: Stream): boolean 
     ({ kind, attempts }) =>
       kind === 'queued' && during(attempts, toMs + SLACK_MS).some((one) => one.by === by),
   );
-  const isAwaited = during(app.requests, toMs).some(({ fromMs }) => fromMs <= toMs - PATIENCE_MS);
+  const isAwaited = during(app.requests, toMs).some(
+    ({ fromMs }) => fromMs <= toMs - patienceMs(history, app, stream),
+  );
   const isLeaving = Math.min(replacedMs(history, app, stream), neededMs(history, app, stream)) <= toMs;
   return isLeaving && isAwaited && !isHeld;
 }
