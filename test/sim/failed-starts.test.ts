@@ -197,6 +197,37 @@ describe.each([
     }));
 });
 
+describe.each([
+  ['fits once', LARGE],
+  ['has stopFirst', STOP_FIRST],
+])('a rollback of a function that %s, and that nobody calls, waits for the start', (_title, keys) => {
+  async function fail(app: App): Promise<void> {
+    app.failing.set(1, Infinity);
+    expect([await app.rollback(), await app.call()]).toEqual([
+      expect.stringContaining('revision 1 does not start, and revision 2 still serves'),
+      2,
+    ]);
+  }
+
+  it('behind a long queued call', () =>
+    play({ ...keys, timeoutMs: 120_000 }, async (app) => {
+      const { sandboxes } = app.world;
+      const { script } = sandboxes;
+      sandboxes.script = () => ({ takesMs: 90_000 });
+      await app.submit('app');
+      await app.sleep(2_000);
+      sandboxes.script = script;
+      await fail(app);
+    }));
+
+  it('behind a slow exit', () =>
+    play({ ...keys, queueTimeoutMs: 120_000, scaleToZeroGraceMs: 60_000 }, async (app) => {
+      await app.call();
+      app.world.sandboxes.drainMs = 20_000;
+      await fail(app);
+    }));
+});
+
 describe('at zero sandboxes', () => {
   const split = (app: App) =>
     app.command('routeFunction', { name: 'app', traffic: { 1: 50, 2: 50 }, tags: {} });
@@ -222,6 +253,16 @@ describe('at zero sandboxes', () => {
       expect(await app.put(3)).toContain('revision 3 does not start');
       app.failing.clear();
       expect([await app.put(3), await app.call()]).toEqual(['ok', 3]);
+    }));
+
+  it('a rollback that has lacked room gets it before the replaced revision', () =>
+    play(LARGE, async (app) => {
+      await app.deploy('side', { ...LARGE, min: 1 });
+      expect(await app.rollback()).toContain('it takes over as soon as it has room');
+      await app.visit();
+      await app.sleep(7_000);
+      await app.delete('side');
+      expect([await app.leave(), app.starts]).toEqual([[1], [1]]);
     }));
 
   it('the fallback gets the room of an idle neighbour', () =>

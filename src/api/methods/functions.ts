@@ -240,6 +240,7 @@ export const routeFunction: Call<'routeFunction'> = {
   role: 'deploy',
   action: 'change traffic or tags',
   mutates: true,
+  timeoutMs: limits.imageDeploymentMs,
   audit: ({ traffic, tags }) => ({
     action: 'traffic',
     detail: [
@@ -295,6 +296,7 @@ export const rollbackFunction: Call<'rollbackFunction'> = {
   role: 'deploy',
   action: 'roll back',
   mutates: true,
+  timeoutMs: limits.imageDeploymentMs,
   audit: () => ({ action: 'rollback' }),
   http: [
     {

@@ -19,7 +19,7 @@ const POLL_MS = 100;
 const RETRY_MS = 1_000;
 /** How long a command waits for a revision that lacks room or fails to start. A last attempt may add to it. */
 const ROOM_WAIT_MS = 10_000;
-/** The same while requests wait for a stop, or a start has only just begun. Clients give up after a minute. */
+/** The same while the last sandbox exits, or a start has only just begun. */
 const URGENT_WAIT_MS = 45_000;
 
 function patienceOf(wait: RoomWait): number {
@@ -85,7 +85,7 @@ export class RouteSettler implements LeaderService {
    */
   async untilServing(uid: FunctionUid, specIndex: number, mustStart: boolean): Promise<Laggards> {
     const { leader, ports, raft } = this.#term;
-    const sinceMs = ports.clock.now();
+    let sinceMs = ports.clock.now();
     const own = raft.state.byUid(uid);
     if (own === undefined || isSettled(own, specIndex)) return this.untilFollowed(uid, specIndex);
     if (own.specIndex === specIndex)
@@ -96,8 +96,11 @@ export class RouteSettler implements LeaderService {
       const laggards = await this.untilFollowed(uid, specIndex);
       const record = raft.state.byUid(uid);
       if (this.#term.isOver || record === undefined || isSettled(record, specIndex)) return laggards;
+      const isCurrent = areSameRoutes(record.routes, own.routes);
+      // Work in a stopping sandbox has its own time limit. A success now would end the fallback before any start.
+      if (isCurrent && leader.heldBy(record) !== undefined) sinceMs = ports.clock.now();
       const waitedMs = ports.clock.now() - sinceMs;
-      if (areSameRoutes(record.routes, own.routes)) {
+      if (isCurrent) {
         const wait = leader.roomWait(record);
         if (wait === undefined || waitedMs >= patienceOf(wait)) {
           if (wait?.kind === 'down') await this.#storeFailure(record);

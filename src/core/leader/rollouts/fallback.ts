@@ -26,7 +26,7 @@
 import { isSettled, percentOf, type FunctionRecord, type Route } from '../../model/function.ts';
 import { decideNextTick, watchScale } from '../agenda/agenda.ts';
 import { isPublished, isStalled, isStandIn, pendingOf } from '../sandboxes/stalled.ts';
-import { isRoomToCome } from '../capacity/successors.ts';
+import { isRoomToCome, leastOf, wouldFit } from '../capacity/successors.ts';
 import type { RevisionNode } from '../nodes.ts';
 import { skipPause } from '../placing/failures.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
@@ -181,10 +181,17 @@ function isStuck(s: LeaderState, node: RevisionNode): boolean {
   const { record, obstacle, awaitedSinceMs = s.nowMs } = node;
   // Another revision may have kept the rollout open for long, while this one needed no sandbox.
   const waitedMs = s.nowMs - Math.max(s.rollouts.open.get(record.uid) ?? s.nowMs, awaitedSinceMs);
-  const lacksRoom = obstacle?.kind === 'room';
   if (record.settled?.isChoice && !node.hasFailed)
-    return lacksRoom && !isRoomToCome(s, node) && waitedMs >= s.options.followTimeoutMs;
-  return waitedMs >= (lacksRoom ? PLACEMENT_MS : s.options.followTimeoutMs);
+    return waitedMs >= s.options.followTimeoutMs && stillLacksRoom(s, node);
+  return waitedMs >= (obstacle?.kind === 'room' ? PLACEMENT_MS : s.options.followTimeoutMs);
+}
+
+/** The obstacle is from the revision's last decision. Room that was freed since must not go to the replaced code (FB2). */
+function stillLacksRoom(s: LeaderState, node: RevisionNode): boolean {
+  const { obstacle } = node;
+  if (obstacle?.kind !== 'room' || isRoomToCome(s, node)) return false;
+  const least = leastOf(s, node);
+  return obstacle.quota !== undefined || !s.cluster.roster.some((worker) => wouldFit(least, worker, []));
 }
 
 function hasSandbox(s: LeaderState, node: RevisionNode): boolean {

@@ -70,7 +70,8 @@ function waitOf(s: LeaderState, node: RevisionNode): RoomWait | undefined {
     return { kind: 'down', ...numbers, why: describeFailures(node), ...fallbackOf(s, node) };
   const isServed = s.revisions.touchedOf(node.record).some((one) => scaleOf(s, one).ready > 0);
   const isStarting = scaleOf(s, node).starting > 0;
-  const isUrgent = isStarting || failures.count > 0 || (!isServed && node.requestsSinceMs !== undefined);
+  const isInGap = !isServed && (node.requestsSinceMs !== undefined || isRoomToCome(s, node));
+  const isUrgent = isStarting || failures.count > 0 || isInGap;
   const coming = { kind: 'coming', isUrgent } as const;
   if (obstacle?.kind === 'stop-first' || !s.isReconstructed) return coming;
   if (obstacle?.kind !== 'room' || isStarting) {
