@@ -3,10 +3,10 @@
  * or for a long request that a stopping sandbox still has. But the user has replaced that code, perhaps because
  * it does harm. Scaling asks here, and nothing here changes the state.
  *
- *   RP1  A stand-in, which serves while its successor has not started (sandboxes/stalled.ts), scales as if it had
+ *   RPL1  A stand-in, which serves while its successor has not started (sandboxes/stalled.ts), scales as if it had
  *        the traffic.
- *   RP2  Any other starts a sandbox only for present requests to its own address or tag.
- *   RP3  After a rollback or a change of traffic has succeeded, the replaced revision may still get requests
+ *   RPL2  Any other starts a sandbox only for present requests to its own address or tag.
+ *   RPL3  After a rollback or a change of traffic has succeeded, the replaced revision may still get requests
  *        until the chosen one is ready. Those start no sandbox, not even a replacement.
  */
 import { areSameRoutes } from '../../metadata/settled-routes.ts';
@@ -22,7 +22,7 @@ import { follows } from './rollout.ts';
  */
 const REROUTE_MS = 1_000;
 
-/** Whether a choice of other revisions has succeeded, and those have not served yet (RP3). */
+/** Whether a choice of other revisions has succeeded, and those have not served yet (RPL3). */
 export function isRuledOut({ percent, record, revision }: RevisionNode): boolean {
   if (percent > 0 || record.settled === undefined || isSettled(record)) return false;
   return areSameRoutes(record.settled.routes, record.routes) && !isInUse(record, revision);
