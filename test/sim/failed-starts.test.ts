@@ -201,13 +201,7 @@ describe.each([
   ['fits once', LARGE],
   ['has stopFirst', STOP_FIRST],
 ])('a rollback of a function that %s, and that nobody calls, waits for the start', (_title, keys) => {
-  async function fail(app: App): Promise<void> {
-    app.failing.set(1, Infinity);
-    expect([await app.rollback(), await app.call()]).toEqual([
-      expect.stringContaining('revision 1 does not start, and revision 2 still serves'),
-      2,
-    ]);
-  }
+  const SERVED_ON = [expect.stringContaining('revision 1 does not start, and revision 2 still serves'), 2];
 
   it('behind a long queued call', () =>
     play({ ...keys, timeoutMs: 120_000 }, async (app) => {
@@ -217,14 +211,16 @@ describe.each([
       await app.submit('app');
       await app.sleep(2_000);
       sandboxes.script = script;
-      await fail(app);
+      app.failing.set(1, Infinity);
+      expect([await app.rollback(), await app.call()]).toEqual(SERVED_ON);
     }));
 
   it('behind a slow exit', () =>
     play({ ...keys, queueTimeoutMs: 120_000, scaleToZeroGraceMs: 60_000 }, async (app) => {
       await app.call();
       app.world.sandboxes.drainMs = 20_000;
-      await fail(app);
+      app.failing.set(1, Infinity);
+      expect([await app.rollback(), await app.call()]).toEqual(SERVED_ON);
     }));
 });
 
