@@ -253,12 +253,11 @@ describe('at zero sandboxes', () => {
 
   it('a rollback that has lacked room gets it before the replaced revision', () =>
     play(LARGE, async (app) => {
-      await app.deploy('side', { ...LARGE, min: 1 });
+      await app.deploy('side', { ...LARGE, min: 1, stableWindowMs: 10_000 }, true);
       expect(await app.rollback()).toContain('it takes over as soon as it has room');
-      await app.visit();
-      await app.sleep(7_000);
+      expect(await app.call()).toBe(503);
       await app.delete('side');
-      expect([await app.leave(), app.starts]).toEqual([[1], [1]]);
+      expect([await app.call(), app.starts]).toEqual([1, [1]]);
     }));
 
   it('the fallback gets the room of an idle neighbour', () =>
