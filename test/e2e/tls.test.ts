@@ -13,6 +13,14 @@ import { issue, newAuthority, type Issued } from '../../src/tls/authority.ts';
 import { loadHostAccess } from '../../src/hosting/local/host-access.ts';
 import { readAuthority } from '../../src/hosting/tls/directories.ts';
 import { loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';
+import {
+  encodeFrames,
+  FRAME,
+  FrameParser,
+  MUX_PROTOCOL,
+  textPayload,
+  type FrameType,
+} from '../../src/proxy/mux/frames.ts';
 import { BatonClient } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { EXPIRED_ON, holder, LONG_AGO_MS, writeCertificate } from '../fixtures/certificates.ts';
 import { baton, http, TestCluster, until } from './harness.ts';
@@ -80,10 +88,25 @@ function overGrpc(pem: SecureContextOptions): Promise<string> {
   ).finally(() => client.close());
 }
 
-function atEntry(pem: SecureContextOptions): Promise<string> {
-  const socket = connectTls({ ...pem, ca: ours.cert, host: HOST, port: Number(sandbox.port) });
-  socket.write(`${sandbox.pathname.slice(1)}\nGET / HTTP/1.0\r\n\r\n`);
-  return text(socket);
+/** Opens one stream to the sandbox. @returns its response, or the reason of the refusal */
+async function atEntry(pem: SecureContextOptions): Promise<string> {
+  const options = { ...pem, ca: ours.cert, host: HOST, port: Number(sandbox.port) };
+  const socket = connectTls({ ...options, ALPNProtocols: [MUX_PROTOCOL] });
+  const send = (type: FrameType, payload: string) =>
+    socket.write(Buffer.concat(encodeFrames([{ type, stream: 1, payload: textPayload(payload) }])));
+  let received = '';
+  let hasEnded = false;
+  const frames = new FrameParser((type, _stream, payload) => {
+    if (type === FRAME.accept) send(FRAME.data, 'GET / HTTP/1.0\r\n\r\n');
+    if (type === FRAME.data || type === FRAME.goAway) received += payload.toString();
+    hasEnded ||= type === FRAME.end || type === FRAME.close || type === FRAME.reset;
+  });
+  send(FRAME.open, sandbox.pathname.slice(1));
+  for await (const bytes of socket) {
+    frames.read(bytes as Buffer);
+    if (hasEnded) break;
+  }
+  return received;
 }
 
 /** On the port for clients the server greets before TLS begins; for routes it does not. */
@@ -146,7 +169,7 @@ describe.each([
     },
   );
   it('by a worker’s entry', async () => {
-    expect(await atEntry(await pem())).toMatch(new RegExp(`^${line}\n$`));
+    expect(await atEntry(await pem())).toMatch(new RegExp(`^${line}$`));
   });
   it('by a data plane’s listener for its peers, in the log', async () => {
     await expect(overHttp(await pem(), ports.dataPlanes[0]?.peer, '/')).rejects.toThrow(
@@ -163,7 +186,7 @@ describe.each([
 
 it('lets neither an operator nor a worker call a sandbox directly', async () => {
   for (const role of ['client', 'worker'] as const)
-    expect(await atEntry(await issue(ours, holder('eve', role)))).toMatch(/does not have OU=data-plane\n$/);
+    expect(await atEntry(await issue(ours, holder('eve', role)))).toMatch(/does not have OU=data-plane$/);
 });
 
 it('answers health probes without a certificate', async () => {
