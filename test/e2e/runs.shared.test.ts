@@ -187,6 +187,17 @@ it('a crash loop fails the deployment, and shows in describe, status and the lis
   await cluster.json('delete', NAME);
 });
 
+it('a rollback of a function that has only processes fails if they keep exiting', async () => {
+  const NAME = 'runs-back';
+  for (const jobs of ['echo no broker; exit 9', 'exec sleep 600'])
+    expect((await deploy(NAME, { web: false, processes: { jobs } }, '--no-wait')).code).toBe(0);
+  expect(await cluster.run('rollback', NAME)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/revision 1 of runs-back .* jobs keeps exiting: exit 9/),
+  });
+  await cluster.json('delete', NAME);
+});
+
 it('baton restart replaces the sandboxes of a program under load, and loses no request', async () => {
   const NAME = 'runs-restart';
   expect((await deploy(NAME, { min: 2, max: 2 })).code).toBe(0);

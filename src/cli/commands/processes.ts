@@ -1,4 +1,4 @@
-/** Waits for a function's background processes after a deployment or a restart, so that a crash loop is no success. */
+/** Waits for a function's background processes after a command has replaced them, so that a crash loop is no success. */
 import { systemClock } from '../../adapters/system/clock.ts';
 import type { ApiClient, ProcessState } from '../../api/client/client.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';
