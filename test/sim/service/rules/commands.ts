@@ -11,6 +11,7 @@ import {
   type Span,
 } from '../history.ts';
 import { commandOf, hasSucceeded, isDeployment, respondedMs, servingAt } from './code.ts';
+import { isWorkerLost } from './requests.ts';
 import { roomForCommand, secondsOf, streamingAt, workingAt } from './room.ts';
 import { SLACK_MS, type Rule } from './rule.ts';
 
@@ -45,7 +46,9 @@ export const exit0: Rule = function* (history, app) {
     const isUntried = kind === 'untried' || (kind === 'deploy' && maySkipTrial(history, command));
     if (kind === 'restart' || (isUntried && !isInService(app, command))) continue;
     // Exemption `gains`.
-    const started = kind === 'split' ? versions.slice(0, 1) : versions;
+    const before = app.choices.findLast((choice) => choice.fromMs <= fromMs);
+    const gained = before !== undefined && respondedMs(app, before) < Infinity ? versions.slice(0, 1) : [];
+    const started = kind === 'split' ? gained : versions;
     const missing = started.filter((version) => !hasRun(app, command, version));
     if (kind === 'secret' && app.runs.some((run) => run.secret === command.secret)) continue;
     const starts = app.starts.filter(
@@ -55,7 +58,9 @@ export const exit0: Rule = function* (history, app) {
     const hasFailed =
       starts.length > 0 && starts.every(({ flaw }) => flaw === 'broken' || flaw === 'failsOnce');
     const isAtZero =
-      during(app.runs, fromMs).length === 0 || app.min + during(app.waits, toMs - 1).length === 0;
+      during(app.runs, fromMs).length === 0 ||
+      isWorkerLost(history, fromMs, toMs) ||
+      app.min + during(app.waits, toMs - 1).length === 0;
     const isSkipped = maySkipTrial(history, command) && isAtZero;
     const isWarned = outcome === 'warned' || isSkipped;
     if (isWarned ? hasFailed : !app.canStart(missing, span(toMs)) && missing.length > 0)

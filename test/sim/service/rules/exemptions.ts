@@ -4,7 +4,8 @@
  */
 export const EXEMPTIONS: Readonly<Record<string, string>> = {
   noRoom: 'Without room, requests get 503. A lost or drained worker has none',
-  split: 'a traffic split needs room for each of its revisions',
+  split:
+    'a traffic split needs room for each of its revisions, beside the sandboxes that only finish streams',
   min: 'Another function keeps the room of its `min`.',
   busy: 'On full workers, it also keeps its last sandbox while that is in use.',
   command:
@@ -31,7 +32,8 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   skipped:
     'Neither does a deployment or a new secret whose trial is skipped for lack of room, with a warning.',
   unwarned: 'A command that continues under the new leader does not warn that its trial was skipped.',
-  gains: 'A change of traffic starts only the revisions that gain traffic.',
+  gains:
+    'A change of traffic starts only the revisions that get more of it than when the function last served.',
   untried: '`--no-trial` does not wait for a function at zero',
   fallback:
     "If a deployment's start fails or takes over five seconds while no sandbox serves, the code that served before starts too.",

@@ -1,7 +1,16 @@
 /** The rules about requests and queued calls. */
-import { during, neighboursOf, seconds, span, TIMES, type AppHistory, type History } from '../history.ts';
+import {
+  during,
+  neighboursOf,
+  seconds,
+  span,
+  TIMES,
+  type AppHistory,
+  type History,
+  type Run,
+} from '../history.ts';
 import { servingAt } from './code.ts';
-import { roomFor, secondsOf, workingAt } from './room.ts';
+import { roomFor, secondsOf, streamingAt, workingAt } from './room.ts';
 import { BOUND_MS, DRIFT, SLACK_MS, type Rule } from './rule.ts';
 
 /** Whether a caller who has waited since `neededMs` is owed a response. */
@@ -11,7 +20,12 @@ function isOwed(history: History, app: AppHistory, atMs: number, neededMs: numbe
   if (serving === undefined || (working > 0 && app.has('stopFirst'))) return false;
   // Exemption `split`: the chosen revisions are tried first, so they need room even if they cannot start.
   const needed = Math.max(serving.length, app.chosenAt(atMs).length);
-  return roomFor(history, app, atMs, neededMs) - working >= needed;
+  const finishing = needed > 1 ? streamingAt(history, app, atMs, neededMs) : [];
+  const isCurrent = (run: Run): boolean =>
+    run === app.runs.findLast(({ version }) => version === run.version) &&
+    app.chosenAt(atMs).includes(run.version);
+  const held = new Set([...workingAt(app, atMs), ...finishing.filter((run) => !isCurrent(run))]);
+  return roomFor(history, app, atMs, neededMs) - held.size >= needed;
 }
 
 export const served: Rule = function* (history, app) {

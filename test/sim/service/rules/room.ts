@@ -80,18 +80,17 @@ export function roomFor(history: History, app: AppHistory, atMs: number, neededM
 
 /** The same for a command, which gets no turn, and waits for no start of another function. Exemption `command`. */
 export function roomForCommand(history: History, app: AppHistory, atMs: number, neededMs: number): number {
-  return neighboursOf(history, app).reduce(
-    (room, other) => {
-      const starting = other.starts.filter(
-        (start) =>
-          start.flaw !== undefined &&
-          start.atMs - SLACK_MS <= atMs &&
-          atMs <= start.atMs + TIMES.startTimeoutMs,
-      );
-      return room - starting.length - keptBy(history, other, atMs, neededMs, false);
-    },
-    slotsAt(history, atMs),
-  );
+  const usedBy = (other: AppHistory): number => {
+    const starting = other.starts.filter(
+      ({ flaw, atMs: sinceMs }) =>
+        flaw !== undefined && sinceMs - SLACK_MS <= atMs && atMs <= sinceMs + TIMES.startTimeoutMs,
+    );
+    const isScaledUp = atMs < quietSinceMs(history, other, atMs) + other.calmMs && other.bursts.length > 0;
+    const running = isScaledUp ? during(other.runs, atMs).length : 0;
+    const waiting = Math.min(1, during(other.requests, atMs).length);
+    return starting.length + Math.max(running, waiting, keptBy(history, other, atMs, neededMs, false));
+  };
+  return neighboursOf(history, app).reduce((room, other) => room - usedBy(other), slotsAt(history, atMs));
 }
 
 /** Returns each second of the span. */

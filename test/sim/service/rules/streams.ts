@@ -77,8 +77,11 @@ function earliestEndMs(history: History, app: AppHistory, stream: Stream): numbe
   // Exemption `subscription`.
   const follows = app.has('sessions') || app.has('max') || app.has('stopFirst');
   const yields = app.commands.some(({ kind, fromMs }) => kind !== 'split' && fromMs <= stream.toMs);
+  const isLast = during(app.runs, stream.toMs + TIMES.slowExitMs).every(
+    (run) => run === stream.by || run.fromMs >= stream.toMs - SLACK_MS || run.version !== stream.by.version,
+  );
   if (follows) return stoppedMs;
-  return yields && during(app.runs, stream.toMs).length === 1 ? Math.min(stoppedMs, graceEndMs) : graceEndMs;
+  return yields && isLast ? Math.min(stoppedMs, graceEndMs) : graceEndMs;
 }
 
 export const uncut: Rule = function* (history, app) {
