@@ -36,14 +36,17 @@ export class ServiceCluster extends CallCluster {
       startMs: 300,
     });
     const histories = apps.map((keys, app) => new AppHistory(nameOf(app), keys));
-    this.history = { scenario, apps: histories, faults: [], leftMs: Infinity, endMs: Infinity };
+    this.history = { scenario, apps: histories, faults: [], killsMs: [], leftMs: Infinity, endMs: Infinity };
     const { sandboxes } = this.world;
     this.world.streamGraceMs = TIMES.graceMs;
     if (this.has('slowExit')) sandboxes.drainMs = TIMES.slowExitMs;
     if (this.has('measured') && !this.has('quota'))
       sandboxes.host = {
         totalMiB: MEASURED_HOST_MIB,
-        onKill: (name) => this.world.tell(`the kernel kills a sandbox of ${name}`),
+        onKill: (name) => {
+          this.history.killsMs.push(this.nowMs);
+          this.world.tell(`the kernel kills a sandbox of ${name}`);
+        },
       };
     sandboxes.failedLoad = (name, _worker, request) => this.#load(this.#appOf(name), request);
     sandboxes.onRunning = (address, isRunning) => (isRunning ? this.#begin(address) : this.#end(address));

@@ -149,6 +149,8 @@ export interface History {
   readonly scenario: Scenario;
   readonly apps: readonly AppHistory[];
   readonly faults: Fault[];
+  /** When the kernel has killed a sandbox for lack of memory. */
+  readonly killsMs: number[];
   /** When all callers have left. */
   leftMs: number;
   endMs: number;

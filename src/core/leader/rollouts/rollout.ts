@@ -53,9 +53,30 @@ export function beginFunction(s: LeaderState, node: RevisionNode, scale: number)
  */
 export function inheritRollout(s: LeaderState, node: RevisionNode): void {
   if (node.placed.size === 0 || node.percent > 0) return;
-  const loads = s.liveDataPlanes().flatMap((dataPlane) => dataPlane.loads.get(node.id) ?? []);
-  const isLeftOver = loads.length > 0 && loads.every((load) => load.isLeftOver === true);
+  const isLeftOver = hasOnlyLeftOvers(s, node);
   if (node.load === 0 || isLeftOver) continueRollout(s, node.record);
+}
+
+/** Whether the revision has requests, and all of them are from before it lost its traffic. */
+function hasOnlyLeftOvers(s: LeaderState, { id }: RevisionNode): boolean {
+  const loads = s.liveDataPlanes().flatMap((dataPlane) => dataPlane.loads.get(id) ?? []);
+  return loads.length > 0 && loads.every((load) => load.isLeftOver === true);
+}
+
+/**
+ * Withdraws again the sandboxes that an earlier leader had retired, if callers wait while the rollout cannot
+ * end (RO4). They serve nobody, and only a stopping sandbox gives its room to those callers.
+ */
+function retireLeftOvers(s: LeaderState, record: FunctionRecord): void {
+  const nodes = s.revisions.touchedOf(record);
+  if (
+    !nodes.some(({ requestsSinceMs, obstacle }) => requestsSinceMs !== undefined && obstacle?.kind === 'room')
+  )
+    return;
+  for (const node of nodes) {
+    const isUsed = isInUse(record, node) || percentOf(record.settled ?? record, node.id) > 0;
+    if (!isUsed && scaleOf(s, node).ready > 0 && hasOnlyLeftOvers(s, node)) retire(s, node);
+  }
 }
 
 /**
@@ -165,7 +186,10 @@ export function advanceRollouts(s: LeaderState): void {
     const record = s.revisions.function(uid);
     if (record !== undefined) {
       restIfIdle(s, record);
-      if (!isSettled(record)) continue;
+      if (!isSettled(record)) {
+        retireLeftOvers(s, record);
+        continue;
+      }
       // Data planes that are cut off keep using the routes that they know.
       if (live.length === 0) continue;
       if (!live.every((dataPlane) => follows(dataPlane, uid, record.specIndex)) || !hasBegun(s, record))

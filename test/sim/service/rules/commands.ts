@@ -1,8 +1,10 @@
 /** The rules about commands: their outcomes are true, and their effects last. */
 import {
   during,
+  neighboursOf,
   seconds,
   span,
+  TIMES,
   type AppHistory,
   type Choice,
   type Command,
@@ -12,7 +14,7 @@ import {
 } from '../history.ts';
 import { commandOf, hasSucceeded, isDeployment, respondedMs, servingAt } from './code.ts';
 import { isWorkerLost } from './requests.ts';
-import { roomForCommand, secondsOf, streamingAt, workingAt } from './room.ts';
+import { roomForCommand, secondsOf, startingAt, streamingAt, workingAt } from './room.ts';
 import { SLACK_MS, type Rule } from './rule.ts';
 
 const describe = ({ kind, versions, fromMs }: Command): string =>
@@ -34,36 +36,50 @@ const hasRun = (app: AppHistory, { fromMs, toMs, secret }: Command, version: str
 const isInService = (app: AppHistory, { fromMs, toMs }: Command): boolean =>
   app.requests.some(({ by, fromMs: sentMs }) => by !== undefined && by.fromMs < fromMs && sentMs > toMs);
 
-/** Exemption `unwarned`. */
-const maySkipTrial = ({ faults }: History, { kind, fromMs, toMs, text }: Command): boolean =>
-  (kind === 'deploy' || kind === 'secret') &&
-  (text !== '' || during(faults, fromMs, toMs).some((fault) => fault.kind === 'failover'));
+/** Returns from when on the leader that replies has worked on the command. Exemption `unwarned`. */
+const continuedMs = ({ faults }: History, { fromMs, toMs }: Command): number =>
+  during(faults, fromMs, toMs).findLast(({ kind }) => kind === 'failover')?.fromMs ?? -Infinity;
+
+/** Whether the command has warned that its trial is skipped, or a new leader has lost that warning. */
+const isTrialSkipped = (history: History, command: Command): boolean =>
+  (command.kind === 'deploy' || command.kind === 'secret') &&
+  (command.text !== '' || continuedMs(history, command) > -Infinity);
+
+/** Whether the function has lost its sandbox, or needs none. Exemption `skipped`. */
+function isAtZero(history: History, app: AppHistory, command: Command): boolean {
+  const { fromMs, toMs } = command;
+  const sinceMs = Math.max(fromMs, continuedMs(history, command));
+  const isUnneeded = app.min + during(app.waits, toMs - 1).length === 0;
+  return isUnneeded || during(app.runs, sinceMs).length === 0 || isWorkerLost(history, fromMs, toMs);
+}
+
+/** Returns the code that the command must start. */
+function startedBy(history: History, app: AppHistory, command: Command): readonly string[] {
+  const { kind, fromMs, versions, secret } = command;
+  if (kind === 'restart' || app.runs.some((run) => run.secret === secret)) return [];
+  // Exemptions `untried` and `skipped`.
+  const isUntried = kind === 'untried' || (kind === 'deploy' && isTrialSkipped(history, command));
+  if (isUntried && !isInService(app, command)) return [];
+  if (kind !== 'split') return versions;
+  // Exemption `gains`.
+  const before = app.choices.findLast((choice) => choice.fromMs <= fromMs);
+  return before !== undefined && respondedMs(app, before) < Infinity ? versions.slice(0, 1) : [];
+}
 
 export const exit0: Rule = function* (history, app) {
   for (const command of app.commands.filter((one) => hasSucceeded(one) && isAlone(app, one))) {
-    const { kind, fromMs, toMs, versions, outcome } = command;
-    // Exemptions `untried` and `skipped`.
-    const isUntried = kind === 'untried' || (kind === 'deploy' && maySkipTrial(history, command));
-    if (kind === 'restart' || (isUntried && !isInService(app, command))) continue;
-    // Exemption `gains`.
-    const before = app.choices.findLast((choice) => choice.fromMs <= fromMs);
-    const gained = before !== undefined && respondedMs(app, before) < Infinity ? versions.slice(0, 1) : [];
-    const started = kind === 'split' ? gained : versions;
-    const missing = started.filter((version) => !hasRun(app, command, version));
-    if (kind === 'secret' && app.runs.some((run) => run.secret === command.secret)) continue;
+    const { fromMs, toMs, outcome } = command;
+    const missing = startedBy(history, app, command).filter((version) => !hasRun(app, command, version));
+    const sinceMs = Math.max(fromMs, continuedMs(history, command));
     const starts = app.starts.filter(
-      ({ atMs, version }) => fromMs <= atMs && atMs <= toMs - SLACK_MS && missing.includes(version),
+      ({ atMs, version }) => sinceMs <= atMs && atMs <= toMs - SLACK_MS && missing.includes(version),
     );
     // Exemption `slow`: a start that is still under way, or has no room yet, is only a warning.
+    const isWarned =
+      outcome === 'warned' || (isTrialSkipped(history, command) && isAtZero(history, app, command));
     const hasFailed =
       starts.length > 0 && starts.every(({ flaw }) => flaw === 'broken' || flaw === 'failsOnce');
-    const isAtZero =
-      during(app.runs, fromMs).length === 0 ||
-      isWorkerLost(history, fromMs, toMs) ||
-      app.min + during(app.waits, toMs - 1).length === 0;
-    const isSkipped = maySkipTrial(history, command) && isAtZero;
-    const isWarned = outcome === 'warned' || isSkipped;
-    if (isWarned ? hasFailed : !app.canStart(missing, span(toMs)) && missing.length > 0)
+    if (isWarned ? hasFailed : missing.length > 0 && !app.canStart(missing, span(toMs)))
       yield { atMs: toMs, text: `${describe(command)} exits with 0, and its code has not started` };
   }
 };
@@ -73,11 +89,16 @@ function hasRoom(history: History, app: AppHistory, command: Command, atMs: numb
   const { fromMs, versions, kind } = command;
   const working = workingAt(app, atMs);
   if (app.has('stopFirst') && working.length + during(app.streams, atMs).length > 0) return false;
-  const held = new Set([...working, ...streamingAt(history, app, atMs, fromMs)]).size;
+  const held = new Set([...working, ...streamingAt(history, app, atMs, fromMs)]);
   const streaming = new Set(during(app.streams, atMs).map(({ by }) => by)).size;
   const before = Math.max(app.chosenAt(fromMs).length, servingAt(app, fromMs)?.length ?? 0);
-  const beside = (isDeployment(command) && !app.has('stopFirst')) || kind === 'split' ? before : 0;
-  const own = Math.max(held, Math.min(streaming, before)) + beside;
+  const isStopping = held.size > 0 && during(app.runs, atMs).length > 1;
+  const runsBeside = (isDeployment(command) && !app.has('stopFirst')) || kind === 'split' || isStopping;
+  const beside = runsBeside ? before : 0;
+  const own =
+    Math.max(held.size, Math.min(streaming, before)) +
+    beside +
+    startingAt(app, atMs).filter(({ atMs: sinceMs }) => sinceMs < fromMs).length;
   return roomForCommand(history, app, atMs, fromMs) >= own + versions.length;
 }
 
@@ -90,6 +111,14 @@ export const refused: Rule = function* (history, app) {
     const failures = flaws.filter((flaw) => flaw === 'failsOnce').length;
     if (failsTrial || failures > 1 || !app.canStart(versions, command)) continue;
     if (during(history.faults, fromMs, toMs).some((fault) => fault.kind !== 'failover')) continue;
+    // Exemption `race`.
+    const isKilled = history.killsMs.some((atMs) => fromMs <= atMs && atMs <= toMs);
+    const rivals = neighboursOf(history, app).flatMap((other) => [
+      ...other.commands,
+      ...other.requests,
+      ...other.runs.map((run) => span(run.toMs - TIMES.slowExitMs, run.toMs)),
+    ]);
+    if (isKilled && during(rivals, fromMs, toMs).length > 0) continue;
     if (secondsOf(fromMs, toMs).every((atMs) => hasRoom(history, app, command, atMs)))
       yield { atMs: toMs, text: `${describe(command)} fails: ${text}` };
   }

@@ -6,12 +6,19 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   noRoom: 'Without room, requests get 503. A lost or drained worker has none',
   split:
     'a traffic split needs room for each of its revisions, beside the sandboxes that only finish streams',
+  killed:
+    'After the kernel has killed a start for lack of memory, baton expects larger sandboxes, so fewer fit.',
+  race: 'A trial can fail that way if another function starts or stops a sandbox at the same time.',
+  hangs: 'a start that takes long adds its time',
   min: 'Another function keeps the room of its `min`.',
   busy: 'On full workers, it also keeps its last sandbox while that is in use.',
   command:
     'A command takes no room from a function that is in use or starting, and fails or warns if it gets none.',
   grace:
     'The five minutes begin when a function first waits for that room, unless the sandbox was surplus before. Later streams do not extend them, but have their own `timeout`.',
+  renewed:
+    "If a command replaces that function's sandbox meanwhile, the next one gets five minutes of its own.",
+  oneWait: 'Requests that follow each other within that time count as one wait.',
   running: 'Queued calls and requests without a response keep their sandbox until their `timeout`',
   commands: 'A further command begins the minute again',
   failover: 'A new leader begins the five minutes again.',
@@ -31,7 +38,8 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   slow: 'A slow start may end the command with a warning and exit code 0',
   skipped:
     'Neither does a deployment or a new secret whose trial is skipped for lack of room, with a warning.',
-  unwarned: 'A command that continues under the new leader does not warn that its trial was skipped.',
+  unwarned:
+    'A command that continues under the new leader does not warn that its trial was skipped, and counts failed starts anew.',
   gains:
     'A change of traffic starts only the revisions that get more of it than when the function last served.',
   untried: '`--no-trial` does not wait for a function at zero',

@@ -28,6 +28,13 @@ function isOwed(history: History, app: AppHistory, atMs: number, neededMs: numbe
   return roomFor(history, app, atMs, neededMs) - held.size >= needed;
 }
 
+/** Returns the time for which a neighbour's start has kept the room. Its repeats add nothing. Exemption `hangs`. */
+function hungMs(history: History, app: AppHistory, fromMs: number, toMs: number): number {
+  const starts = neighboursOf(history, app).flatMap((other) => other.starts);
+  const hasHung = starts.some(({ flaw, atMs }) => flaw === 'hangs' && fromMs <= atMs && atMs <= toMs);
+  return hasHung ? TIMES.startTimeoutMs : 0;
+}
+
 export const served: Rule = function* (history, app) {
   let judgedMs = 0;
   for (const { fromMs, toMs, got } of app.waits) {
@@ -42,7 +49,7 @@ export const served: Rule = function* (history, app) {
       // Each command may begin another stop and start. Exemption `commands`.
       const isChanged = app.commands.some((one) => one.fromMs <= atMs && atMs < one.fromMs + 1_000);
       if (isChanged || !isOwed(history, app, atMs, neededMs)) owedMs = atMs;
-      if (atMs - owedMs > BOUND_MS)
+      if (atMs - owedMs > BOUND_MS + hungMs(history, app, owedMs, atMs))
         return yield { atMs, text: `a caller has waited since ${seconds(fromMs)}, and gets ${got}` };
     }
   }

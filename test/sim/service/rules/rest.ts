@@ -48,8 +48,7 @@ function unrestOf(history: History, app: AppHistory, atMs: number): string | und
   const mins = history.apps.reduce((sum, one) => sum + one.min * revisionsOf(one, atMs), 0);
   if (app.min > 0 && versions.length === 0 && mins <= slotsAt(history, atMs))
     return `${runs}, which is below its min`;
-  const mayStay =
-    app.min > 0 || app.has('kept') || chosen.length > 1 || !app.canStart(versions, span(0, atMs));
+  const mayStay = app.min > 0 || app.has('kept') || !app.canStart(versions, span(0, atMs));
   return versions.length > 0 && !mayStay ? `${runs}, which is above its min` : undefined;
 }
 

@@ -1,16 +1,26 @@
 /** The room that a function may expect: all slots, less those that the guarantees leave to others. */
-import { during, neighboursOf, span, TIMES, type AppHistory, type History, type Run } from '../history.ts';
+import {
+  during,
+  neighboursOf,
+  span,
+  TIMES,
+  type AppHistory,
+  type History,
+  type Run,
+  type Start,
+} from '../history.ts';
 import { servingAt } from './code.ts';
 import { SLACK_MS } from './rule.ts';
 
 /** A function that has responded within this time is in use. */
 const IN_USE_MS = 10_000;
 
-/** Exemption `noRoom`. */
-export function slotsAt({ scenario: { features, slots }, faults }: History, atMs: number): number {
+/** Exemptions `noRoom` and `killed`. */
+export function slotsAt({ scenario: { features, slots }, faults, killsMs }: History, atMs: number): number {
   const missing = during(faults, atMs - SLACK_MS, atMs).filter(({ kind }) => kind !== 'failover').length;
   const workers = Math.max(0, (features.includes('twoWorkers') ? 2 : 1) - missing);
-  return slots * (features.includes('quota') ? Math.min(1, workers) : workers);
+  const fitting = killsMs.some((killMs) => killMs <= atMs) ? Math.max(1, slots - 1) : slots;
+  return fitting * (features.includes('quota') ? Math.min(1, workers) : workers);
 }
 
 /** Returns the sandboxes that work on a queued call or a long request. Exemption `running`. */
@@ -18,6 +28,13 @@ export const workingAt = (app: AppHistory, atMs: number): Run[] =>
   app.jobs
     .flatMap(({ attempts }) => during(attempts, atMs).map(({ by }) => by))
     .filter(({ toMs }) => atMs < toMs);
+
+/** Returns the starts that may still keep their room, because they do not end at once. */
+export const startingAt = (app: AppHistory, atMs: number): Start[] =>
+  app.starts.filter(
+    ({ flaw, atMs: sinceMs }) =>
+      flaw !== undefined && sinceMs - SLACK_MS <= atMs && atMs <= sinceMs + TIMES.startTimeoutMs,
+  );
 
 /** Returns since when nothing has made the function scale up or replace sandboxes. */
 function quietSinceMs({ faults }: History, app: AppHistory, atMs: number): number {
@@ -69,11 +86,20 @@ function keptBy(
   return held.size + revisions - Number(isLatestHeld);
 }
 
+/** Returns when the function has last replaced a sandbox, if that is after `neededMs`. Exemption `renewed`. */
+function renewedMs(app: AppHistory, atMs: number, neededMs: number): number {
+  if (during(app.commands, neededMs - TIMES.graceMs, atMs).length === 0) return neededMs;
+  return Math.max(
+    neededMs,
+    ...app.runs.flatMap(({ fromMs, toMs }) => [fromMs, toMs]).filter((ms) => ms <= atMs),
+  );
+}
+
 /** Returns the slots for a function whose callers have waited since `neededMs`, including those of its own sandboxes. */
 export function roomFor(history: History, app: AppHistory, atMs: number, neededMs: number): number {
   const takesTurns = history.scenario.features.includes('quota');
   return neighboursOf(history, app).reduce(
-    (room, other) => room - keptBy(history, other, atMs, neededMs, takesTurns),
+    (room, other) => room - keptBy(history, other, atMs, renewedMs(other, atMs, neededMs), takesTurns),
     slotsAt(history, atMs),
   );
 }
@@ -81,14 +107,13 @@ export function roomFor(history: History, app: AppHistory, atMs: number, neededM
 /** The same for a command, which gets no turn, and waits for no start of another function. Exemption `command`. */
 export function roomForCommand(history: History, app: AppHistory, atMs: number, neededMs: number): number {
   const usedBy = (other: AppHistory): number => {
-    const starting = other.starts.filter(
-      ({ flaw, atMs: sinceMs }) =>
-        flaw !== undefined && sinceMs - SLACK_MS <= atMs && atMs <= sinceMs + TIMES.startTimeoutMs,
-    );
     const isScaledUp = atMs < quietSinceMs(history, other, atMs) + other.calmMs && other.bursts.length > 0;
     const running = isScaledUp ? during(other.runs, atMs).length : 0;
     const waiting = Math.min(1, during(other.requests, atMs).length);
-    return starting.length + Math.max(running, waiting, keptBy(history, other, atMs, neededMs, false));
+    return (
+      startingAt(other, atMs).length +
+      Math.max(running, waiting, keptBy(history, other, atMs, neededMs, false))
+    );
   };
   return neighboursOf(history, app).reduce((room, other) => room - usedBy(other), slotsAt(history, atMs));
 }

@@ -31,10 +31,14 @@ function replacedMs({ faults }: History, app: AppHistory, stream: Stream): numbe
   return Math.max(firstMs(causes, by.fromMs), inServiceMs(app, stream));
 }
 
+/** A simulated sandbox can be paused with open streams, which then count as load. */
+const stranded = ({ streams }: AppHistory): Span[] =>
+  streams.flatMap(({ by, toMs }) => (by.toMs + SLACK_MS < toMs ? span(by.toMs, toMs) : []));
+
 /** A neighbour waits for room. */
 function neededMs(history: History, app: AppHistory, { by }: Stream): number {
   const needs = neighboursOf(history, app).flatMap((other): Span[] =>
-    other.min > 0 ? other.choices : [...other.requests, ...other.jobs, ...other.commands],
+    other.min > 0 ? other.choices : [...other.requests, ...other.jobs, ...other.commands, ...stranded(other)],
   );
   return firstMs(needs, by.fromMs);
 }
@@ -62,11 +66,13 @@ function isInTheWay(history: History, app: AppHistory, stream: Stream): boolean 
     ({ kind, attempts }) =>
       kind === 'queued' && during(attempts, toMs + SLACK_MS).some((one) => one.by === by),
   );
-  const isAwaited = during(app.requests, toMs).some(
-    ({ fromMs }) => fromMs <= toMs - patienceMs(history, app, stream),
-  );
-  const isLeaving = Math.min(replacedMs(history, app, stream), neededMs(history, app, stream)) <= toMs;
-  return isLeaving && isAwaited && !isHeld;
+  const leftMs = Math.min(replacedMs(history, app, stream), neededMs(history, app, stream));
+  // Exemption `oneWait`.
+  const waiting = during(app.requests, Math.max(leftMs, toMs - TIMES.queueTimeoutMs), toMs);
+  const isAwaited =
+    during(app.requests, toMs).length > 0 &&
+    waiting.some(({ fromMs }) => fromMs <= toMs - patienceMs(history, app, stream));
+  return leftMs <= toMs && isAwaited && !isHeld;
 }
 
 function earliestEndMs(history: History, app: AppHistory, stream: Stream): number {
