@@ -4,11 +4,13 @@ import { counterexampleOf, tell } from './counterexample.ts';
 import { playScenario } from './play.ts';
 import { drawScenario } from './scenario.ts';
 
-/** As many as take 30 s on one core. */
-const SEEDS = 120;
+/** Later seeds that have each found a fault of its own. */
+const FINDS = [123, 159, 235, 449, 976, 979, 1193, 1828, 2907];
+/** Together, these take 30 s on one core. */
+const SEEDS = [...Array.from({ length: 100 }, (_, i) => i + 1), ...FINDS];
 
 it('no command and no open stream takes a function down', async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const outcome = await playScenario(drawScenario(seed));
     if (outcome.violation !== undefined) expect.fail(tell(await counterexampleOf(outcome), 'script'));
   }

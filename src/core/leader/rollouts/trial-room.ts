@@ -20,15 +20,10 @@
  *        because the deployment could never take over. The trial of new secrets is skipped instead, because
  *        the last sandbox does stop for its own restart.
  */
+import { limits } from '../../../lib/limits.ts';
 import { isFullHost } from '../../model/memory.ts';
 import { LAST_RESERVE_MIB } from '../../worker/host-room.ts';
-import {
-  isForSecrets,
-  serversOn,
-  trialSuccessor,
-  verdictOn,
-  yieldToTrial,
-} from '../capacity/last-sandbox.ts';
+import { isForSecrets, trialSuccessor, verdictOn, yieldToTrial } from '../capacity/last-sandbox.ts';
 import { EVICTION_MS, makeRoom, victimsOf } from '../capacity/make-room.ts';
 import { lastSizeOf } from '../capacity/memory.ts';
 import type { Need } from '../capacity/needs.ts';
@@ -38,7 +33,6 @@ import {
   fitRequestOf,
   isEnding,
   type NamedSpec,
-  type Placed,
   type Trial,
   type TrialPlan,
   type WorkerNode,
@@ -97,18 +91,14 @@ export function roomForTrial(
   edit(s.rollouts).waitingTrials.delete(trial);
   const usual = placeAs(sized);
   if (typeof usual !== 'string') return { kind: 'worker', worker: usual, sizeMiB };
-  const {
-    sinceMs = s.nowMs,
-    evictedMs = Number.NEGATIVE_INFINITY,
-    victims = exitingBeside(first),
-  } = waiting ?? {};
+  const { sinceMs = s.nowMs, evictedMs = Number.NEGATIVE_INFINITY, victims = [] } = waiting ?? {};
   const mayWait = s.nowMs - sinceMs < LONGEST_WAIT_MS && (first === undefined || wasCrowdedOut(first));
   const isEvicting = s.nowMs - evictedMs < EVICTION_MS && !haveExited(s, victims);
   const successor = trialSuccessor(s, plan, need.leastMiB);
   const made = mayWait && !isEvicting ? (makeRoom(s, need) ?? yieldToTrial(s, successor, need)) : undefined;
   const further = made?.sandboxes ?? [];
   const all = [...victims, ...further];
-  if (mayWait && !haveExited(s, all)) {
+  if (mayWait && (!haveExited(s, all) || isMemoryToCome(s, first))) {
     const lastMs = further.length > 0 ? s.nowMs : evictedMs;
     edit(s.rollouts).waitingTrials.set(trial, { plan, first, sinceMs, evictedMs: lastMs, victims: all });
     return { kind: 'waiting' };
@@ -121,10 +111,14 @@ export function roomForTrial(
   return { kind: isForSecrets(record, number) ? 'busy' : 'not-twice', why: worker };
 }
 
-/** Returns the sandboxes whose exit gives a killed attempt the memory that it lacked (TW2). */
-function exitingBeside(first: Trial | undefined): Placed[] {
-  if (first === undefined || !wasCrowdedOut(first)) return [];
-  return serversOn(first.placed.worker).filter(isEnding);
+/**
+ * Whether a killed attempt may only have lacked the memory of sandboxes that are about to exit (TW2): stopping
+ * ones, evicted ones, and the trials of an earlier leader, which stop after reconstruction.
+ */
+function isMemoryToCome(s: LeaderState, first: Trial | undefined): boolean {
+  if (first === undefined || !wasCrowdedOut(first)) return false;
+  if (!s.isReconstructed || [...first.placed.worker.placed.values()].some(isEnding)) return true;
+  return [...s.revisions.touched()].some(({ evictedMs }) => s.nowMs < evictedMs + limits.evictionGraceMs);
 }
 
 /**

@@ -8,8 +8,10 @@
  */
 import { assert } from '../../../lib/assert.ts';
 import { isStarting, type Placed, type RevisionNode } from '../nodes.ts';
-import { inOrderOfKeeping, stays } from '../placing/spreading.ts';
+import { inOrderOfKeeping } from '../placing/spreading.ts';
 import { reduceSurplus } from '../rollouts/handover.ts';
+import { isStopping, leavingOf } from '../sandboxes/counts.ts';
+import { isForeign } from '../sandboxes/ownership.ts';
 import { openRequestsOf, scaleAway } from '../sandboxes/surplus.ts';
 import type { LeaderState } from '../state.ts';
 import { whyOf } from '../views/reason.ts';
@@ -52,8 +54,12 @@ function compare(s: LeaderState, a: Placed, b: Placed): number {
  */
 export function shrink(s: LeaderState, node: RevisionNode, count: number): void {
   assert(s.isReconstructed, 'nothing is scaled down before reconstruction ends');
+  // A replaced revision's outdated sandboxes are not moved, so only a scale-down ends them.
+  const leaving = leavingOf(s, node);
+  const counts = (placed: Placed): boolean =>
+    !isStopping(placed) && !isForeign(s, node, placed) && !leaving.includes(placed);
   // The newest first, so that the oldest goes if all else is equal.
-  const candidates = [...node.placed].filter((placed) => stays(s, node, placed)).reverse();
+  const candidates = [...node.placed].filter(counts).reverse();
   candidates.sort((a, b) => compare(s, a, b));
   const inOrder = inOrderOfKeeping(s, node.spec, candidates).reverse();
   const ranked = inOrder.sort((a, b) => RANKS.indexOf(rankOf(s, a)) - RANKS.indexOf(rankOf(s, b)));

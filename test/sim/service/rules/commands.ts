@@ -4,7 +4,6 @@ import {
   neighboursOf,
   seconds,
   span,
-  TIMES,
   type AppHistory,
   type Choice,
   type Command,
@@ -113,12 +112,8 @@ export const refused: Rule = function* (history, app) {
     if (during(history.faults, fromMs, toMs).some((fault) => fault.kind !== 'failover')) continue;
     // Exemption `race`.
     const isKilled = history.killsMs.some((atMs) => fromMs <= atMs && atMs <= toMs);
-    const rivals = neighboursOf(history, app).flatMap((other) => [
-      ...other.commands,
-      ...other.requests,
-      ...other.runs.map((run) => span(run.toMs - TIMES.slowExitMs, run.toMs)),
-    ]);
-    if (isKilled && during(rivals, fromMs, toMs).length > 0) continue;
+    const rivals = neighboursOf(history, app).flatMap((other) => [...other.commands, ...other.requests]);
+    if (isKilled && (app.has('paused') || during(rivals, fromMs, toMs).length > 0)) continue;
     if (secondsOf(fromMs, toMs).every((atMs) => hasRoom(history, app, command, atMs)))
       yield { atMs: toMs, text: `${describe(command)} fails: ${text}` };
   }

@@ -8,7 +8,7 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
     'a traffic split needs room for each of its revisions, beside the sandboxes that only finish streams',
   killed:
     'After the kernel has killed a start for lack of memory, baton expects larger sandboxes, so fewer fit.',
-  race: 'A trial can fail that way if another function starts or stops a sandbox at the same time.',
+  race: 'A trial can fail that way if another function starts a sandbox at the same time, or a paused one is evicted for it.',
   hangs: 'a start that takes long adds its time',
   min: 'Another function keeps the room of its `min`.',
   busy: 'On full workers, it also keeps its last sandbox while that is in use.',

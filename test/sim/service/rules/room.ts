@@ -78,7 +78,11 @@ function keptBy(
   const keepsLast = takesTurns
     ? streams.some(({ by }) => atMs < Math.max(neededMs, by.fromMs) + TIMES.graceMs)
     : streams.length + responses.length + working.length > 0;
-  if (!keepsLast && app.min === 0) return held.size;
+  // Exemption `stays`.
+  const isIrreplaceable =
+    !app.canStart(app.chosenAt(atMs), span(atMs)) &&
+    during(app.runs, atMs).some(({ version }) => !app.canStart([version], span(atMs)));
+  if (!keepsLast && !isIrreplaceable && app.min === 0) return held.size;
   // The sandboxes that get the new requests may be others than those that are held.
   const latest = app.requests.findLast(({ by, toMs }) => by !== undefined && toMs <= atMs)?.by;
   const isLatestHeld =
