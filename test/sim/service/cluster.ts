@@ -135,10 +135,8 @@ export class ServiceCluster extends CallCluster {
     const once = during(app.defects, this.nowMs).find((defect) => defect.flaw === 'failsOnce');
     if (once !== undefined) once.toMs = this.nowMs - 1e-6;
     const secret = secrets.map(({ value }) => Buffer.from(value).toString()).join();
-    const flaws = [once?.flaw, secret.split(' ')[0], ...ofCode.map(({ flaw }) => flaw)];
-    const flaw = (['broken', 'hangs', 'failsOnce', 'slow'] satisfies Flaw[]).find((one) =>
-      flaws.includes(one),
-    );
+    const flaws = new Set([once?.flaw, secret.split(' ')[0], ...ofCode.map(({ flaw }) => flaw)]);
+    const flaw = (['broken', 'hangs', 'failsOnce', 'slow'] satisfies Flaw[]).find((one) => flaws.has(one));
     app.starts.push({ atMs: this.nowMs, version, flaw });
     this.world.tell(`${app.name}: revision ${number} (${version}) loads${flaw ? `: ${flaw}` : ''}`);
     this.world.sandboxes.loadMs = flaw === 'slow' ? TIMES.slowStartMs : 0;

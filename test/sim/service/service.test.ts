@@ -12,6 +12,6 @@ const SEEDS = [...Array.from({ length: 100 }, (_, i) => i + 1), ...FINDS];
 it('no command and no open stream takes a function down', async () => {
   for (const seed of SEEDS) {
     const outcome = await playScenario(drawScenario(seed));
-    if (outcome.violation !== undefined) expect.fail(tell(await counterexampleOf(outcome), 'script'));
+    expect(outcome.violation, tell(await counterexampleOf(outcome), 'script')).toBeUndefined();
   }
 });

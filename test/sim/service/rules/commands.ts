@@ -153,7 +153,7 @@ export const takeover: Rule = function* (history, app) {
     )) {
       const { by, toMs: atMs } = request;
       if (by !== undefined && isStale(history, app, command, request, by))
-        return yield { atMs, text: `after ${describe(command)}, ${by.sandbox} (${by.version}) responds` };
+        yield { atMs, text: `after ${describe(command)}, ${by.sandbox} (${by.version}) responds` };
     }
   }
 };
@@ -187,7 +187,7 @@ export const replaced: Rule = function* (_history, app) {
         ...during(app.commands, atMs - SLACK_MS, atMs),
       ];
       if (!users.some(({ versions }) => versions.includes(version)))
-        return yield {
+        yield {
           atMs,
           text: `${version} starts, although ${choice.versions.join(' and ')} replaced it at ${seconds(sinceMs)}`,
         };

@@ -24,7 +24,7 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   failover: 'A new leader begins the five minutes again.',
   twice: 'A deployment without `stopFirst` needs room beside the sandbox that is in use.',
   unawaited:
-    "While no request waits, a command that needs a sandbox's room waits for its streams, also with `stopFirst`. It may end meanwhile, with a warning or an error.",
+    "While no request waits, a command that needs a sandbox's room waits for its streams, also with `stopFirst`. If the command gives up first, it fails, and its change continues.",
   successor:
     "If requests wait for the room of their function's old sandbox, baton cuts that sandbox's streams as late as still serves those requests within `queueTimeout`.",
   cut: "A deployment, a drain or another function's need for room cuts off a stream after five minutes, if it is also older than its `timeout`",

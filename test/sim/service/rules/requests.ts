@@ -50,7 +50,7 @@ export const served: Rule = function* (history, app) {
       const isChanged = app.commands.some((one) => one.fromMs <= atMs && atMs < one.fromMs + 1_000);
       if (isChanged || !isOwed(history, app, atMs, neededMs)) owedMs = atMs;
       if (atMs - owedMs > BOUND_MS + hungMs(history, app, owedMs, atMs))
-        return yield { atMs, text: `a caller has waited since ${seconds(fromMs)}, and gets ${got}` };
+        yield { atMs, text: `a caller has waited since ${seconds(fromMs)}, and gets ${got}` };
     }
   }
 };
@@ -65,7 +65,7 @@ export const queued: Rule = function* (history, app) {
       neighboursOf(history, app).every((other) => during(other.runs, sinceMs, toMs).length === 0) &&
       neighboursOf(history, app).every((other) => during(other.defects, sinceMs, toMs).length === 0);
     if (isPlain && secondsOf(fromMs, toMs).every((atMs) => isOwed(history, app, atMs, fromMs)))
-      return yield { atMs: toMs, text: `a request of ${seconds(fromMs)} gets ${error}` };
+      yield { atMs: toMs, text: `a request of ${seconds(fromMs)} gets ${error}` };
   }
 };
 
