@@ -13,7 +13,7 @@ export const EXEMPTIONS: Readonly<Record<string, string>> = {
   min: 'Another function keeps the room of its `min`.',
   busy: 'On full workers, it also keeps its last sandbox while that is in use.',
   command:
-    'A command takes no room from a function that is in use or starting, and fails or warns if it gets none.',
+    'A command takes no sandbox of another function that has an open request or is starting, and fails or warns if it gets none.',
   grace:
     'The five minutes begin when a function first waits for that room, unless the sandbox was surplus before. Later streams do not extend them, but have their own `timeout`.',
   renewed:
