@@ -30,7 +30,7 @@ const start = (sandbox, spec) =>
     uid: 1,
     generation: 1,
     artifactDir,
-    spec: { name: 'f', env: [], resources: { cpuMillis: 50 }, entry: 'main.mjs', ...spec },
+    spec: { name: 'f', env: [], resources: { cpuMillis: 50, memoryMiB: 64 }, entry: 'main.mjs', ...spec },
   });
 const command = [process.execPath, 'program.mjs'];
 const all = await Promise.all([
