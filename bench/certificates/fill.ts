@@ -5,6 +5,7 @@ import { down, start, stop, up } from '../../src/hosting/local/local-cluster.ts'
 import { topologyDefaults } from '../../src/hosting/local/topology.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
+import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { until } from '../../src/lib/waiting.ts';
@@ -27,7 +28,7 @@ export async function fillDataPlanes(bench: Bench, count: number): Promise<Subje
   const view = await up(directory, { ...topologyDefaults, replicas: 1, workers: 0 }, () => undefined);
   const client = new ApiClient({
     servers: view.replicas.map(({ grpc }) => grpc),
-    token: undefined,
+    token: loadLocalCluster(directory).tokens.api,
     identity: undefined,
     timeoutMs: 60_000,
   });

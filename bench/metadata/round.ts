@@ -80,7 +80,7 @@ async function throughGrpc(
     seconds,
     warmUpSeconds,
     pidOf: (id) => processes?.pidOf(id) ?? cluster.runningPid(id),
-    run: callLeader,
+    run: (...args) => callLeader(cluster.config.tokens.api, ...args),
   });
   // Many callers first: one alone would run uncompiled code for the whole measurement.
   const grpc64 = await measure(callers('grpc64', GRPC_CALLERS, GRPC_WARM_UP_SECONDS), cluster, bench);
@@ -90,12 +90,13 @@ async function throughGrpc(
 
 /** All callers share one connection, as they do in any process that uses the client. */
 async function callLeader(
+  token: string | undefined,
   leader: Replica,
   callers: number,
   seconds: number,
   series: string,
 ): Promise<LoadFigures> {
-  const client = new ApiClient({ servers: [leader.grpc], token: undefined, timeoutMs: CALL_TIMEOUT_MS });
+  const client = new ApiClient({ servers: [leader.grpc], token, timeoutMs: CALL_TIMEOUT_MS });
   const register = (document: object): Promise<unknown> =>
     client.putFunction(document, { ifGeneration: undefined, trial: false });
   return runLoad(callers, seconds, register, registrations(series)).finally(() => client.close());

@@ -64,19 +64,19 @@ export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFi
   const https = survivors.map(({ http }) => http);
   const waits = new LongestWaits([fleet.dataPlaneUrl, ...https]);
   bench.atEnd(() => Promise.resolve(waits.stop()));
-  const winner = await untilMetrics(https, { [IS_LEADER]: 1 });
+  const winner = await untilMetrics(fleet, https, { [IS_LEADER]: 1 });
   const wonMs = systemClock.now();
   bench.say(`new leader ${Math.round(wonMs - killedMs)} ms after the kill`);
   setTimeout(() => waits.stop(), WATCHED_MS).unref();
   // If the winner is deposed, that is reported, and the next leader is measured.
   const beginningWith = (first: string): string[] => [first, ...https.filter((http) => http !== first)];
   const wanted = { [REPORTED]: fleet.size.workers, baton_sandboxes_ready: fleet.size.sandboxes };
-  const holder = await untilMetrics(beginningWith(winner), wanted, countEveryMs);
+  const holder = await untilMetrics(fleet, beginningWith(winner), wanted, countEveryMs);
   const heldMs = systemClock.now();
   const reconstructCpuMs = meters.get(holder)?.total();
   assert(reconstructCpuMs !== undefined, 'a survivor leads');
   bench.say(`recovered all sandboxes ${Math.round(heldMs - wonMs)} ms after it won`);
-  await untilMetrics(beginningWith(holder), { baton_reconciled: 1 }, () => COUNT_LEAST_MS);
+  await untilMetrics(fleet, beginningWith(holder), { baton_reconciled: 1 }, () => COUNT_LEAST_MS);
   const closedMs = systemClock.now();
   await sleep(systemClock, AFTERMATH_MS);
   await cold.stop();
@@ -121,13 +121,14 @@ async function countLosses(fleet: Fleet): Promise<number> {
 
 /** Resolves with the address of the replica whose metrics have reached these values; the first leads, while it does. `everyMs` of the share that is missing. */
 function untilMetrics(
+  fleet: Fleet,
   replicas: readonly string[],
   wanted: Readonly<Record<string, number>>,
   everyMs: (missing: number) => number = () => POLL_MS,
 ): Promise<string> {
   let [looked = '', share] = [replicas[0], 0];
   const attempt = async (): Promise<string | Obstacle> => {
-    const metrics = await readMetrics(looked);
+    const metrics = await readMetrics(looked, undefined, fleet.cluster.config.tokens.api);
     share = Math.min(...Object.entries(wanted).map(([name, least]) => total(metrics, name) / least));
     if (share >= 1) return looked;
     if (total(metrics, IS_LEADER) !== 1)

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterView } from '../../src/hosting/local/local-cluster.ts';
 import { ApiClient, type PutFunctionReply, type RouteFunctionReply } from '../../src/api/client/client.ts';
+import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { packageFunction, type PackagedFunction } from '../../src/packaging/package-function.ts';
 import { Caller, type Answer } from '../../cluster/testbed/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../lib/cluster.ts';
@@ -30,7 +31,11 @@ export class VersionedFunction {
   constructor(cluster: ClusterView, name: string) {
     this.name = name;
     const servers = cluster.replicas.map(({ grpc }) => grpc);
-    this.client = new ApiClient({ servers, token: undefined, timeoutMs: COMMAND_TIMEOUT_MS });
+    this.client = new ApiClient({
+      servers,
+      token: loadLocalCluster(cluster.dir).tokens.api,
+      timeoutMs: COMMAND_TIMEOUT_MS,
+    });
     const urls = cluster.dataPlanes.map(({ url }) => url);
     this.#caller = new Caller(urls, REQUEST_TIMEOUT_MS);
   }

@@ -5,6 +5,7 @@ import type { ClusterView } from '../../src/hosting/local/local-cluster.ts';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
+import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { until } from '../../src/lib/waiting.ts';
 import { packageFunction, type PackagedFunction } from '../../src/packaging/package-function.ts';
 
@@ -71,7 +72,7 @@ export async function withClient<T>(
 ): Promise<T> {
   const client = new ApiClient({
     servers: cluster.replicas.map(({ grpc }) => grpc),
-    token: undefined,
+    token: loadLocalCluster(cluster.dir).tokens.api,
     timeoutMs: COMMAND_TIMEOUT_MS,
   });
   try {

@@ -110,6 +110,7 @@ export async function readTables(stage: Stage, leader: string): Promise<TableSiz
   const all = { object: '', token: '', sinceMs: 0, limit: limits.auditRecords };
   const audit = await api.call('listAudit', all, TIMEOUT_MS);
   const scrape = await request(`${stage.httpOf(leader)}/metrics`, {
+    headers: { authorization: `Bearer ${stage.config.tokens.api}` },
     signal: stage.signal,
     dispatcher: stage.dispatcher,
   });

@@ -144,7 +144,7 @@ export async function failover(
       status,
       ms: since(),
     })),
-    register(stage.cluster.httpOf(others[0] ?? '') ?? '', artifact).then(({ status, body }) => ({
+    register(stage, stage.cluster.httpOf(others[0] ?? '') ?? '', artifact).then(({ status, body }) => ({
       status,
       body,
       ms: since(),
@@ -193,7 +193,8 @@ export async function failover(
 }
 
 async function helloSpec(stage: Stage, http: string): Promise<object> {
-  const fn = (await getJson(`${http}/v1/functions/hello`, undefined)) as { spec: object } | undefined;
+  const fn = (await getJson(`${http}/v1/functions/hello`, stage.cluster.config.tokens.api)) as
+    { spec: object } | undefined;
   stage.promise(
     'the API returns the deployed function',
     fn !== undefined,
@@ -202,10 +203,13 @@ async function helloSpec(stage: Stage, http: string): Promise<object> {
   return fn?.spec ?? {};
 }
 
-function register(http: string, spec: object): Promise<{ status: number; body: string }> {
+function register(stage: Stage, http: string, spec: object): Promise<{ status: number; body: string }> {
   return call(`${http}/v1/functions/after-the-kill?trial=false`, {
     method: 'PUT',
-    headers: { 'content-type': 'application/json' },
+    headers: {
+      'content-type': 'application/json',
+      authorization: `Bearer ${stage.cluster.config.tokens.api}`,
+    },
     body: JSON.stringify({ ...spec, name: 'after-the-kill' }),
   });
 }

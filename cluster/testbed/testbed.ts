@@ -294,7 +294,9 @@ export class Testbed {
 
   /** Of a replica or a data plane; undefined: it does not respond. */
   metrics(id: string): Promise<Metrics | undefined> {
-    return readMetrics(this.httpOf(id) ?? '', this.#identity);
+    const { replicas, tokens } = this.config;
+    const token = replicas.some((one) => one.id === id) ? tokens.api : undefined;
+    return readMetrics(this.httpOf(id) ?? '', this.#identity, token);
   }
 
   /** Resolves with the leader when all replicas respond and have a vote. */

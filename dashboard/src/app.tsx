@@ -1,7 +1,7 @@
 /** The frame around all pages: navigation, the cluster's health, the token and the theme. */
 import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
-import { asApiError, isProxied, token, type api } from './lib/api.ts';
+import { asApiError, isProxied, type api } from './lib/api.ts';
 import { Caller } from './lib/caller.ts';
 import { relative } from './lib/format.ts';
 import { usePoll } from './lib/poll.ts';
@@ -9,6 +9,7 @@ import { href, usePlace } from './lib/router.ts';
 import { healthOf, useStatus, type Status } from './lib/status.ts';
 import { useStore } from './lib/store.ts';
 import { theme, toggleTheme } from './lib/theme.ts';
+import { forgetToken, token } from './lib/token.ts';
 import logo from './logo.svg';
 import { CallPage } from './pages/call.tsx';
 import { CallsPage } from './pages/calls.tsx';
@@ -31,11 +32,17 @@ export function App(): VNode {
   const status = useStatus(section === 'cluster', query['workers']);
   const caller = usePoll<api.Token>('/v1/caller', 60_000).data;
   const [isSigningIn, setSigningIn] = useState(false);
-  const isRefused = !isProxied && status.error?.reason === 'unauthorized';
+  const isRefused = status.error?.reason === 'unauthorized';
   useEffect(() => {
     addEventListener('keydown', focusSearch);
     return () => removeEventListener('keydown', focusSearch);
   }, []);
+  if (isRefused && isProxied)
+    return (
+      <main class="sign-in">
+        <ErrorNotice error={status.error} />
+      </main>
+    );
   if (isRefused || isSigningIn) return <SignIn isRequired={isRefused} onDone={() => setSigningIn(false)} />;
   return (
     <Caller.Provider value={caller}>
@@ -102,7 +109,7 @@ function Account({ caller, onSignIn }: { caller: api.Token | undefined; onSignIn
     <>
       {(hasToken || isProxied) && <span class="muted wide">{rights}</span>}
       {!isProxied && (
-        <button class="quiet" aria-label={action} onClick={hasToken ? () => token.set('') : onSignIn}>
+        <button class="quiet" aria-label={action} onClick={hasToken ? forgetToken : onSignIn}>
           <Icon name="key" />
           <span class="wide">{action}</span>
         </button>

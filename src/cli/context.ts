@@ -29,6 +29,7 @@ import {
   contextForTls,
   DEFAULT_DIRECTORY,
   givenDirectory,
+  localTokenFor,
   selectTarget,
   variable,
   type ContextTarget,
@@ -112,8 +113,13 @@ export class Context {
   /** The token of the flag or the variable, or else the selected cluster's own. */
   get token(): string | undefined {
     const target = this.#target;
-    if (target.kind === 'context') return this.givenToken ?? target.saved.token;
-    return this.flags.token ?? process.env['BATON_TOKEN'] ?? this.localCluster()?.tokens.api;
+    const given = this.givenToken;
+    if (target.kind === 'context')
+      return given ?? target.saved.token ?? localTokenFor(this.flags, target.saved.servers);
+    if (target.kind === 'servers') return given ?? localTokenFor(this.flags, target.servers);
+    // A BATON_TOKEN that is not a named token is a root token: this cluster's, or that of another one.
+    if (this.flags.token !== undefined || given?.startsWith('baton_') === true) return given;
+    return this.localCluster()?.tokens.api ?? given;
   }
 
   progress = (line: string): void => {

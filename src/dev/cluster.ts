@@ -7,6 +7,7 @@ import type { GrantedVolume } from '../ports/sandbox-driver.ts';
 export interface DevCluster {
   readonly client: ApiClient;
   readonly url: string;
+  /** With the API's token. */
   readonly dashboardUrl: string;
   /** By digest: the directories of programs that run in place. */
   readonly inPlace: Map<string, string>;

@@ -70,7 +70,9 @@ async function deploy(): Promise<void> {
 }
 
 async function visit(page: Page, path: string): Promise<void> {
-  await page.goto(`${cluster.view.replicas[0]?.http}/dashboard/${path}`);
+  // From the same view, an address with a fragment would not load the page again.
+  await page.goto('about:blank');
+  await page.goto(cluster.dashboard(path));
   await delay(SETTLE_MS);
 }
 
@@ -82,7 +84,7 @@ async function shoot(page: Page, name: string): Promise<void> {
 async function shootStates(browser: Browser): Promise<void> {
   const page = await browser.newPage(LOOKS.light);
   for (const path of ['functions', 'calls']) await visit(page, path).then(() => shoot(page, `empty-${path}`));
-  await page.getByRole('button', { name: 'Use a token' }).click();
+  await page.getByRole('button', { name: 'Sign out' }).click();
   await shoot(page, 'sign-in');
   await page.route('**/v1/**', () => undefined);
   await visit(page, '').then(() => shoot(page, 'loading'));

@@ -29,7 +29,6 @@ const clients: ApiClient[] = [];
 let follower = 0;
 let code: { artifact: string; entry: string };
 
-/** `root` sends no token. */
 function as(name: string, replica = follower): ApiClient {
   const servers = [cluster.view.replicas[replica]?.grpc ?? ''];
   const client = new ApiClient({ servers, token: secrets.get(name), timeoutMs: 20_000 });
@@ -68,6 +67,7 @@ async function restoreCluster(): Promise<void> {
 
 beforeAll(async () => {
   await cluster.up('--workers', '1', '--data-planes', '1');
+  secrets.set('root', cluster.token ?? '');
   await findFollower();
   const { digest, entry } = await cluster.upload(SOURCE);
   code = { artifact: digest, entry };

@@ -20,7 +20,7 @@ const forwarder = createServer((socket) => {
 let url = '';
 
 const remote = (...args: string[]): Promise<Ran> =>
-  baton(...args, '--server', cluster.view.replicas[0]?.grpc ?? '');
+  baton(...args, '--server', cluster.view.replicas[0]?.grpc ?? '', '--token', cluster.token ?? '');
 const deploy = (...flags: string[]): Promise<Ran> =>
   remote('deploy', join(cluster.dir, 'hello.js'), ...flags);
 

@@ -19,8 +19,8 @@ let to: ApiClient;
 let secret: string;
 let audit: readonly AuditRow[];
 
-const clientOf = ({ view }: TestCluster): ApiClient =>
-  new ApiClient({ servers: view.replicas.map(({ grpc }) => grpc), token: undefined, timeoutMs: 20_000 });
+const clientOf = ({ view, token }: TestCluster): ApiClient =>
+  new ApiClient({ servers: view.replicas.map(({ grpc }) => grpc), token, timeoutMs: 20_000 });
 const names = async (): Promise<string[]> =>
   (await to.call('listFunctions', {})).rows.map(({ name }) => name);
 
@@ -76,7 +76,11 @@ describe('a backup of a running cluster', () => {
   beforeAll(async () => void (await old.up()));
 
   const download = async (replica = old.view.replicas[0]): Promise<Buffer> =>
-    Buffer.from(await (await fetch(`${replica?.http}/v1/backup`)).arrayBuffer());
+    Buffer.from(
+      await (
+        await fetch(`${replica?.http}/v1/backup`, { headers: { authorization: `Bearer ${old.token}` } })
+      ).arrayBuffer(),
+    );
 
   it('is a private file without the secrets of tokens, the same from each replica', async () => {
     const own = `${file}.private`;

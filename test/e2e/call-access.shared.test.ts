@@ -55,7 +55,7 @@ beforeAll(async () => {
   issuer = await Issuer.start();
   client = new ApiClient({
     servers: cluster.view.replicas.map(({ grpc }) => grpc),
-    token: undefined,
+    token: cluster.token,
     timeoutMs: 30_000,
   });
   const { digest: artifact, entry } = await cluster.upload(SOURCE);

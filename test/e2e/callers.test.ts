@@ -44,7 +44,7 @@ beforeAll(async () => {
   issuer = await Issuer.start();
   client = new ApiClient({
     servers: view.replicas.map(({ grpc }) => grpc),
-    token: undefined,
+    token: cluster.token,
     timeoutMs: 60_000,
   });
   const directory = join(cluster.dir, 'program');

@@ -29,7 +29,7 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
   const replica = (): string => cluster.view.replicas[0]?.http ?? '';
   const plane = (): string => cluster.view.dataPlanes[0]?.url ?? '';
   const open = (path: string, origin = replica()): Promise<unknown> =>
-    page.goto(`${origin}/dashboard/${path}`);
+    page.goto(cluster.dashboard(path, origin));
   const card = (name: string): Locator => page.getByRole('region', { name, exact: true });
   const link = (name: string): Locator => page.getByRole('link', { name, exact: true }).first();
   const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
@@ -236,8 +236,13 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     const proxy = spawn(process.execPath, [batonProgram(), 'dashboard', '--dir', cluster.dir]);
     const exited = once(proxy, 'exit');
     try {
-      const { origin } = new URL(String((await once(proxy.stdout, 'data'))[0]));
-      await open('functions/rolled/revisions', origin);
+      const { href, origin, hash } = new URL(String((await once(proxy.stdout, 'data'))[0]));
+      const secret = { authorization: `Bearer ${hash.replace('#token=', '')}` };
+      await page.goto(`${origin}/dashboard/`);
+      await shows(page.getByRole('alert'), 'Open the whole address');
+      await page.goto(href);
+      await link('rolled').waitFor();
+      await page.goto(`${origin}/dashboard/functions/rolled/revisions`);
       await shows(card('Differences').locator('del'), 'env.VERSION: "one"');
       await shows(card('Differences').locator('ins'), 'env.VERSION: "two"');
       await button('Roll back').click();
@@ -248,9 +253,9 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
         async () => (await http(`${plane()}/function/rolled`)).body === 'one',
       );
       await until('a test call through the proxy', async () =>
-        (await http(`${origin}/v1/functions/rolled/invoke`, { method: 'POST' })).body.includes(
-          '"body":"one"',
-        ),
+        (
+          await http(`${origin}/v1/functions/rolled/invoke`, { method: 'POST', headers: secret })
+        ).body.includes('"body":"one"'),
       );
 
       const refused: Record<string, string>[] = [
@@ -261,17 +266,37 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
       ];
       for (const headers of refused) {
         expect(
-          (await http(`${origin}/v1/functions/rolled/rollback`, { method: 'POST', headers })).status,
+          (
+            await http(`${origin}/v1/functions/rolled/rollback`, {
+              method: 'POST',
+              headers: { ...secret, ...headers },
+            })
+          ).status,
         ).toBe(403);
-        expect(
-          (await http(`${replica()}/v1/functions/rolled/rollback`, { method: 'POST', headers })).status,
-        ).toBe(401);
       }
-      expect((await http(`${origin}/v1/backup`)).status).toBe(403);
+      expect((await http(`${origin}/v1/backup`, { headers: secret })).status).toBe(403);
     } finally {
       proxy.kill('SIGINT');
     }
     expect(await exited).toEqual([0, null]);
+  });
+
+  it('keeps the token of the printed address for reloads and new tabs, but not in the URL or a cookie', async () => {
+    const context = await browser.newContext();
+    onTestFinished(() => context.close());
+    const [first, second] = [await context.newPage(), await context.newPage()];
+    const shop = { name: 'shop', exact: true };
+    await first.goto(`${replica()}/dashboard/`);
+    await first.getByLabel('API token').waitFor();
+    await first.goto((cluster.view as { dashboard?: string }).dashboard ?? '');
+    await first.getByRole('link', shop).click();
+    await first.reload();
+    await first.getByRole('heading', shop).waitFor();
+    await second.goto(first.url());
+    await second.getByRole('heading', shop).waitFor();
+    await first.goBack();
+    expect(first.url()).toBe(`${replica()}/dashboard/`);
+    expect(await context.cookies()).toEqual([]);
   });
 
   it('holds a view token to its role and prefix, and asks again when it is revoked', async () => {
@@ -286,18 +311,18 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
       'team-',
     );
     await open('');
-    await button('Use a token').click();
+    await button('Sign out').click();
     await page.getByLabel('API token').fill(token);
     await page.keyboard.press('Enter');
     await shows(page.getByRole('banner'), 'guest · view · team-*');
     await link('team-api').waitFor();
     expect(await page.locator('tbody tr').count()).toBe(1);
-    await open('functions/team-api/revisions');
+    await page.goto(`${replica()}/dashboard/functions/team-api/revisions`);
     await page.getByRole('button', { name: 'Roll back', disabled: true }).waitFor();
     await shows(card('Differences').locator('ins'), 'env.VERSION: "(hidden)"');
     const asGuest = { method: 'POST', headers: { authorization: `Bearer ${token}` } };
     expect((await http(`${replica()}/v1/functions/team-api/invoke`, asGuest)).status).toBe(403);
-    await open('functions/shop');
+    await page.goto(`${replica()}/dashboard/functions/shop`);
     await shows(page.getByRole('alert'), 'may not access shop');
     await cluster.json('token', 'revoke', 'guest');
     await shows(page.getByRole('main'), 'no longer accepts your token');

@@ -33,7 +33,7 @@ describe.skipIf(chromiumPath === undefined || process.platform !== 'linux')('wit
     const { digest, entry } = await cluster.upload(VERSIONED);
     const client = new ApiClient({
       servers: cluster.view.replicas.map(({ grpc }) => grpc),
-      token: undefined,
+      token: cluster.token,
       timeoutMs: 60_000,
     });
     let next = 0;
@@ -59,7 +59,7 @@ describe.skipIf(chromiumPath === undefined || process.platform !== 'linux')('wit
       const page = await browser.newPage();
       const idle = await leaderCpu();
       const startMs = performance.now();
-      await page.goto(`${leader.http}/dashboard/`);
+      await page.goto(cluster.dashboard('', leader.http));
       await page.getByRole('link', { name: 'fn-0', exact: true }).waitFor();
       const listMs = performance.now() - startMs;
       await page.getByRole('searchbox').fill('fn-9999');

@@ -39,6 +39,13 @@ describe('baton dev', () => {
     await until('its own change', () => serves('second third'));
   });
 
+  it('serves its API only with the token in the dashboard’s address', async () => {
+    const [, origin, token] = /^dashboard: (\S+)\/dashboard\/#token=(\S+)$/m.exec(dev.errors) ?? [];
+    expect((await http(`${origin}/v1/functions`)).status).toBe(401);
+    const headers = { authorization: `Bearer ${token}` };
+    expect((await http(`${origin}/v1/functions`, { headers })).status).toBe(200);
+  });
+
   it('says in one line where it is broken, and what was there goes on serving', async () => {
     await dev.line('serving ');
     dev.errors = '';

@@ -15,6 +15,7 @@ import { freePorts } from '../../src/hosting/ports.ts';
 import { batonProgram, packageRoot } from '../../src/hosting/package-root.ts';
 import { Load, type Send } from '../../cluster/testbed/load.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
+import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { until as untilResult, type Attempt } from '../../src/lib/waiting.ts';
 import { isAlive, startTime, type StartedProcess } from '../../src/os/process-identity.ts';
 import type { ClusterView } from '../../src/hosting/local/local-cluster.ts';
@@ -119,6 +120,16 @@ export interface Answer {
   readonly body: string;
 }
 
+/** The clusters that are not closed. */
+const clusters = new Set<TestCluster>();
+
+/** The owner's token, if the URL is at a replica of a test's cluster. */
+export function ownerHeaders(url: string): Record<string, string> {
+  const token = [...clusters].findLast((cluster) => cluster.hasReplicaAt(url))?.token;
+  return token === undefined ? {} : { authorization: `Bearer ${token}` };
+}
+
+/** Calls a cluster's API as its owner, unless the headers have an `authorization`, which may be empty. */
 export function http(
   url: string,
   options: {
@@ -129,7 +140,8 @@ export function http(
     timeoutMs?: number;
   } = {},
 ): Promise<Answer> {
-  const { method = 'GET', body, headers = {}, agent = new Agent(), timeoutMs = 30_000 } = options;
+  const { method = 'GET', body, agent = new Agent(), timeoutMs = 30_000 } = options;
+  const headers = { ...ownerHeaders(url), ...options.headers };
   return new Promise((resolve, reject) => {
     const sent = request(url, { method, headers, agent, timeout: timeoutMs }, (response) => {
       const chunks: Buffer[] = [];
@@ -205,6 +217,22 @@ export class TestCluster {
 
   constructor(dir: string = mkdtempSync(join(tmpdir(), 'baton-e2e-'))) {
     this.dir = dir;
+    clusters.add(this);
+  }
+
+  /** Undefined for a cluster of an earlier release, until its replicas start together. */
+  get token(): string | undefined {
+    return loadLocalCluster(this.dir).tokens.api;
+  }
+
+  hasReplicaAt(url: string): boolean {
+    const view = this.view as ClusterView | undefined;
+    return view?.replicas.some((replica) => url.startsWith(`${replica.http}/`)) === true;
+  }
+
+  /** A view of the dashboard, with the token. @param origin a replica's, or that of a tunnel to one */
+  dashboard(path = '', origin: string = this.view.replicas[0]?.http ?? ''): string {
+    return `${origin}/dashboard/${path}#token=${this.token}`;
   }
 
   async up(...flags: string[]): Promise<ClusterView> {
@@ -293,6 +321,7 @@ export class TestCluster {
 
   async close(): Promise<void> {
     await this.run('down');
+    clusters.delete(this);
     rmSync(this.dir, { recursive: true, force: true });
   }
 }

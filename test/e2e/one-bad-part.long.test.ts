@@ -19,7 +19,7 @@ const find = (pattern: string): string[] =>
 function clientOf(replicas: readonly { readonly grpc: string }[]): ApiClient {
   const client = new ApiClient({
     servers: replicas.map(({ grpc }) => grpc),
-    token: undefined,
+    token: cluster.token,
     timeoutMs: 20_000,
   });
   onTestFinished(() => client.close());
@@ -45,7 +45,7 @@ it.runIf(process.getuid?.() === 0).each(['follower', 'leader'])(
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'small', store]);
     onTestFinished(() => void execFileSync('umount', ['--lazy', store]));
     const body = randomBytes(8_000_000);
-    const headers = { 'content-type': 'application/octet-stream' };
+    const headers = { 'content-type': 'application/octet-stream', authorization: `Bearer ${cluster.token}` };
     const response = await fetch(`${only?.http}/v1/artifacts`, { method: 'POST', headers, body });
     expect(await response.json()).toMatchObject({ digest: createHash('sha256').update(body).digest('hex') });
   },

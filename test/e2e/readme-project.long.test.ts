@@ -21,14 +21,7 @@ it.skipIf(chromiumPath === undefined)(
     const cluster = new TestCluster();
     onTestFinished(() => cluster.close());
     // Without jails: each adds an address to the host, and Chromium then aborts its connects.
-    const { replicas, dataPlanes } = await cluster.up(
-      '--workers',
-      '1',
-      '--data-planes',
-      '1',
-      '--isolation',
-      'none',
-    );
+    const { dataPlanes } = await cluster.up('--workers', '1', '--data-planes', '1', '--isolation', 'none');
     const browser = await launchBrowser();
     onTestFinished(() => browser.close());
     const page = await browser.newPage();
@@ -49,7 +42,7 @@ it.skipIf(chromiumPath === undefined)(
     );
     const [first = ''] = /http\S+/.exec(stdout) ?? [];
     expect(first).toBe(`http://store.baton.localhost:${new URL(dataPlanes[0]?.url ?? '').port}`);
-    await page.goto(`${replicas[0]?.http}/dashboard/functions/store`);
+    await page.goto(cluster.dashboard('functions/store'));
     await page.locator('.page-head').getByText(first).first().waitFor();
 
     await page.goto('about:blank');

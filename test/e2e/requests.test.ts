@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Event, GetLogsReply, ListRequestsReply, RequestRecord } from '../../src/api/client/client.ts';
 import { OtlpReceiver } from '../fixtures/otlp-receiver.ts';
-import { http, TestCluster, until, type Answer } from './harness.ts';
+import { http, ownerHeaders, TestCluster, until, type Answer } from './harness.ts';
 
 const SOURCE = `
 import { connect } from 'node:net';
@@ -91,7 +91,7 @@ function linesOf(callId: string, count: number): Promise<string[]> {
 
 /** Reads the stream as a browser does, until a reply has the text. */
 async function follow(path: string, text: string, act: () => Promise<unknown>): Promise<string> {
-  const { body, status } = await fetch(`${api()}${path}`);
+  const { body, status } = await fetch(`${api()}${path}`, { headers: ownerHeaders(`${api()}/`) });
   expect(status).toBe(200);
   // Before any wait: fetch cancels a body without a reader when its response is garbage-collected.
   const input = Readable.fromWeb(body as never);

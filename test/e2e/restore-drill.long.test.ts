@@ -54,7 +54,7 @@ describe.skipIf(!Minio.isAvailable || !hasPebble)('the restore drill', { timeout
   async function deployAll(): Promise<void> {
     const client = new ApiClient({
       servers: old.view.replicas.map(({ grpc }) => grpc),
-      token: undefined,
+      token: old.token,
       timeoutMs: 60_000,
     });
     const { digest: artifact, entry } = await old.upload(

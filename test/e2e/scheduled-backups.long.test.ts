@@ -61,7 +61,7 @@ describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }
     await store.open(s3.url);
     client = new ApiClient({
       servers: cluster.view.replicas.map(({ grpc }) => grpc),
-      token: undefined,
+      token: cluster.token,
       timeoutMs: 60_000,
     });
     await cluster.json('deploy', 'examples/hello.ts', '--min', '1');

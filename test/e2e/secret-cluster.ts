@@ -37,8 +37,8 @@ export async function reportOf(
   return JSON.parse(body) as Report;
 }
 
-export function clientOf({ view }: TestCluster, token?: string): ApiClient {
-  return new ApiClient({ servers: view.replicas.map(({ grpc }) => grpc), token, timeoutMs: 60_000 });
+export function clientOf(cluster: TestCluster, token: string | undefined = cluster.token): ApiClient {
+  return new ApiClient({ servers: cluster.view.replicas.map(({ grpc }) => grpc), token, timeoutMs: 60_000 });
 }
 
 /** Runs `baton secret set` with the value on standard input. */

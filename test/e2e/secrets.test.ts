@@ -9,7 +9,7 @@ import { routes } from '../../src/api/server/http-routes.ts';
 import { confirmStagedSecrets } from '../../src/cli/warnings/staged-secrets.ts';
 import { replacedValueWarnings } from '../../src/cli/warnings/variable-warnings.ts';
 import { limits } from '../../src/lib/limits.ts';
-import { http, TestCluster, until } from './harness.ts';
+import { http, ownerHeaders, TestCluster, until } from './harness.ts';
 import { filesIn } from './live-files.ts';
 import { captureBus } from './bus-capture.ts';
 import { clientOf, hashOf, REPORTER, reportOf, setSecret } from './secret-cluster.ts';
@@ -72,7 +72,8 @@ async function get(path: string): Promise<Buffer> {
   const signal = path.endsWith('/follow') ? AbortSignal.timeout(1_000) : null;
   const chunks: Uint8Array[] = [];
   try {
-    const { body } = await fetch(`${cluster.view.replicas[0]?.http}${path}`, { signal });
+    const url = `${cluster.view.replicas[0]?.http}${path}`;
+    const { body } = await fetch(url, { signal, headers: ownerHeaders(url) });
     for await (const chunk of body ?? []) chunks.push(chunk);
   } catch (error) {
     if (signal?.aborted !== true) throw error;

@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
-import { credentials } from '@grpc/grpc-js';
+import { credentials, Metadata } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { issue, newAuthority, type Issued } from '../../src/tls/authority.ts';
 import { loadHostAccess } from '../../src/hosting/local/host-access.ts';
@@ -72,8 +72,10 @@ it('lets functions call each other without knowing the authority', async () => {
 });
 
 async function overHttp(pem: SecureContextOptions, port: number | undefined, path: string): Promise<string> {
+  const isApi = ports.replicas.some((replica) => replica.http === port);
+  const headers = isApi ? { authorization: `Bearer ${ports.tokens.api}` } : {};
   const [answer] = await once(
-    get({ ...pem, ca: ours.cert, host: HOST, port, path, agent: false }),
+    get({ ...pem, ca: ours.cert, host: HOST, port, path, headers, agent: false }),
     'response',
   );
   return `${answer.statusCode} ${await text(answer)}`.replaceAll('\\"', '"');
@@ -83,8 +85,10 @@ function overGrpc(pem: SecureContextOptions): Promise<string> {
   const secure = credentials.createFromSecureContext(createSecureContext({ ...pem, ca: ours.cert }));
   const options = { 'grpc.ssl_target_name_override': 'localhost', 'grpc.enable_http_proxy': 0 };
   const client = new BatonClient(`${HOST}:${ports.replicas[0]?.grpc}`, secure, options);
+  const metadata = new Metadata();
+  metadata.set('authorization', `Bearer ${ports.tokens.api}`);
   return new Promise<string>((resolve) =>
-    client.getReplica({}, (error) => resolve(error?.message ?? 'served')),
+    client.getReplica({}, metadata, (error) => resolve(error?.message ?? 'served')),
   ).finally(() => client.close());
 }
 
@@ -198,8 +202,9 @@ it('the command line says in one line what is wrong with its certificate', async
   writeCertificate(join(cluster.dir, 'expired'), ours.cert, await issue(ours, EVE, LONG_AGO_MS));
   const said = async (certs?: string) => {
     const flags = certs === undefined ? [] : ['--certs', join(cluster.dir, certs)];
-    return (await baton('get', 'functions', '--server', cluster.view.replicas[0]?.grpc ?? '', ...flags))
-      .stderr;
+    return (
+      await cluster.baton('get', 'functions', '--server', cluster.view.replicas[0]?.grpc ?? '', ...flags)
+    ).stderr;
   };
   expect(await said('tls/client')).toBe('');
   expect(await said()).toMatch(/^baton: \S+ requires TLS and a client certificate — pass --certs.*\n$/);
@@ -212,7 +217,7 @@ it('the command line says in one line what is wrong with its certificate', async
 it('a context reaches the API and the data planes without flags', async () => {
   const certs = join(cluster.dir, 'tls', 'client');
   const server = cluster.view.replicas[1]?.grpc ?? '';
-  expect((await baton('login', server, '--certs', certs, '--name', 'tls')).code).toBe(0);
+  expect((await cluster.baton('login', server, '--certs', certs, '--name', 'tls')).code).toBe(0);
   expect((await baton('invoke', 'inner', '--context', 'tls')).stdout).toBe('inner');
   expect((await baton('uncordon', 'w1', '--context', 'tls')).stderr).toBe(
     `cluster ${ports.cluster} (context tls)\n`,

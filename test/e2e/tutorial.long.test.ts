@@ -17,13 +17,14 @@ const OBSERVATION = /^baton (?:logs|revisions|get) /;
 const PORT = /(?<=(?:127\.0\.0\.1|localhost):)\d+/g;
 const REPLICA_ROW = /^r\d (leader|follower) \d+ \d+ [0-9a-f]{12} /;
 
-/** Masks ports, pids, times, sandbox ids, and the outcome of elections: the role of each replica, its term and its log position. */
+/** Masks ports, pids, times, the token, sandbox ids, and the outcome of elections: each replica's role, term and log position. */
 function masked(output: string): readonly string[] {
   const lines = output.split('\n').map((line) =>
     line
       .replaceAll(/(?<=\S) +/g, ' ')
       .trimEnd()
       .replaceAll(PORT, 'PORT')
+      .replace(/#token=\S+$/, '#token=TOKEN')
       .replace(/^(\w+ (?:nats-server|control plane|data plane|worker)) \d+/, '$1 PID')
       .replace(/^\d{4}-[\d-]+T[\d:.]+Z hello-[\d-]+ /, 'TIME SANDBOX ')
       .replace(/^(\d+) (?:\d+[smh])+ /, '$1 AGE ')

@@ -1,12 +1,11 @@
 /** The client of the public HTTP API. If a replica does not respond, it continues with another. */
-import { Store } from './store.ts';
+import { token } from './token.ts';
 
 // oxlint-disable-next-line no-restricted-imports -- the messages of the public API
 export type * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
 
 /** Longer than a replica waits for a leader. */
 const READ_TIMEOUT_MS = 8_000;
-const TOKEN_KEY = 'baton-token';
 
 const { replicas = '', proxy } = document.body.dataset;
 const members = replicas.split(' ').filter(Boolean);
@@ -16,12 +15,8 @@ const others = members.filter((origin) => canonical(origin) !== canonical(locati
 const origins = [location.origin, ...(others.length < members.length ? others : [])];
 let current = 0;
 
-/** `baton dashboard` serves the page, and adds the credentials. */
+/** `baton dashboard` serves the page, and adds the cluster's credentials. */
 export const isProxied: boolean = proxy === 'true';
-
-/** Kept until the tab is closed. Empty: none. */
-export const token: Store<string> = new Store(sessionStorage.getItem(TOKEN_KEY) ?? '');
-token.subscribe((secret) => sessionStorage.setItem(TOKEN_KEY, secret));
 
 export class ApiError extends Error {
   /** A reason of docs/reference/errors.md, or `unreachable`. */

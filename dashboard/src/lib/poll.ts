@@ -1,7 +1,8 @@
 /** Hooks that keep API replies up to date, and run actions. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { asApiError, get, token, type ApiError } from './api.ts';
+import { asApiError, get, type ApiError } from './api.ts';
 import { Store, useStore } from './store.ts';
+import { token } from './token.ts';
 
 const RETRY_MS = 1_000;
 

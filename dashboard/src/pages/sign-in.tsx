@@ -1,7 +1,8 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { ApiError, get, token } from '../lib/api.ts';
+import { ApiError, get } from '../lib/api.ts';
 import { useAction } from '../lib/poll.ts';
+import { enterToken, forgetToken, token } from '../lib/token.ts';
 import logo from '../logo.svg';
 import { ErrorNotice, Notice } from '../parts/states.tsx';
 
@@ -15,7 +16,7 @@ export function SignIn({ isRequired, onDone }: { isRequired: boolean; onDone: ()
         message: 'the token has a character that is not printable ASCII',
       });
     await get('/v1/replica', secret);
-    token.set(secret);
+    enterToken(secret);
     onDone();
   });
   const submit = (event: Event): void => {
@@ -24,7 +25,7 @@ export function SignIn({ isRequired, onDone }: { isRequired: boolean; onDone: ()
   };
   const isRevoked = isRequired && token.value !== '' && signIn.error === undefined;
   const withoutToken = (): void => {
-    token.set('');
+    forgetToken();
     onDone();
   };
   return (
@@ -54,7 +55,8 @@ export function SignIn({ isRequired, onDone }: { isRequired: boolean; onDone: ()
         )}
         <p class="muted">
           Create one with <code>baton token create</code>, or run <code>baton dashboard</code> to use the
-          command line’s credentials.
+          command line’s credentials. For a local cluster, open the address that <code>baton up</code> or{' '}
+          <code>baton dev</code> printed.
         </p>
       </form>
     </main>

@@ -2,10 +2,9 @@
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { extname, join } from 'node:path';
+import { DASHBOARD_PATH } from '../../lib/dashboard-url.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { installationRoot } from '../server/proto.ts';
-
-export const DASHBOARD_PATH = '/dashboard/';
 
 const ASSET = /^\/dashboard\/(assets\/[\w-]+\.(?:js|css|svg))$/;
 const TYPES: Readonly<Record<string, string>> = {
@@ -20,7 +19,7 @@ const POLICY_SOURCE = /^https?:\/\/[\w.-]+:\d+$/;
 export interface PageSettings {
   /** Origins that the page calls when its own does not respond. */
   readonly replicas: readonly string[];
-  /** The server adds the credentials, so the page asks for no token. */
+  /** The server adds the cluster's credentials, so the page asks for no token. */
   readonly isProxy: boolean;
 }
 

@@ -1,22 +1,28 @@
 /**
  * The listener of `baton dashboard`. It serves the page, and translates the page's HTTP requests into calls of the command line's client. So it
  * needs only the gRPC addresses, and has the client's token, certificate and failover.
+ *
+ * Every user of the machine can reach the port, so each call needs the secret of the printed address.
  */
+import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { dashboardUrl } from '../../lib/dashboard-url.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import { callOf } from '../methods/index.ts';
 import type { ApiClient } from '../client/client.ts';
 import type { Method, MutationMethod, UnaryMethod } from '../methods/types.ts';
+import { hasToken } from '../server/access.ts';
 import { readJson, sendError, sendJson } from '../server/http-json.ts';
 import { matchRoute, requestOf, responseOf } from '../server/http-routes.ts';
 import { isFromOtherPage, isLoopbackHost } from '../server/origins.ts';
-import { DASHBOARD_PATH, isDashboardRequest, sendDashboard } from './files.ts';
+import { isDashboardRequest, sendDashboard } from './files.ts';
 
 const HOST = '127.0.0.1';
-/** Every local program can reach the listener, so it offers only reads and the page's own actions. */
+const HINT = 'open the whole address that baton dashboard printed';
+/** A browser stores the secret, so it allows only reads and the page's own actions. */
 const ACTIONS: ReadonlySet<Method> = new Set([
   'rollbackFunction',
   'invokeFunction',
@@ -26,14 +32,16 @@ const ACTIONS: ReadonlySet<Method> = new Set([
 ]);
 
 export interface DashboardProxy {
+  /** With the secret. */
   readonly url: string;
   readonly close: () => void;
 }
 
 /** @param port 0: any free one @throws BatonError `io` if the port is taken */
 export async function startDashboardProxy(client: ApiClient, port: number): Promise<DashboardProxy> {
+  const secret = randomBytes(24).toString('hex');
   const server = createServer({ maxHeaderSize: limits.requestHeaderBytes }, (request, response) => {
-    serve(client, request, response).catch((error: unknown) => sendError(response, error));
+    serve(client, secret, request, response).catch((error: unknown) => sendError(response, error));
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) => {
@@ -43,19 +51,24 @@ export async function startDashboardProxy(client: ApiClient, port: number): Prom
     server.listen(port, HOST, resolve);
   });
   return {
-    url: `http://${HOST}:${(server.address() as AddressInfo).port}${DASHBOARD_PATH}`,
+    url: dashboardUrl(`http://${HOST}:${(server.address() as AddressInfo).port}`, secret),
     close: () => server.close().closeAllConnections(),
   };
 }
 
-async function serve(client: ApiClient, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function serve(
+  client: ApiClient,
+  secret: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   if (!isLoopbackHost(request.headers.host) || isFromOtherPage(request.headers))
-    throw new BatonError('forbidden', 'the proxy accepts only requests of its own page', {
-      hint: 'open the address that baton dashboard printed',
-    });
+    throw new BatonError('forbidden', 'the proxy accepts only requests of its own page', { hint: HINT });
   const { pathname: path, searchParams: query } = new URL(request.url ?? '/', 'http://local');
   if (isDashboardRequest(request, path))
     return sendDashboard(response, path, { replicas: [], isProxy: true });
+  if (!hasToken(request.headers.authorization, secret))
+    throw new BatonError('unauthorized', 'the dashboard’s secret is missing or outdated', { hint: HINT });
   const match = matchRoute(request.method ?? '', path);
   if (match.kind !== 'route') throw new BatonError('not-found', `no such path: ${path.slice(0, 200)}`);
   const { route, params } = match;

@@ -74,10 +74,12 @@ export function demandNamed(authorization: string | undefined, tokens: AccessTok
   );
 }
 
+export const hasToken = (authorization: string | undefined, token: string): boolean =>
+  sameSecret(bearer(authorization), token);
+
 /** For internal routes. @throws BatonError `unauthorized` */
 export function demandOneOf(authorization: string | undefined, allowed: readonly string[]): void {
-  const given = bearer(authorization);
-  if (!allowed.some((token) => sameSecret(given, token))) throw unauthorized();
+  if (!allowed.some((token) => hasToken(authorization, token))) throw unauthorized();
 }
 
 /** @throws BatonError `unauthorized` */

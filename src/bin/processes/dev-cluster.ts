@@ -3,7 +3,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ApiClient } from '../../api/client/client.ts';
-import { DASHBOARD_PATH } from '../../api/dashboard/files.ts';
+import { dashboardUrl } from '../../lib/dashboard-url.ts';
 import { until } from '../../lib/waiting.ts';
 import { ArtifactCache } from '../../sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
@@ -44,7 +44,7 @@ import { withInPlace } from '../../dev/in-place.ts';
 const HOST = '127.0.0.1';
 const CALL_STORE_BYTES = 536_870_912;
 const CLUSTER = clusterId('dev');
-const TOKENS = { api: undefined, replica: randomUUID(), worker: randomUUID(), dataPlane: randomUUID() };
+const TOKENS = { api: randomUUID(), replica: randomUUID(), worker: randomUUID(), dataPlane: randomUUID() };
 
 /** Resolves once functions can be deployed and called. */
 export async function startDevCluster(wanted: DevClusterOptions): Promise<DevCluster> {
@@ -59,7 +59,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   await worker.start();
   const dataPlane = await devDataPlane(options, broker, callStore);
   await dataPlane.start();
-  const client = new ApiClient({ servers: [grpc], token: undefined, timeoutMs: 30_000 });
+  const client = new ApiClient({ servers: [grpc], token: TOKENS.api, timeoutMs: 30_000 });
   const isReady = async (): Promise<boolean> =>
     dataPlane.isReady && (await client.call('listWorkers', {})).rows.length > 0;
   await until(systemClock, isReady, { everyMs: 10 });
@@ -67,7 +67,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
     client,
     inPlace,
     volumes,
-    dashboardUrl: `${http}${DASHBOARD_PATH}`,
+    dashboardUrl: dashboardUrl(http, TOKENS.api),
     url: `http://${HOST}:${dataPlane.callerPort}`,
     async stop() {
       await dataPlane.stop();

@@ -1,5 +1,6 @@
 /** Commands for local clusters: up, down, start, stop and supervise. */
 import { resolve } from 'node:path';
+import { dashboardUrl } from '../../lib/dashboard-url.ts';
 import { down, isRunning, start, stop, up, type ClusterView } from '../../hosting/local/local-cluster.ts';
 import { demandOwner, type LocalCommand } from '../../hosting/local/owner.ts';
 import { startSupervisor, supervise, untilStopped } from '../../hosting/local/supervisor.ts';
@@ -27,7 +28,7 @@ import { addStatusCommand } from './status.ts';
 const UP_HELP = `
 A local cluster consists of real processes on loopback. A process that exits stays down until the next baton up, unless you pass --supervise. If port 8080 is taken, the first data plane moves to another. On a busy machine, the command waits for up to five minutes.
 
-The cluster's directory has cluster.json with the addresses and credentials, and a folder with the configuration, log and state of each process. You can add a queue.yaml with the settings of the queue, leader.maxBacklog and the sources of triggers. The API needs no token unless you configure one.
+The cluster's directory has cluster.json with the addresses and credentials, and a folder with the configuration, log and state of each process. You can add a queue.yaml with the settings of the queue, leader.maxBacklog and the sources of triggers. The API needs the token in cluster.json, which only you can read. Commands find it there, and the dashboard's address contains it.
 
 To resize a cluster, pass --replicas, --data-planes or --workers again; --nats cannot be changed. The processes that stay keep running. A change of --isolation, --host-ports or --host-networks is saved, and restarts the workers.
 
@@ -228,8 +229,14 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
   try {
     if (flags.detach === true && flags.supervise === true) startSupervisor(directory, self);
     await context.nameCluster();
+    const { api: token } = loadLocalCluster(directory).tokens;
+    if (token === undefined)
+      context.progress(
+        'every user of this machine can use this cluster’s API until it restarts: baton down, then baton up',
+      );
     // With TLS a browser would need a client certificate.
-    const dashboard = view.certs === undefined ? `${view.replicas[0]?.http}/dashboard/` : undefined;
+    const dashboard =
+      view.certs === undefined ? dashboardUrl(view.replicas[0]?.http ?? '', token) : undefined;
     context.value(
       { ...view, dashboard },
       () => `${renderView(view)}\ndashboard: ${dashboard ?? 'run baton dashboard'}\n`,

@@ -1,7 +1,7 @@
 /** Selects the cluster of a command from its flags, the variables, the working directory and saved contexts (docs/operate/users.md#log-in). */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { CLUSTER_FILE } from '../../config/cluster.ts';
+import { CLUSTER_FILE, loadLocalCluster } from '../../config/cluster.ts';
 import { hostContextFile, readContexts, userContextsFile, type SavedContext } from '../../config/contexts.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { findAbove } from '../files/ancestors.ts';
@@ -41,6 +41,20 @@ export function clusterAbove(): string | undefined {
     return existsSync(file) && statSync(file).uid === process.getuid?.() ? dirname(file) : undefined;
   });
   return found === undefined ? undefined : relative('.', found);
+}
+
+/** The local cluster's token, if all these servers are its replicas. No other server may get it. */
+export function localTokenFor(flags: TargetFlags, servers: readonly string[]): string | undefined {
+  try {
+    const directory = givenDirectory(flags) ?? clusterAbove();
+    if (directory === undefined) return undefined;
+    const { host, replicas, tokens } = loadLocalCluster(directory);
+    const own = new Set(replicas.map(({ grpc }) => `${host}:${grpc}`));
+    return servers.every((server) => own.has(server)) ? tokens.api : undefined;
+  } catch {
+    // A command that names its servers does not depend on the file.
+    return undefined;
+  }
 }
 
 export function selectTarget(flags: TargetFlags): Target {

@@ -11,6 +11,7 @@ import { localNatsWarnings } from '../../lib/nats-version.ts';
 import { USUAL_PORT } from '../ports.ts';
 import { thisMachine } from '../provision/host.ts';
 import { provision, type Progress } from '../provision/provision.ts';
+import { ensureApiToken } from './api-token.ts';
 import { certificatesOf, clientIdentity, renewCertificates } from './certificates.ts';
 import { choosePortsAgain, createCluster } from './create.ts';
 import { demandRootForJails, isolationNotes } from './isolation.ts';
@@ -202,11 +203,10 @@ async function startAll(
   const restore = exists ? await reconfigure(directory, options, progress) : undefined;
   const isResizing = exists && (await beginResize(directory, options.resize ?? {}, progress));
   if (restore !== undefined) await stopWorkers(directory, launch, restore);
-  const cluster = exists
-    ? loadLocalCluster(directory)
-    : await createCluster(directory, options, natsServer, progress);
+  if (!exists) await createCluster(directory, options, natsServer, progress);
   if (options.sources !== undefined) addSources(directory, options.sources);
-  await stopOutdated(membersOf(directory, cluster), launch);
+  await stopOutdated(membersOf(directory, loadLocalCluster(directory)), launch);
+  const cluster = ensureApiToken(directory, progress);
   await renew(directory, cluster, progress);
   await startMembers(await membersToStart(directory, cluster), cluster, natsServer, launch);
   return isResizing;
@@ -285,7 +285,13 @@ export async function start(
   const needsServer = members.some(({ kind }) => kind === 'nats');
   const path = needsServer ? (await provision('nats-server', progress)).path : 'nats-server';
   const launch: Launch = { progress, signal: NEVER, started: [] };
-  await whileLocked(directory, () => startMembers(members, cluster, path, launch), LOCK_TIMEOUT_MS);
+  const hasReplica = members.some(({ kind }) => kind === 'replica');
+  const startLocked = (): Promise<void> => {
+    // Another command may have added the token while this one waited for the lock.
+    const current = hasReplica ? ensureApiToken(directory, progress) : loadLocalCluster(directory);
+    return startMembers(members, current, path, launch);
+  };
+  await whileLocked(directory, startLocked, LOCK_TIMEOUT_MS);
   for (const member of launch.started) {
     if (member.ports.length > 0) await untilAccepting(member, cluster, launch.signal);
     else demandAlive(member);

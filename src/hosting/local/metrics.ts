@@ -7,8 +7,12 @@ const TIMEOUT_MS = 2_000;
 export type Metrics = ReadonlyMap<string, number>;
 
 /** Undefined when it does not answer. Samples with labels stand under their whole name, `name{label="value"}`. */
-export async function readMetrics(baseUrl: string, identity?: Identity): Promise<Metrics | undefined> {
-  const text = await getText(`${baseUrl}/metrics`, { identity, timeoutMs: TIMEOUT_MS });
+export async function readMetrics(
+  baseUrl: string,
+  identity?: Identity,
+  token?: string,
+): Promise<Metrics | undefined> {
+  const text = await getText(`${baseUrl}/metrics`, { token, identity, timeoutMs: TIMEOUT_MS });
   return text === undefined ? undefined : parsed(text);
 }
 

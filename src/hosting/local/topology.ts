@@ -118,7 +118,7 @@ export async function makeTopology(options: TopologyOptions): Promise<LocalClust
     isolation,
     tls: options.tls || undefined,
     startMs,
-    tokens: { api: undefined, replica: secret(), worker: secret(), dataPlane: secret() },
+    tokens: { api: secret(), replica: secret(), worker: secret(), dataPlane: secret() },
     passwords: Object.fromEntries(users.map((user) => [user, secret()])),
   };
 }

@@ -14,7 +14,7 @@ const ENVIRONMENT = `
 | Variable | Meaning |
 | --- | --- |
 | \`BATON_SERVER\` | Default for \`--server\`: addresses, separated by commas. |
-| \`BATON_TOKEN\` | Default for \`--token\`. Without either, the token of the context or the local cluster is used. |
+| \`BATON_TOKEN\` | Default for \`--token\`. Without either, the token of the context or the local cluster is used. For a local cluster, only a named token counts. |
 | \`BATON_HOST_CONTEXT\` | The file of a host's own context. Default: \`/etc/baton/context.yaml\`. |
 | \`XDG_CONFIG_HOME\` | Contexts are saved in \`baton/contexts.yaml\` below it. Default: \`~/.config\`. |
 | \`BATON_CERTS\` | Default for \`--certs\`. Not used for a local cluster, which has its own certificates. |

@@ -80,6 +80,24 @@ describe('while one starts the cluster', () => {
   });
 });
 
+it('gives a cluster without an API token one only when a replica starts while none runs', async () => {
+  const cluster = await makeTopology({ ...options, replicas: 3 });
+  writeTopology(folder, { ...cluster, tokens: { ...cluster.tokens, api: undefined } });
+  const tokenAfter = async (...ids: string[]): Promise<string | undefined> => {
+    await start(folder, ids, () => undefined);
+    return loadLocalCluster(folder).tokens.api;
+  };
+  expect(await tokenAfter('n1')).toBeUndefined();
+  startDetached(join(folder, 'r1'), SLEEP);
+  expect(await tokenAfter('r2', 'r3')).toBeUndefined();
+  await stop(folder, ['r1', 'r2', 'r3']);
+  const token = await tokenAfter('r1', 'r2', 'r3');
+  expect(token).toMatch(/^[0-9a-f]{48}$/);
+  expect(vi.mocked(members.prepareMember).mock.lastCall?.[1].tokens.api).toBe(token);
+  await down(folder);
+  expect(await tokenAfter('r1')).toBe(token);
+});
+
 it('starts no process while another program has the admin port of a worker', async () => {
   await begin();
   await down(folder);
