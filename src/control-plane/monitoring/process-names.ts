@@ -1,5 +1,6 @@
 /** Writes the names of new, lost and removed workers and data planes to the replicated state, for function-logs.ts, histories.ts and upkeep/observer.ts. */
 import { changedExpectations, changedProcesses } from '../../core/leader/cluster/known-processes.ts';
+import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import type { KnownProcess } from '../../core/model/metadata.ts';
 import { explain } from '../../lib/errors.ts';
 import { dataPlaneId } from '../../lib/ids.ts';
@@ -24,11 +25,15 @@ export class ProcessNames implements LeaderService {
     const { raft, ports, leader } = this.#term;
     for (const { id, isDataPlane, lostMs } of raft.state.tables.processes.list())
       if (isDataPlane && lostMs === 0) leader.expectReport(dataPlaneId(id), ports.clock.now());
-    this.#timer = ports.clock.after(0, () => void this.#poll());
+    this.#begin();
   }
 
   stop(): void {
     this.#timer?.cancel();
+  }
+
+  applied(): void {
+    this.#begin();
   }
 
   /** Records that processes were removed for good. It also works for those that this leader has never heard. */
@@ -40,6 +45,13 @@ export class ProcessNames implements LeaderService {
       .list()
       .filter(({ id, isRemoved }) => removed.has(id) && !isRemoved);
     await this.#write(rows.map((row) => ({ ...row, lostMs: row.lostMs || wallMs, isRemoved: true })));
+  }
+
+  /** A state from before these rows keeps its hash until a user changes it, which raises its version. */
+  #begin(): void {
+    const { raft, ports } = this.#term;
+    if (raft.state.clusterVersion >= CAPABILITIES.processNames)
+      this.#timer ??= ports.clock.after(0, () => void this.#poll());
   }
 
   /** The next poll repeats a failure. */
@@ -56,7 +68,8 @@ export class ProcessNames implements LeaderService {
     const times = { wallMs: ports.clock.wall(), termAgeMs: leader.reconstruction().ageMs };
     const heard = leader.heardProcesses();
     await this.#write(changedProcesses(raft.state.tables.processes.list(), heard, times));
-    await this.#write(changedExpectations(raft.state.tables.processes.list(), heard));
+    if (raft.state.clusterVersion >= CAPABILITIES.expectedDataPlanes)
+      await this.#write(changedExpectations(raft.state.tables.processes.list(), heard));
   }
 
   async #write(processes: readonly KnownProcess[]): Promise<void> {
