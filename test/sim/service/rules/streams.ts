@@ -66,7 +66,10 @@ function isInTheWay(history: History, app: AppHistory, stream: Stream): boolean 
     ({ kind, attempts }) =>
       kind === 'queued' && during(attempts, toMs + SLACK_MS).some((one) => one.by === by),
   );
-  const leftMs = Math.min(replacedMs(history, app, stream), neededMs(history, app, stream));
+  // A function's last sandbox serves on for the grace period of a neighbour's need.
+  const isLast = surplusMs(app, stream) > toMs;
+  const takenMs = neededMs(history, app, stream) + (isLast ? (1 - DRIFT) * TIMES.graceMs : 0);
+  const leftMs = Math.min(replacedMs(history, app, stream), takenMs);
   // Exemption `oneWait`.
   const waiting = during(app.requests, Math.max(leftMs, toMs - TIMES.queueTimeoutMs), toMs);
   const isAwaited =
