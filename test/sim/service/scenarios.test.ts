@@ -1,4 +1,4 @@
-/** Scenarios that seeds have found, shrunk. A seed's scenario changes with the draw, and these stay. */
+/** Small scenarios of faults that few seeds show. A seed's scenario changes with the draw, and these stay. */
 import { expect, it } from 'vitest';
 import { tell } from './counterexample.ts';
 import { playScenario } from './play.ts';
@@ -36,6 +36,16 @@ const SCENARIOS: Readonly<Record<string, Omit<Scenario, 'seed'>>> = {
       { kind: 'stream', app: 0, pauseS: 1 },
       { kind: 'split', app: 0, pauseS: 30 },
       { kind: 'rollback', app: 0, pauseS: 30 },
+    ],
+  },
+  'a last sandbox with a stream serves on while a neighbour waits for the quota': {
+    slots: 1,
+    features: ['quota'],
+    apps: [[], []],
+    steps: [
+      { kind: 'stream', app: 0, stream: 'POST', pauseS: 1 },
+      { kind: 'steady', app: 0, pauseS: 10 },
+      { kind: 'call', app: 1, pauseS: 150 },
     ],
   },
   'new secrets reach the serving revision while a deployment waits for room': {
