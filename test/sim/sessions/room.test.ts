@@ -226,6 +226,18 @@ describe('in a quota of one', () => {
     );
   });
 
+  scenario('a stream above the quota costs no function its minimum', async (room) => {
+    await share(room, { min: 1 });
+    await room.askUntilServed();
+    for (let n = 0; n < 4; n++) void room.open({ name: neighbour, method: 'POST', lastsMs: HOUR_MS });
+    await room.put({}, neighbour, true);
+    for (let waitedMs = 0; waitedMs < GRACE_MS; waitedMs += 5_000) {
+      expect(await room.ask()).toBeLessThan(1_000);
+      await room.pause(5_000);
+    }
+    await room.calls.until('the quota', () => room.sandboxes(neighbour) === 0, 2 * GRACE_MS);
+  });
+
   scenario('a long queued call does not take its function down either', async (room) => {
     await share(room, { timeoutMs: 600_000 });
     const call = room.call(name, 2 * GRACE_MS);

@@ -15,7 +15,8 @@
  *   QT3  A new leader counts the sandboxes that it finds. During reconstruction that count may be too low, so
  *        it stops none, and starts only a revision's first.
  *   QT4  After that, sandboxes above a quota are withdrawn. The revisions with the most sandboxes lose first,
- *        and minimums last. A last sandbox with a stream stays for that stream's grace period.
+ *        and minimums last. A last sandbox with a stream stays for that stream's grace period, and no
+ *        minimum loses a sandbox in its place.
  *   QT5  A sandbox that was started above the quota because other functions waited for it (chains.ts) stays
  *        while it is in use. No revision loses its last sandbox or its minimum for it. Otherwise the links of
  *        a chain of calls that is longer than its quota would stop each other.
@@ -163,11 +164,16 @@ function trim(s: LeaderState, quota: QuotaNode): void {
   );
   const unchained = { ...rest };
   for (const { resources } of chained) take(unchained, resources, -1);
+  let awaitsGrace = false;
   for (const { placed, node, tier } of inOrderOfLoss(s, quota)) {
     const isKept = tier <= LAST_TIER;
     const resource = quota.exceeded(isKept ? unchained : rest);
-    if (resource === undefined) return;
-    if (chained.includes(placed) || (isKept && isInGrace(s, placed))) continue;
+    if (resource === undefined || (awaitsGrace && tier < LAST_TIER)) return;
+    if (chained.includes(placed)) continue;
+    if (isKept && isInGrace(s, placed)) {
+      awaitsGrace = true;
+      continue;
+    }
     if (placed === surge || (resource !== 'sandboxes' && placed.resources[resource] === 0)) continue;
     take(rest, placed.resources, -1);
     take(unchained, placed.resources, -1);
