@@ -237,6 +237,7 @@ export class World {
         return;
       case 'close':
       case 'cut':
+      case 'break-off':
         ok(this.running.has(effect.ticket.payload), 'only a running request is closed or cut');
         return;
       case 'demand':
