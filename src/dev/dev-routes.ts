@@ -1,7 +1,7 @@
 /** The host routes of `baton dev`. */
 import type { ApiClient } from '../api/client/client.ts';
 import { inRouteOrder } from '../api/client/route-order.ts';
-import type { Described } from '../cli/project/functions-file.ts';
+import type { Described } from '../cli/deploy/project/functions-file.ts';
 
 /** Names below `localhost` lead to this machine (RFC 6761, section 6.3), so a browser reaches a route without a DNS entry. */
 export const ROUTE_ALIAS_SUFFIX = '.localhost';

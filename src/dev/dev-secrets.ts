@@ -1,7 +1,7 @@
 /** Under `baton dev`, the secrets that a function lists come from its variables, above all from `.env`. */
 import type { ApiClient } from '../api/client/client.ts';
-import type { Described } from '../cli/project/functions-file.ts';
-import { keysAtDeployment, listedSecrets } from '../cli/project/required-secrets.ts';
+import type { Described } from '../cli/deploy/project/functions-file.ts';
+import { keysAtDeployment, listedSecrets } from '../cli/deploy/project/required-secrets.ts';
 import { BatonError } from '../lib/errors.ts';
 
 type Variables = Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@ import { mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { invalidField } from '../api/resources/invalid.ts';
 import { parseFunctionDocument } from '../api/resources/spec.ts';
-import type { Described } from '../cli/project/functions-file.ts';
+import type { Described } from '../cli/deploy/project/functions-file.ts';
 import { mountOf } from '../core/model/volume.ts';
 import type { GrantedVolume } from '../ports/sandbox-driver.ts';
 

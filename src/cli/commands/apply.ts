@@ -1,7 +1,7 @@
 /** `baton apply` sets functions to the state in YAML documents. Unlike `deploy`, it keeps no earlier settings. */
 import { messageOption } from '../deploy/authorship.ts';
 import type { Context } from '../context.ts';
-import { functionsIn, type Described } from '../project/functions-file.ts';
+import { functionsIn, type Described } from '../deploy/project/functions-file.ts';
 import { PLATFORM_HELP } from '../../packaging/images/platform.ts';
 import { djangoWarnings } from '../warnings/host-warnings.ts';
 import { working } from '../progress/progress.ts';
@@ -15,7 +15,7 @@ import {
   warnLaggards,
   tellWarnings,
 } from './answers.ts';
-import { prepareAll, putFunctions } from './put-functions.ts';
+import { prepareAll, putFunctions } from '../deploy/put-functions.ts';
 import { certificateLines } from './https.ts';
 import { triggerLines } from './trigger.ts';
 import { tellHints } from '../warnings/hints.ts';

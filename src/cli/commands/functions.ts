@@ -3,7 +3,7 @@ import type { ApiClient } from '../../api/client/client.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
-import { deployedNames, projectOf } from '../lambda-project/existing.ts';
+import { deployedNames, projectOf } from '../deploy/lambda-project/existing.ts';
 import { counted } from '../terminal/quantities.ts';
 import { printable } from '../terminal/terminal.ts';
 import type { UserCommand } from '../user-command.ts';

@@ -6,7 +6,7 @@ import type { Context } from '../context.ts';
 import type { Column } from '../terminal/output.ts';
 import type { UserCommand } from '../user-command.ts';
 import { oneByOne, warnLaggards } from './answers.ts';
-import { deleteUndeployedSecrets } from './preview-secrets.ts';
+import { deleteUndeployedSecrets } from '../deploy/preview/preview-secrets.ts';
 
 const HELP = `
 A preview's name has a-z, 0-9 and -, and is neither a number nor a tag of one of its functions. FUNCTION--PREVIEW may have 63 characters. The variable BATON_PREVIEW holds the name. Responses get X-Robots-Tag: noindex, unless the function sets that header.

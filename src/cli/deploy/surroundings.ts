@@ -7,11 +7,11 @@ import { platformOf } from '../../packaging/images/platform.ts';
 import type { Surroundings } from '../../packaging/kinds/project.ts';
 import { currentFunction } from '../commands/current.ts';
 import type { Context } from '../context.ts';
-import type { Described } from '../project/functions-file.ts';
-import { merge } from '../layers/merge.ts';
-import { storedOf } from '../layers/stored.ts';
-import { keysAtDeployment, listedSecrets } from '../project/required-secrets.ts';
-import type { Change } from '../project/settings.ts';
+import type { Described } from './project/functions-file.ts';
+import { merge } from './layers/merge.ts';
+import { storedOf } from './layers/stored.ts';
+import { keysAtDeployment, listedSecrets } from './project/required-secrets.ts';
+import type { Change } from './project/settings.ts';
 
 type Document = Described['document'];
 

@@ -3,7 +3,7 @@ import type { FunctionMessage } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { keysText } from '../commands/answers.ts';
 import type { Context } from '../context.ts';
-import type { Change } from '../project/settings.ts';
+import type { Change } from '../deploy/project/settings.ts';
 
 /**
  * Asks before variables are removed, unless flags unset them. Without an interactive terminal the deployment's answer names them.

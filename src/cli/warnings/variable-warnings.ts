@@ -3,7 +3,7 @@ import type { ApiClient } from '../../api/client/client.ts';
 import { parseFunctionDocument } from '../../api/resources/spec.ts';
 import type { Implied } from '../../packaging/formats/keys.ts';
 import { currentFunction } from '../commands/current.ts';
-import { keysAtDeployment } from '../project/required-secrets.ts';
+import { keysAtDeployment } from '../deploy/project/required-secrets.ts';
 
 /** For variables that lose their value, or that a later secret hides. @param document valid and complete */
 export async function replacedValueWarnings(

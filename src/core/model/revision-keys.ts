@@ -18,7 +18,7 @@
  * 6. Extend the tests that list keys. test/golden/wire/command-versions.txt needs the field with its version.
  *    test/unit/api/spec.test.ts needs a value in the
  *    document that has every key, and test/unit/wire/arbitraries/values.ts a generator of its values.
- * 7. `--set` and baton.yaml need no change. For a flag of its own, such as `--stop-first`, declare it in cli/project/setting-flags.ts, and
+ * 7. `--set` and baton.yaml need no change. For a flag of its own, such as `--stop-first`, declare it in cli/deploy/project/setting-flags.ts, and
  *    map it to the key in settings.ts beside it. A value that it implies for another key goes into format-keys.ts there, and that key into
  *    this folder's set-keys.ts.
  * 8. Run `npm run docs`, add a line to CHANGELOG.md, and describe its use on the feature's page. A special written form also needs a line

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { importProject } from '../../../src/cli/lambda-project/import.ts';
+import { importProject } from '../../../src/cli/deploy/lambda-project/import.ts';
 import { GATEWAY_HEADER, type ProjectFacts } from '../../../src/lib/formats.ts';
 import { forwardedText, routeOf } from '../../../src/runtime/formats/lambda-routes.ts';
 import { project } from '../../unit/packaging/served.ts';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { jwt } from '../../../src/api/resources/access-settings.ts';
 import { settingWarnings } from '../../../src/api/resources/spec-warnings.ts';
-import { changedSettings, changesOf } from '../../../src/cli/project/settings.ts';
+import { changedSettings, changesOf } from '../../../src/cli/deploy/project/settings.ts';
 import { demandNoStrangers } from '../../../src/control-plane/functions/setting-checks.ts';
 import { judgeClaims } from '../../../src/core/access/jwt-claims.ts';
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { documentFromWire, writtenToWire } from '../../../src/api/resources/document.ts';
 import { settingWarnings } from '../../../src/api/resources/spec-warnings.ts';
-import { changedSettings, changesOf } from '../../../src/cli/project/settings.ts';
+import { changedSettings, changesOf } from '../../../src/cli/deploy/project/settings.ts';
 
 const parse = (keys: object): unknown =>
   documentFromWire(writtenToWire({ name: 'a', artifact: 'a'.repeat(64), entry: 'a.js', ...keys }))['routes'];

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
 import { volumeStatus } from '../../../src/api/resources/volumes.ts';
 import { canonicalDocument } from '../../../src/api/resources/written.ts';
-import { changedSettings, changesOf } from '../../../src/cli/project/settings.ts';
+import { changedSettings, changesOf } from '../../../src/cli/deploy/project/settings.ts';
 import { allows } from '../../../src/core/model/volume.ts';
 
 const parse = (keys: object) =>

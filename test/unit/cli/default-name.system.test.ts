@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { defaultName } from '../../../src/cli/project/default-name.ts';
+import { defaultName } from '../../../src/cli/deploy/project/default-name.ts';
 
 const before = process.cwd();
 let folder: string;

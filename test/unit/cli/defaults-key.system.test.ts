@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ApiClient, writtenToWire } from '../../../src/api/client/client.ts';
 import { run } from '../../../src/cli/program.ts';
-import { DEFAULTS_NOTICE } from '../../../src/cli/project/functions-file.ts';
+import { DEFAULTS_NOTICE } from '../../../src/cli/deploy/project/functions-file.ts';
 import { LAST_DEFAULTS, mainRevision, type Revision } from '../../../src/core/model/function.ts';
 import { DevPlan } from '../../../src/dev/dev-plan.ts';
 import { functionName } from '../../../src/lib/ids.ts';

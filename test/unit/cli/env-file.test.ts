@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { parseVariables } from '../../../src/cli/files/env-file.ts';
-import { changesOf } from '../../../src/cli/project/settings.ts';
+import { changesOf } from '../../../src/cli/deploy/project/settings.ts';
 
 describe('a file of variables', () => {
   it.each([

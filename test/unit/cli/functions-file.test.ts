@@ -3,7 +3,7 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } fr
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { functionsIn } from '../../../src/cli/project/functions-file.ts';
+import { functionsIn } from '../../../src/cli/deploy/project/functions-file.ts';
 
 let folder: string;
 beforeAll(() => {

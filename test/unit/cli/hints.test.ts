@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { movedServer } from '../../../src/cli/commands/observed-port.ts';
+import { movedServer } from '../../../src/cli/deploy/observed-port.ts';
 import { tellHints, type Advised } from '../../../src/cli/warnings/hints.ts';
 import { redeploy } from '../../../src/cli/warnings/host-warnings.ts';
 import { observedPort } from '../../../src/images/port-choice.ts';

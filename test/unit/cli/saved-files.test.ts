@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readSecrets } from '../../../src/cli/arguments/secret-input.ts';
-import { functionsIn } from '../../../src/cli/project/functions-file.ts';
-import { changesOf } from '../../../src/cli/project/settings.ts';
+import { functionsIn } from '../../../src/cli/deploy/project/functions-file.ts';
+import { changesOf } from '../../../src/cli/deploy/project/settings.ts';
 import { mayHoldSecrets } from '../../../src/packaging/files/secrets.ts';
 
 const GREETING = 'Grüße, 10 €';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { flag } from '../../../src/api/resources/access-settings.ts';
-import { writtenBuildKeys } from '../../../src/cli/project/build-keys.ts';
+import { writtenBuildKeys } from '../../../src/cli/deploy/project/build-keys.ts';
 
 it('reads true and false in any case', () => {
   expect(writtenBuildKeys({ build: 'FALSE', dockerfile: 'True' }, 'baton.yaml')).toEqual({

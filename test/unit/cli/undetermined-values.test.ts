@@ -1,11 +1,11 @@
 /** A value that a Lambda project declares, but that baton cannot determine, keeps the one in force. */
 import { describe, expect, it } from 'vitest';
 import { parseFunctionDocument, toFunctionDocument } from '../../../src/api/resources/spec.ts';
-import type { Existing } from '../../../src/cli/lambda-project/existing.ts';
-import { importProject } from '../../../src/cli/lambda-project/import.ts';
-import { routeText } from '../../../src/cli/lambda-project/protection.ts';
-import type { SettingFlags } from '../../../src/cli/project/setting-flags.ts';
-import { changesOf } from '../../../src/cli/project/settings.ts';
+import type { Existing } from '../../../src/cli/deploy/lambda-project/existing.ts';
+import { importProject } from '../../../src/cli/deploy/lambda-project/import.ts';
+import { routeText } from '../../../src/cli/deploy/lambda-project/protection.ts';
+import type { SettingFlags } from '../../../src/cli/deploy/project/setting-flags.ts';
+import { changesOf } from '../../../src/cli/deploy/project/settings.ts';
 import { project } from '../packaging/served.ts';
 
 type Files = Readonly<Record<string, string>>;

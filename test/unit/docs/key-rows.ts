@@ -1,8 +1,8 @@
 /** Turns zod schemas, with the texts that they hold (src/lib/key-text.ts), into the rows of the generated pages. */
 import { z } from 'zod';
 import { functionDocument } from '../../../src/api/resources/function-keys/document.ts';
-import { formatKeysSchema } from '../../../src/cli/project/format-keys.ts';
-import { FILE_KEYS } from '../../../src/cli/project/functions-file.ts';
+import { formatKeysSchema } from '../../../src/cli/deploy/project/format-keys.ts';
+import { FILE_KEYS } from '../../../src/cli/deploy/project/functions-file.ts';
 import { isSettingName, defaultOf } from '../../../src/core/model/settings.ts';
 import type { KeyText } from '../../../src/lib/key-text.ts';
 

@@ -1,6 +1,6 @@
 /** A build gets a secret only on request, and its value reaches no artifact unnoticed. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { buildKeysOf } from '../../../src/cli/project/build-keys.ts';
+import { buildKeysOf } from '../../../src/cli/deploy/project/build-keys.ts';
 import { Folder } from '../cli/folder.ts';
 import { finished } from './finished.ts';
 

@@ -1,7 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { demandRepeatedKeys, formatKeysOf, withImplied } from '../../../src/cli/project/format-keys.ts';
-import { functionsIn } from '../../../src/cli/project/functions-file.ts';
+import {
+  demandRepeatedKeys,
+  formatKeysOf,
+  withImplied,
+} from '../../../src/cli/deploy/project/format-keys.ts';
+import { functionsIn } from '../../../src/cli/deploy/project/functions-file.ts';
 import type { LambdaEvent } from '../../../src/lib/formats.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
 import { hasPython } from '../../integration/drivers/harness.ts';

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { functionsIn } from '../../../src/cli/project/functions-file.ts';
+import { functionsIn } from '../../../src/cli/deploy/project/functions-file.ts';
 import { prepare } from '../../../src/cli/deploy/prepare.ts';
 import { packageFunction, type PackageOptions } from '../../../src/packaging/package-function.ts';
 import { Folder } from '../cli/folder.ts';

@@ -1,8 +1,8 @@
 /** Functions of one deployment that would get the same artifact are packaged once. */
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { functionsIn, type Described } from '../../../src/cli/project/functions-file.ts';
-import { importProject } from '../../../src/cli/lambda-project/import.ts';
+import { functionsIn, type Described } from '../../../src/cli/deploy/project/functions-file.ts';
+import { importProject } from '../../../src/cli/deploy/lambda-project/import.ts';
 import { prepare, type Prepared } from '../../../src/cli/deploy/prepare.ts';
 import { SharedCode } from '../../../src/cli/deploy/shared-code.ts';
 import { project } from './served.ts';

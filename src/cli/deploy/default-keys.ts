@@ -1,0 +1,25 @@
+/** Notices about `bufferBodyMiB`, which packaging adds by default. */
+import type { ApiClient, FunctionMessage } from '../../api/client/client.ts';
+import { currentFunction } from '../commands/current.ts';
+
+/** For a document whose `bufferBodyMiB` packaging has added. */
+export async function bufferingNotices(
+  client: ApiClient,
+  document: Readonly<Record<string, unknown>>,
+): Promise<string[]> {
+  const current = await currentFunction(client, String(document['name']));
+  if (current === undefined || current.spec?.bufferBodyMib !== undefined) return [];
+  return [
+    `this WSGI application now gets bufferBodyMiB=${String(document['bufferBodyMiB'])}, so chunked request bodies are read in full first; set bufferBodyMiB=0 to stream them as before`,
+  ];
+}
+
+/** The new code may be a WSGI application that is not recognized, such as an image with a start script. */
+export function removalNotices(
+  current: FunctionMessage | undefined,
+  document: Readonly<Record<string, unknown>>,
+): string[] {
+  const before = current?.spec?.bufferBodyMib;
+  if (before === undefined || document['bufferBodyMiB'] !== undefined) return [];
+  return [`bufferBodyMiB is no longer set; if this is still a WSGI application, set bufferBodyMiB=${before}`];
+}

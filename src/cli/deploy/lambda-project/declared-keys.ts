@@ -1,0 +1,98 @@
+/** The keys that the file of a Lambda project gives one function. A declared value that baton cannot determine keeps the one in force. */
+import { settingSchemas } from '../../../api/client/client.ts';
+import type { UnknownItems } from '../../../lib/formats.ts';
+import { isMap } from '../../../lib/objects.ts';
+import { allowsAllOrigins, type DeclaredCors } from '../../../packaging/lambda-projects/declared.ts';
+import type { Member } from '../../../packaging/lambda-projects/layout.ts';
+import { keyOf, leavesOf, type Document } from '../layers/draft.ts';
+import type { Existing } from './existing.ts';
+import { keptItems, recordOf, type DeclaredItems } from './kept-items.ts';
+
+export interface DeclaredKeys {
+  /** By key, such as `max` or `env.TABLE`. */
+  readonly values: ReadonlyMap<string, unknown>;
+  /** The keys that have a value in force, or a part of one. */
+  readonly kept: readonly string[];
+}
+
+/**
+ * @param hasOwnTriggers a flag sets or removes the triggers
+ * @throws BatonError `invalid-argument` if a schedule in force can be neither kept nor removed with certainty
+ */
+export function declaredKeysOf(
+  member: Member,
+  existing: Existing | undefined,
+  hasOwnTriggers: boolean,
+): DeclaredKeys {
+  const { handler } = member;
+  const { env = [], limits, triggers = [], unknownKeys = [] } = handler?.declared ?? {};
+  const before = existing?.facts?.declared ?? [];
+  const inForce = leavesOf(existing?.settings ?? {});
+  const isClient = handler !== undefined && handler.code.handler === undefined;
+  const keptTriggers = hasOwnTriggers ? [] : keptTriggersOf(member, existing);
+  const cors = member.cors && corsOf(member.cors, before.includes('cors') && existing?.settings['cors']);
+  const values = new Map<string, unknown>(
+    Object.entries({
+      ...Object.fromEntries([...env].map(([name, value]) => [`env.${name}`, value])),
+      'env._HANDLER': (isClient && handler.declared.handler) || undefined,
+      ...limits,
+      triggers: triggers.length + keptTriggers.length === 0 ? undefined : [...triggers, ...keptTriggers],
+      cors: cors?.rule,
+    }),
+  );
+  const unknownVariables = new Set(
+    [...env].flatMap(([name, value]) => (value === undefined ? `env.${name}` : [])),
+  );
+  // A value from a flag is not in `before`, and stays anyway.
+  const kept = before.filter(
+    (key) =>
+      (unknownVariables.has(key) || unknownKeys.includes(keyOf(key))) &&
+      values.get(key) === undefined &&
+      inForce.has(key),
+  );
+  for (const key of kept) values.set(key, inForce.get(key));
+  return {
+    values: new Map([...values].filter(([, value]) => value !== undefined)),
+    kept: [...kept, ...(keptTriggers.length > 0 ? ['triggers'] : []), ...(cors?.kept ?? [])],
+  };
+}
+
+/** Undefined: its origins are unknown, and none are in force. */
+function corsOf(
+  { rule, unknown }: DeclaredCors,
+  inForce: unknown,
+): { readonly rule: Document; readonly kept: readonly string[] } | undefined {
+  const kept = Object.entries(isMap(inForce) ? inForce : {}).filter(([key]) => unknown.includes(key));
+  const { credentials, ...lists } = { ...rule, ...Object.fromEntries(kept) };
+  if (lists['origins'] === undefined) return undefined;
+  return {
+    rule: credentials === true && !allowsAllOrigins(lists['origins']) ? { ...lists, credentials } : lists,
+    kept: kept.map(([key]) => `cors.${key}`),
+  };
+}
+
+/** As the cluster stores them. Invalid triggers are reported when the document is parsed. */
+function textsOf(triggers: unknown): readonly string[] {
+  return (settingSchemas.triggers.safeParse(triggers).data ?? []).map((one) => JSON.stringify(one));
+}
+
+function itemsOf({ handler }: Member): DeclaredItems {
+  return { known: textsOf(handler?.declared.triggers), count: handler?.declared.unknownTriggers ?? 0 };
+}
+
+function keptTriggersOf(member: Member, existing: Existing | undefined): readonly object[] {
+  const items = itemsOf(member);
+  const isFromFlags = items.known.length === 0 && existing?.facts?.declared.includes('triggers') !== true;
+  if (member.handler === undefined || isFromFlags) return [];
+  const kept = keptItems(items, textsOf(existing?.settings['triggers']), existing?.facts?.unknownTriggers);
+  if (kept !== undefined) return kept.map((text) => JSON.parse(text) as object);
+  throw member.handler.declared.field.error(
+    'baton cannot determine a schedule, nor which of those in force it is',
+    `write its value in the file, or list all schedules once: --name ${member.name} --set 'triggers=[{cron: rate(1 hour)}, …]'`,
+  );
+}
+
+/** @param triggers those of this deployment */
+export function unknownTriggersOf(member: Member, triggers: unknown): UnknownItems | undefined {
+  return recordOf(itemsOf(member), textsOf(triggers));
+}

@@ -1,0 +1,57 @@
+/** Reads the functions that earlier deployments of a Lambda project have left in the cluster. */
+import type { ApiClient, FunctionMessage } from '../../../api/client/client.ts';
+import { isBatonError } from '../../../lib/errors.ts';
+import { PROJECT_VARIABLE, projectFactsIn, type ProjectFacts } from '../../../lib/formats.ts';
+import { currentFunction } from '../../commands/current.ts';
+import type { Context } from '../../context.ts';
+import { storedOf, type Stored } from '../layers/stored.ts';
+import { keysAtDeployment } from '../project/required-secrets.ts';
+
+export interface Existing extends Stored {
+  /** Undefined: it is not from a project's file. */
+  readonly facts: ProjectFacts | undefined;
+  /** The names of its secrets. */
+  readonly secrets: readonly string[];
+  /** The number of each tag's revision. */
+  readonly tags?: Readonly<Record<string, number>> | undefined;
+}
+
+/** Gives undefined for a new function. */
+export type LookUp = (name: string) => Promise<Existing | undefined>;
+
+export function lookUpIn(
+  context: Context,
+  flags: { readonly replica?: string; readonly plan?: boolean },
+): LookUp {
+  const lookUp = async (client: ApiClient, name: string): Promise<Existing | undefined> => {
+    const current = await currentFunction(client, name);
+    const stored = storedOf(current);
+    if (stored === undefined) return undefined;
+    const secrets = await keysAtDeployment(client, name);
+    return { ...stored, facts: factsOf(current?.spec?.env), secrets, tags: current?.tags };
+  };
+  return (name) =>
+    context
+      .withClient((client) => lookUp(client, name), flags.replica)
+      .catch((error: unknown) => {
+        // Without a cluster, a mistake in the file is still reported first, and a plan is still shown.
+        const isAbsent = isBatonError(error, 'not-found') || isBatonError(error, 'forbidden');
+        if (isAbsent || (flags.plan === true && isBatonError(error, 'unavailable'))) return undefined;
+        throw error;
+      });
+}
+
+/** Undefined: the function is not from a project's file, or is a preview. */
+export function projectOf({ spec }: Pick<FunctionMessage, 'spec'>): string | undefined {
+  return spec?.settings?.['preview'] === undefined ? factsOf(spec?.env)?.name : undefined;
+}
+
+/** The deployed functions of a project, without their previews. */
+export async function deployedNames(client: ApiClient, project: string): Promise<readonly string[]> {
+  const { rows } = await client.call('listFunctions', { project });
+  return rows.map(({ name }) => name);
+}
+
+function factsOf(env: Readonly<Record<string, string>> = {}): ProjectFacts | undefined {
+  return projectFactsIn(env[PROJECT_VARIABLE]);
+}

@@ -1,0 +1,187 @@
+/** Decides whether a command is about a Lambda project, and describes the functions of that project. */
+import { dirname, extname, resolve } from 'node:path';
+import { settingsWithEffect } from '../../../api/client/client.ts';
+import { functionName } from '../../../lib/ids.ts';
+import { isBatonError } from '../../../lib/errors.ts';
+import { shellWord, statOf } from '../../../packaging/files/source.ts';
+import { layoutOf, type Member } from '../../../packaging/lambda-projects/layout.ts';
+import {
+  isLambdaFile,
+  lambdaFileIn,
+  readLambdaProject,
+  type LambdaProject,
+} from '../../../packaging/lambda-projects/project.ts';
+import { findAbove } from '../../files/ancestors.ts';
+import { defaultName } from '../project/default-name.ts';
+import { usage } from '../../arguments/flags.ts';
+import { isFormatChange } from '../project/format-keys.ts';
+import { projectFileIn, YAML_EXTENSIONS, type Described } from '../project/functions-file.ts';
+import type { Overrides } from '../project/project.ts';
+import type { Change } from '../project/settings.ts';
+import { printable } from '../../terminal/terminal.ts';
+import type { LookUp } from './existing.ts';
+import { withKeptRoutes } from './kept-routes.ts';
+import { describeMember } from './member.ts';
+import { hasProtectedRoute } from './protection.ts';
+
+export interface Imported {
+  readonly file: string;
+  /** Of the project. */
+  readonly name: string;
+  /** Of all its functions, also those that `--name` leaves out. */
+  readonly names: readonly string[];
+  readonly functions: readonly Described[];
+  /** Complete lines. */
+  readonly notices: readonly string[];
+}
+
+/** These belong to the project's address. */
+const OF_ADDRESS = new Set<string>(
+  settingsWithEffect('restricts-callers', 'restricts-requests', 'shapes-http'),
+);
+/** These make no sense for all functions at once. */
+const OF_ONE = new Set(['triggers', 'traffic', 'tag', 'volumes', 'release', 'processes', 'web']);
+
+/** The file that a path names, unless baton's own project file outranks it. */
+export function lambdaFileAt(path: string | undefined): string | undefined {
+  if (path === undefined) return findAbove(projectFileIn) === undefined ? lambdaFileIn('.') : undefined;
+  if (statOf(path)?.isDirectory() === true) return projectFileIn(path) ? undefined : lambdaFileIn(path);
+  return YAML_EXTENSIONS.includes(extname(path)) && isLambdaFile(path) ? path : undefined;
+}
+
+/**
+ * A directory keeps deploying as one function if flags choose its code, if it was deployed that
+ * way, or if it has an application of its own. The path of the file always selects the project.
+ * @param lookUp undefined: the functions are for `baton dev`
+ * @returns undefined if it is no Lambda project
+ * @throws BatonError `invalid-argument`
+ */
+export async function importProject(
+  path: string | undefined,
+  overrides: Overrides,
+  lookUp: LookUp | undefined,
+): Promise<Imported | undefined> {
+  const file = lambdaFileAt(path);
+  if (file === undefined) return undefined;
+  const isAsked = path === file;
+  const given = functionName(overrides.name ?? defaultName(dirname(file)), '--name');
+  const existing = await lookUp?.(given);
+  const choice = codeChoiceOf(overrides);
+  if (choice !== undefined && (isAsked || existing?.facts !== undefined))
+    throw usage(
+      choice,
+      `${file} defines the code of ${given}`,
+      'change it there, or deploy the code under another name',
+    );
+  const staysSingle = existing !== undefined && existing.facts === undefined;
+  if (!isAsked && (choice !== undefined || staysSingle)) return undefined;
+  const project = await projectIn(file, isAsked || existing !== undefined);
+  if (project === undefined) return undefined;
+  const name = existing?.facts?.name ?? projectNameOf(project, given);
+  return describeProject(project, { name, given, path, overrides, lookUp });
+}
+
+interface Request {
+  /** Of the project. */
+  readonly name: string;
+  /** The project's name, or that of one of its functions. */
+  readonly given: string;
+  readonly path: string | undefined;
+  readonly overrides: Overrides;
+  readonly lookUp: LookUp | undefined;
+}
+
+async function describeProject(declared: LambdaProject, request: Request): Promise<Imported> {
+  const { name, given, path, overrides, lookUp } = request;
+  const { file } = declared;
+  const { project, kept } = await withKeptRoutes(declared, name, lookUp);
+  const { members, notices } = layoutOf(project, name);
+  const chosen = name === given ? members : members.filter((member) => member.name === given);
+  const names = members.map((member) => member.name);
+  if (chosen.length === 0) throw usage('--name', `no ${given} in ${file}`, `available: ${names.join(', ')}`);
+  const lines = notices.map((notice) => `${file}: ${notice}`);
+  const isProtected = members.some(hasProtectedRoute);
+  const projectAccess = {
+    given: name === given ? flagValue(overrides, 'access') : undefined,
+    stored: (await lookUp?.(name))?.settings['access'],
+  };
+  const functions: Described[] = [];
+  const command = `baton deploy ${shellWord(path ?? '.')}`;
+  for (const member of chosen) {
+    const changes = overrides.changes.filter((change) => appliesTo(member, chosen, name, change));
+    const described = describeMember(member, {
+      file,
+      project: name,
+      members,
+      projectAccess,
+      closesOldRevisions: isProtected,
+      changes,
+      command,
+      buildKeys: overrides.buildKeys,
+      keptRoutes: kept.get(member.name),
+      existing: await lookUp?.(member.name),
+      isLocal: lookUp === undefined,
+    });
+    functions.push(described);
+    lines.push(...described.notices.map((notice) => `${member.name}: ${notice}`));
+  }
+  return { file, name, names, functions, notices: lines.map(printable) };
+}
+
+function flagValue({ changes }: Overrides, name: string): unknown {
+  return changes.findLast(({ key }) => key === name)?.value;
+}
+
+/** The flag with which the user has chosen how the directory runs. */
+function codeChoiceOf({ command, changes, buildKeys }: Overrides): string | undefined {
+  if (command.length > 0) return 'command';
+  if (buildKeys?.kind !== undefined) return '--kind';
+  return buildKeys?.dockerfile === undefined ? changes.find(isFormatChange)?.key : '--dockerfile';
+}
+
+/** A mistake in the file does not stop an application that runs without it. */
+async function projectIn(file: string, isCertain: boolean): Promise<LambdaProject | undefined> {
+  if (isCertain) return readLambdaProject(file);
+  const { hasOwnApplication } = await import('../../../packaging/lambda-projects/own-application.ts');
+  try {
+    const project = readLambdaProject(file);
+    return project && !(await hasOwnApplication(dirname(file), project.functions)) ? project : undefined;
+  } catch (error) {
+    if (isBatonError(error) && (await hasOwnApplication(dirname(file), undefined))) return undefined;
+    throw error;
+  }
+}
+
+/** `--name` selects one of the project's functions, or else renames the project. */
+function projectNameOf(project: LambdaProject, given: string): string {
+  try {
+    const usual = defaultName(resolve(dirname(project.file)));
+    return layoutOf(project, usual).members.some(({ name }) => name === given) ? usual : given;
+  } catch (error) {
+    if (isBatonError(error)) return given;
+    throw error;
+  }
+}
+
+/** @throws BatonError `invalid-argument` if the flag does not say which function it is for */
+function appliesTo(
+  member: Member,
+  chosen: readonly Member[],
+  project: string,
+  { key, inner }: Change,
+): boolean {
+  if (chosen.length === 1 || key === 'oldRevisions') return true;
+  const handlers = chosen.filter(({ handler }) => handler !== undefined);
+  const hasAddress = chosen.some(({ name }) => name === project);
+  if ((OF_ONE.has(key) && handlers.length > 1) || (OF_ADDRESS.has(key) && !hasAddress))
+    throw usage(
+      '--name',
+      `missing: ${key} is for one function`,
+      `choose one of ${chosen.map(({ name }) => name).join(', ')}`,
+    );
+  // Otherwise the gateway of a further API would be a way around the rules of the project's address. A host has only one function.
+  const isBeside = member.isFurther === true && member.reach === 'open' && key !== 'routes';
+  if (OF_ADDRESS.has(key)) return member.name === project || isBeside;
+  const declaring = handlers.filter(({ handler }) => key === 'env' && handler?.declared.env.has(inner ?? ''));
+  return (declaring.length > 0 ? declaring : handlers).includes(member);
+}

@@ -1,0 +1,104 @@
+/** A route whose path or method baton cannot determine keeps the one in force. */
+import type { LambdaRoute, UnknownItems } from '../../../lib/formats.ts';
+import { isRunnable } from '../../../packaging/lambda-projects/code.ts';
+import {
+  allRoutesOf,
+  UNKNOWN_CORS,
+  type DeclaredFunction,
+  type DeclaredRoute,
+} from '../../../packaging/lambda-projects/declared.ts';
+import { functionNameOf } from '../../../packaging/lambda-projects/layout.ts';
+import type { LambdaProject } from '../../../packaging/lambda-projects/project.ts';
+import type { LookUp } from './existing.ts';
+import { keptItems, recordOf } from './kept-items.ts';
+import { routeText } from './protection.ts';
+
+export interface KeptRoutes {
+  readonly texts: readonly string[];
+  readonly record: UnknownItems | undefined;
+}
+
+/**
+ * @param name of the project
+ * @returns the project with those routes, and the kept ones by the name of their function
+ * @throws BatonError `invalid-argument` if a route in force can be neither kept nor removed with certainty
+ */
+export async function withKeptRoutes(
+  project: LambdaProject,
+  name: string,
+  lookUp: LookUp | undefined,
+): Promise<{ readonly project: LambdaProject; readonly kept: ReadonlyMap<string, KeptRoutes> }> {
+  const address = (await lookUp?.(name))?.facts;
+  const served = address?.routes.filter((one) => one.isUnsupported !== true) ?? [];
+  const kept = new Map<string, KeptRoutes>();
+  const functions: DeclaredFunction[] = [];
+  for (const declared of project.functions) {
+    const own = functionNameOf(project, name, declared);
+    const inForce = served.filter(({ target = name }) => target === own);
+    demandKnownCode(declared, own, inForce);
+    if (declared.routes.every((one) => one.undetermined === undefined)) {
+      functions.push(declared);
+      continue;
+    }
+    const ofFunction = keptRoutesOf(declared, inForce, (await lookUp?.(own))?.facts?.unknownRoutes);
+    kept.set(own, ofFunction);
+    const routes = inForce.filter((one) => ofFunction.texts.includes(routeText(one)));
+    functions.push({ ...declared, routes: withRoutes(declared.routes, routes) });
+  }
+  return { project: { ...project, functions }, kept };
+}
+
+/** The gateway would no longer pass requests to a function that is not deployed. */
+function demandKnownCode(declared: DeclaredFunction, name: string, inForce: readonly LambdaRoute[]): void {
+  if (declared.unknownCode === undefined || inForce.length === 0 || isRunnable(declared)) return;
+  throw declared.unknownCode.error(
+    `baton cannot determine the value, so ${name} would lose its routes`,
+    'write the value in the file',
+  );
+}
+
+function keptRoutesOf(
+  declared: DeclaredFunction,
+  inForce: readonly LambdaRoute[],
+  earlier: UnknownItems | undefined,
+): KeptRoutes {
+  const all = allRoutesOf(declared);
+  const items = {
+    known: all.filter((one) => one.undetermined === undefined).map(routeText),
+    count: countOf(all),
+  };
+  const texts = keptItems(items, inForce.map(routeText), earlier);
+  if (texts !== undefined) return { texts, record: recordOf(items, texts) };
+  const others = inForce.map(routeText).filter((one) => !items.known.includes(one));
+  throw declared.field.error(
+    `baton cannot determine the path or method of a route, nor which of ${others.join(', ')} it is`,
+    'write the value in the file, or change the other routes in a later deployment',
+  );
+}
+
+function countOf(routes: readonly DeclaredRoute[]): number {
+  return routes.reduce((sum, one) => sum + (one.undetermined?.count ?? 0), 0);
+}
+
+/** A kept route stays protected, and gets the protection of any route that it may stand for. */
+function withRoutes(
+  declared: readonly DeclaredRoute[],
+  kept: readonly LambdaRoute[],
+): readonly DeclaredRoute[] {
+  const unknown = declared.flatMap((one) => one.undetermined ?? []);
+  const isProtected = unknown.some((one) => one.isProtected);
+  const ofOneApi = unknown.every(({ api }) => api?.id === unknown[0]?.api?.id) ? unknown[0] : undefined;
+  const added = kept.map(({ method, path, event, ...inForce }) => ({
+    method,
+    path,
+    event,
+    isProtected: isProtected || inForce.isProtected,
+    api: ofOneApi?.api,
+    isHttpApi: ofOneApi?.isHttpApi === true,
+    cors: UNKNOWN_CORS,
+    unread: [],
+  }));
+  // An unknown route closes others, because its requests could fall to them. An open one that is served need not.
+  const isServed = !isProtected && kept.length === countOf(declared);
+  return [...declared.filter((one) => !isServed || one.undetermined === undefined), ...added];
+}

@@ -1,0 +1,172 @@
+/** Describes one function of a Lambda project: the layer of its file, and the notices about its variables. */
+import { dirname, resolve } from 'node:path';
+import { isSettingName } from '../../../api/client/client.ts';
+import { parseFunctionDocument } from '../../../api/resources/spec.ts';
+import { PROJECT_VARIABLE, type LambdaRoute, type ProjectFacts } from '../../../lib/formats.ts';
+import { shellWord } from '../../../packaging/files/source.ts';
+import type { Member } from '../../../packaging/lambda-projects/layout.ts';
+import type { GivenBuildKeys } from '../project/build-keys.ts';
+import { withoutFormatKeys } from '../project/format-keys.ts';
+import type { Described } from '../project/functions-file.ts';
+import { changeOf, keyOf, pathOf, type Document } from '../layers/draft.ts';
+import { merge, type Layers } from '../layers/merge.ts';
+import { declaredKeysOf, unknownTriggersOf } from './declared-keys.ts';
+import type { KeptRoutes } from './kept-routes.ts';
+import {
+  accessFacts,
+  accessNotices,
+  closedOf,
+  getsInternalRevisions,
+  revisionNotices,
+  stillOpenNotices,
+  routeText,
+  type Protection,
+} from './protection.ts';
+
+interface Deployment extends Protection {
+  readonly buildKeys: GivenBuildKeys | undefined;
+  readonly keptRoutes: KeptRoutes | undefined;
+}
+
+const CODE_KEYS = new Set([
+  ...['runtime', 'entry', 'command', 'args', 'user', 'port', 'interpreter', 'image'],
+  ...['artifact', 'artifactBytes', 'packaging'],
+]);
+
+/** The function behind a gateway has the timeout that counts. */
+const GATEWAY_TIMEOUT_MS = 3_600_000;
+
+/** @throws BatonError `invalid-argument` with the function's line in the file */
+export function describeMember(
+  member: Member,
+  deployment: Deployment,
+): Described & { readonly notices: readonly string[] } {
+  const { name, handler } = member;
+  const { file, changes, existing, keptRoutes } = deployment;
+  const isGiven = (path: string): boolean => changes.some((one) => [path, keyOf(path)].includes(pathOf(one)));
+  const { values: declared, kept } = declaredKeysOf(member, existing, isGiven('triggers'));
+  const removed = (existing?.facts?.declared ?? []).map((key) => changeOf(key, undefined));
+  const layers: Layers = {
+    defaults: handler === undefined ? { timeoutMs: GATEWAY_TIMEOUT_MS } : {},
+    stored: existing,
+    imported: {
+      changes: [
+        ...removed,
+        ...[...declared].map(([key, value]) => changeOf(key, value)),
+        ...(getsInternalRevisions(deployment) ? [changeOf('oldRevisions', 'internal')] : []),
+      ],
+      keeps: (key) => keepsStored(member, deployment, key),
+      closed: closedOf(member, deployment),
+    },
+    flags: changes,
+  };
+  const { document: settings, access } = merge(layers);
+  const { routes, ...ofAccess } = accessFacts(member, deployment, access);
+  const facts: ProjectFacts = {
+    name: deployment.project,
+    routes,
+    declared: [...declared.keys()].toSorted(),
+    unknownTriggers: unknownTriggersOf(member, settings['triggers']),
+    unknownRoutes: keptRoutes?.record,
+    isGateway: handler === undefined || undefined,
+    ...ofAccess,
+  };
+  const where = `${handler?.declared.field.written.place ?? file}: `;
+  const { command, build, goPackage, handler: handlerName } = handler?.code ?? {};
+  const lambda = { event: 'json', ...(handlerName !== undefined && { handler: handlerName }) };
+  const identity = [
+    changeOf('name', name),
+    changeOf(`env.${PROJECT_VARIABLE}`, JSON.stringify(facts)),
+    ...(handler ? [changeOf('lambda', lambda)] : []),
+    ...(command ? [changeOf('command', command)] : []),
+  ];
+  const { document } = merge({ ...layers, identity });
+  // A mistake shows in a plan, and before any build.
+  parseFunctionDocument(
+    { ...withoutFormatKeys(document), artifact: '0'.repeat(64), entry: 'index.mjs' },
+    where,
+  );
+  return {
+    document,
+    layers: { ...layers, identity },
+    file: resolve(file),
+    path: resolve(handler?.declared.directory ?? file),
+    base: resolve(dirname(file)),
+    where,
+    settingFiles: [resolve(file)],
+    buildKeys: { ...(build !== undefined && { build }), ...deployment.buildKeys, procfile: false },
+    imported: { facts, goPackage },
+    notices: [
+      ...accessNotices(member, deployment, access),
+      ...revisionNotices(member, deployment, access, settings['oldRevisions']),
+      ...stillOpenNotices({ ...member, routes }, deployment, access, settings),
+      ...keptNotices([...kept.filter((key) => !isGiven(key)), ...(keptRoutes?.texts ?? [])]),
+      ...variableNotices(member, deployment, document['env'] as object),
+    ],
+  };
+}
+
+function keepsStored({ handler }: Member, { existing }: Deployment, key: string): boolean {
+  if ((existing?.facts?.isGateway === true) === (handler === undefined)) return !CODE_KEYS.has(key);
+  // A handler becomes a gateway, or the reverse, when the number of functions changes. Only its address stays the same.
+  return isSettingName(key) && key !== 'triggers';
+}
+
+function keptNotices(kept: readonly string[]): readonly string[] {
+  if (kept.length === 0) return [];
+  return [`warning: kept as deployed before, because baton cannot determine the value: ${kept.join(', ')}`];
+}
+
+function variableNotices({ name, handler }: Member, deployment: Deployment, env: object): readonly string[] {
+  const { existing, command } = deployment;
+  if (handler === undefined)
+    return existing !== undefined && (existing.facts?.isGateway !== true || existing.secrets.length > 0)
+      ? ['warning: it is now the project’s gateway, so its variables and secrets do not reach any handler']
+      : [];
+  const unset = [...handler.declared.env]
+    .filter(
+      ([key, value]) => value === undefined && !(key in env) && existing?.secrets.includes(key) !== true,
+    )
+    .map(([key]) => key);
+  if (unset.length === 0) return [];
+  const flags = unset.map((key) => `--env ${shellWord(key)}=VALUE`).join(' ');
+  return [
+    `warning: not set, because the file does not have the value: ${unset.join(', ')}; set it with: ${command} --name ${name} ${flags}`,
+  ];
+}
+
+/** The settings that `--plan` shows. */
+export interface ImportedPlan {
+  readonly access: unknown;
+  readonly routes: readonly LambdaRoute[];
+  readonly triggers: readonly Readonly<Record<string, unknown>>[];
+  /** The names of its variables. */
+  readonly env: readonly string[];
+  readonly timeoutMs: unknown;
+}
+
+export function importedPlan(document: Document, { routes }: ProjectFacts): ImportedPlan {
+  const { access = 'public', triggers = [], env, timeoutMs } = document;
+  const names = Object.keys(env ?? {}).filter((name) => name !== PROJECT_VARIABLE);
+  return { access, routes, triggers: triggers as ImportedPlan['triggers'], env: names, timeoutMs };
+}
+
+export function importedPlanLines({
+  access,
+  routes,
+  triggers,
+  env,
+  timeoutMs,
+}: ImportedPlan): readonly string[] {
+  const rows = [
+    ['access', String(access)],
+    ...routes.map((one) => [
+      'route',
+      `${routeText(one)}${one.target ? ` → ${one.target}` : ''}${one.isProtected ? ', protected' : ''}${one.isUnsupported ? ', not supported' : ''}`,
+    ]),
+    ...triggers.map((one) => ['trigger', Object.values(one).join(' ')]),
+    ['env', env.join(', ')],
+    ['timeout', timeoutMs === undefined ? '' : `${Number(timeoutMs) / 1_000} s`],
+  ];
+  return rows.filter(([, text]) => text !== '').map(([label = '', text]) => `  ${label.padEnd(8)} ${text}`);
+}

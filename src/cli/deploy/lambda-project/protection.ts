@@ -1,0 +1,153 @@
+/** Decides who may call the protected routes of one function of a Lambda project, and explains that to the user. */
+import type { LambdaRoute, ProjectFacts } from '../../../lib/formats.ts';
+import type { Member } from '../../../packaging/lambda-projects/layout.ts';
+import { closedNotices, type Access, type Closed } from '../layers/access.ts';
+import type { Document } from '../layers/draft.ts';
+import type { Change } from '../project/settings.ts';
+import type { Existing } from './existing.ts';
+
+/** The part of a deployment that decides about access. */
+export interface Protection {
+  readonly file: string;
+  readonly project: string;
+  readonly members: readonly Member[];
+  /** The flags for this function. */
+  readonly changes: readonly Change[];
+  /** Repeats this deployment, without its flags. */
+  readonly command: string;
+  readonly existing: Existing | undefined;
+  /** The access of the project's address. Undefined: no flag sets it, or it is new or public. */
+  readonly projectAccess: { readonly given: unknown; readonly stored: unknown };
+  /** The project has a protected route. */
+  readonly closesOldRevisions: boolean;
+  /** `baton dev` cannot call an internal function, but prints a key. */
+  readonly isLocal: boolean;
+}
+
+export function hasProtectedRoute({ routes }: Pick<Member, 'routes'>): boolean {
+  return routes.some(({ isProtected }) => isProtected);
+}
+
+export function closedOf(
+  { reach, routes, isFurther }: Member,
+  { file, project, projectAccess, isLocal }: Protection,
+): Closed | undefined {
+  if (reach === 'open') {
+    const isRestricted = isFurther === true && (projectAccess.stored ?? 'public') !== 'public';
+    return isRestricted ? { because: `${project} is not public`, access: 'internal' } : undefined;
+  }
+  const guarded = protectedText(routes);
+  const unprotected = reach === 'gateway' ? `${project} serves its routes` : `${file} gives it no HTTP route`;
+  const because = guarded === '' ? unprotected : `${file} protects ${guarded}`;
+  return { because, access: isLocal && reach === 'closed' ? 'key' : 'internal' };
+}
+
+/** A function that has had `internal`, and lacks it now, has lost it by the user's change. */
+export function getsInternalRevisions({ closesOldRevisions, existing }: Protection): boolean {
+  const isRemoved =
+    existing?.facts?.gotOldRevisions === true && existing.settings['oldRevisions'] !== 'internal';
+  return closesOldRevisions && !isRemoved;
+}
+
+export function accessFacts(
+  member: Member,
+  protection: Protection,
+  { mode }: Access,
+): Omit<ProjectFacts, 'name' | 'declared'> {
+  const { members, closesOldRevisions, existing } = protection;
+  const isOpened = isOpenedBy(member, protection, mode);
+  const routes = member.routes.map((route) => (isOpened ? { ...route, isProtected: false } : route));
+  const gateways = members.filter(({ isFurther }) => isFurther).map(({ name }) => name);
+  const isProtected = hasProtectedRoute({ routes });
+  return {
+    routes,
+    isOpened: isOpened || undefined,
+    readsAccess: isProtected || undefined,
+    gateways: member.handler !== undefined && gateways.length > 0 ? gateways : undefined,
+    gotOldRevisions: closesOldRevisions || existing?.facts?.gotOldRevisions,
+  };
+}
+
+/** Anonymous callers get a protected route only at an address without open ones, which the user has made public. */
+function isOpenedBy({ routes, reach }: Member, protection: Protection, mode: string): boolean {
+  const { changes, existing, members, project, projectAccess } = protection;
+  const wasOpened = existing?.facts?.isOpened === true;
+  if (routes.length === 0 || routes.some((one) => !one.isProtected && !one.isUnsupported)) return false;
+  if (reach === 'gateway' && mode === 'internal') {
+    // The handler checks the routes that its gateway passes on, so it opens with that gateway.
+    const isClosed = members.some((one) => one.name === project && one.reach === 'closed');
+    return isClosed && (projectAccess.given === undefined ? wasOpened : projectAccess.given === 'public');
+  }
+  const wasSingle = existing !== undefined && existing.facts === undefined;
+  return mode === 'public' && (wasOpened || wasSingle || changes.some(({ key }) => key === 'access'));
+}
+
+export function accessNotices(member: Member, protection: Protection, access: Access): readonly string[] {
+  const { name, routes, reach, privateName = protection.project } = member;
+  const { file, changes, isLocal } = protection;
+  const again = `${protection.command} --name ${name}`;
+  const refusal = `warning: 403 for ${protectedText(routes)}, which ${file} protects`;
+  const refuses = access.mode === 'public' && hasProtectedRoute(accessFacts(member, protection, access));
+  if (reach === 'open' && refuses)
+    return [`${refusal}; ${privateName} serves all routes, also to other functions`];
+  if (isLocal || (reach === 'gateway' && access.mode === 'internal')) return [];
+  if (reach === 'open' && access.mode === 'internal' && !changes.some(({ key }) => key === 'access'))
+    return [
+      `its access stays internal, although ${file} has an open route; to open it: ${again} --access public`,
+    ];
+  return [
+    ...closedNotices(name, access, again),
+    ...(reach === 'closed' && refuses ? [`${refusal}; to serve everyone: ${again} --access public`] : []),
+  ];
+}
+
+/** @param oldRevisions the setting after this deployment */
+export function revisionNotices(
+  { name }: Member,
+  { members, existing, command }: Protection,
+  { mode }: Access,
+  oldRevisions: unknown,
+): readonly string[] {
+  if (existing === undefined || mode !== 'public' || !members.some(hasProtectedRoute)) return [];
+  if (oldRevisions === 'public')
+    return [
+      `warning: earlier revisions, such as ${name}--1, may serve protected routes to anyone; to close them: ${command} --name ${name} --set oldRevisions=internal`,
+    ];
+  return oldRevisions === 'internal' && existing.settings['oldRevisions'] === 'public'
+    ? [
+        `gets oldRevisions=internal, which closes addresses such as ${name}--1, unless the revision has traffic or a tag`,
+      ]
+    : [];
+}
+
+/** `oldRevisions` does not close a revision with a tag or traffic, and that lacks the protections which this deployment adds. */
+export function stillOpenNotices(
+  { name, routes }: Member,
+  { existing }: Protection,
+  { mode }: Access,
+  { tag, traffic = 100 }: Document,
+): readonly string[] {
+  if (existing === undefined || mode !== 'public') return [];
+  const before = new Set(existing.facts?.routes.filter((one) => one.isProtected).map(routeText));
+  const added = protectedText(routes.filter((one) => !before.has(routeText(one))));
+  if (added === '') return [];
+  const tagged = Object.entries(existing.tags ?? {})
+    .filter(([one]) => one !== tag)
+    .map(
+      ([one, number]) =>
+        `warning: ${name}--${one} and ${name}--${number} may still serve ${added} to anyone; to close them: baton traffic ${name} --untag ${one}`,
+    );
+  if (Number(traffic) === 100) return tagged;
+  return [...tagged, `warning: earlier revisions may serve ${added} to anyone while they have traffic`];
+}
+
+function protectedText(routes: readonly LambdaRoute[]): string {
+  return routes
+    .filter(({ isProtected }) => isProtected)
+    .map(routeText)
+    .join(', ');
+}
+
+export function routeText({ method, path }: LambdaRoute): string {
+  return path === '$default' ? 'all paths' : `${method} ${path}`;
+}

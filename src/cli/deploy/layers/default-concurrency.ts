@@ -1,0 +1,67 @@
+/**
+ * Limits the concurrency of a function to the capacity of the gunicorn that baton chose for it. Without a limit, the autoscaler waits for 70
+ * requests while the server handles one. Threads would help too, but only the user knows whether the application is thread-safe.
+ */
+import { defaultFlagsIn, gunicornCapacity } from '../../../packaging/python/gunicorn.ts';
+
+type Document = Readonly<Record<string, unknown>>;
+
+export interface Deployment {
+  readonly document: Document;
+  /** The function's present document; undefined: it is new. */
+  readonly inForce: Document | undefined;
+  /** The user has set `concurrency`. Otherwise the document may have inherited a detected limit. */
+  readonly isGiven: boolean;
+  /** Its configuration file chooses the number of workers. */
+  readonly isConfigured: boolean;
+}
+
+export interface Limited {
+  readonly document: Document;
+  readonly notices: readonly string[];
+}
+
+export function withDefaultConcurrency({ document, inForce, isGiven, isConfigured }: Deployment): Limited {
+  const unchanged = (...notices: string[]): Limited => ({ document, notices });
+  const before = Number(inForce?.['concurrency'] ?? 0);
+  // Any other limit was not detected for this gunicorn.
+  const wasDefault = inForce !== undefined && before === gunicornCapacity(inForce);
+  const isLimited = Number(document['concurrency'] ?? 0) > 0;
+  if (isGiven || document['target'] !== undefined || (isLimited && !wasDefault)) return unchanged();
+  const capacity = isConfigured ? undefined : gunicornCapacity(document);
+  if (capacity === undefined) {
+    if (!isLimited) return unchanged();
+    if (runsGunicorn(document) && defaultFlagsIn(document) === '')
+      return unchanged(`concurrency stays ${before}; if gunicorn now serves more requests at once, raise it`);
+    const notice = `concurrency=${before} was the limit for gunicorn, and is no longer set`;
+    return { document: { ...document, concurrency: 0 }, notices: [notice] };
+  }
+  // It may keep state in its one sandbox, or its limit was removed on purpose.
+  if (inForce !== undefined && before === 0 && runsGunicorn(inForce)) return unchanged();
+  const notices = capacity === before ? [] : [`${serves(capacity)}, so it gets concurrency=${capacity}`];
+  return { document: { ...document, concurrency: capacity }, notices };
+}
+
+/** @param document as it was deployed */
+export function concurrencyHint(document: Document, path: string | undefined): string | undefined {
+  const capacity = gunicornCapacity(document, path);
+  const limit = Number(document['concurrency'] ?? 0);
+  if (capacity === undefined) return undefined;
+  if (limit === 0 && document['target'] === undefined)
+    return `warning: ${serves(capacity)}, and others wait; set concurrency=${capacity} to start sandboxes for them`;
+  if (limit !== capacity) return undefined;
+  const advice = [
+    Number(document['max'] ?? 0) === 0 &&
+      'more requests start more sandboxes; if it keeps state in memory, set max=1',
+    capacity === 1 && 'if the application is thread-safe, add --env GUNICORN_CMD_ARGS=--threads=8',
+  ];
+  return advice.filter(Boolean).join('; ') || undefined;
+}
+
+function serves(capacity: number): string {
+  return `gunicorn serves ${capacity === 1 ? 'one request' : `${capacity} requests`} at a time`;
+}
+
+function runsGunicorn({ command = [] }: Document): boolean {
+  return (command as readonly string[]).some((word) => word.includes('gunicorn'));
+}

@@ -1,0 +1,71 @@
+/** A document that is being merged, with the source of each key. */
+import { isMap } from '../../../lib/objects.ts';
+import { changedSettings, type Change } from '../project/settings.ts';
+
+export type Document = Readonly<Record<string, unknown>>;
+
+/** `imported`: another platform's file. `file`: baton's own. */
+export type Source = 'default' | 'detected' | 'stored' | 'imported' | 'file' | 'preview' | 'flag';
+
+export interface Draft {
+  readonly document: Document;
+  /** By path, such as `max` or `env.TABLE`. */
+  readonly sources: ReadonlyMap<string, Source>;
+}
+
+export const EMPTY: Draft = { document: {}, sources: new Map() };
+
+/** A key gets the source even if its value stays the same. */
+export function withChanges(draft: Draft, source: Source, changes: readonly Change[] = []): Draft {
+  const next = rewritten(draft, source, changedSettings(draft.document, changes));
+  const named = new Set(changes.map(pathOf));
+  return relabeled(next, (path, before) => (named.has(path) || named.has(keyOf(path)) ? source : before));
+}
+
+export function withKeys(draft: Draft, source: Source, keys: Document = {}): Draft {
+  const given = Object.entries(keys).filter(([, value]) => value !== undefined);
+  return withChanges(
+    draft,
+    source,
+    given.map(([key, value]) => ({ key, inner: undefined, value })),
+  );
+}
+
+/** Only the keys that differ get the source. */
+export function rewritten(draft: Draft, source: Source, document: Document): Draft {
+  const before = leavesOf(draft.document);
+  const sources = [...leavesOf(document)].map(([path, value]) => {
+    const isSame = JSON.stringify(value) === JSON.stringify(before.get(path));
+    return [path, (isSame && draft.sources.get(path)) || source] as const;
+  });
+  return { document, sources: new Map(sources) };
+}
+
+export function relabeled(
+  { document, sources }: Draft,
+  sourceOf: (path: string, before: Source) => Source,
+): Draft {
+  return { document, sources: new Map([...sources].map(([path, before]) => [path, sourceOf(path, before)])) };
+}
+
+export function isSetByUser({ sources }: Draft, path: string): boolean {
+  const source = sources.get(path) ?? 'default';
+  return source !== 'default' && source !== 'detected';
+}
+
+/** The values by path. */
+export function leavesOf(document: Document): ReadonlyMap<string, unknown> {
+  const leaves = Object.entries(document).flatMap(([key, value]): [string, unknown][] =>
+    isMap(value) ? Object.entries(value).map(([inner, leaf]) => [`${key}.${inner}`, leaf]) : [[key, value]],
+  );
+  return new Map(leaves.filter(([, value]) => value !== undefined));
+}
+
+export function changeOf(path: string, value: unknown): Change {
+  const [key = '', inner] = path.split(/\.(.*)/s);
+  return { key, inner, value };
+}
+
+export const pathOf = ({ key, inner }: Change): string => (inner === undefined ? key : `${key}.${inner}`);
+
+export const keyOf = (path: string): string => changeOf(path, undefined).key;

@@ -1,0 +1,78 @@
+/** The values in force that a deployment would remove, as `--plan` shows them. */
+import { FILLED_KEYS, isSettingName, settingsAfter } from '../../../api/client/client.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/spec.ts';
+import {
+  INTERPRETER_DIRECTORY,
+  PROJECT_VARIABLE,
+  projectFactsIn,
+  SCHEDULED_PATH,
+} from '../../../lib/formats.ts';
+import { routeText } from '../lambda-project/protection.ts';
+import type { Layered } from './described.ts';
+import { keyOf, leavesOf, type Document } from './draft.ts';
+import { isOfCode } from './shown-sources.ts';
+import { unsetKeys } from './stored.ts';
+
+export interface Removal {
+  /** Such as `max` or `env.TABLE`. `route`: a route of a Lambda project. */
+  readonly key: string;
+  /** In a list that stays, one item. A variable may hold a password, so it has none. */
+  readonly value?: unknown;
+}
+
+/** The cluster keeps these, or the code may bring them back. */
+const DERIVED = /^(?:defaults|env\.AWS_LAMBDA_FUNCTION_(?:TIMEOUT|MEMORY_SIZE))$/;
+/** Lists whose items are independent of each other. */
+const LISTS = new Set(['routes', 'triggers', 'secrets', 'volumes', 'hostPorts']);
+
+/** @param planned its valid document */
+export function removalsOf(one: Layered, planned: Document): readonly Removal[] {
+  const { stored } = one.layers;
+  if (stored === undefined) return [];
+  const parsed = parseFunctionDocument(planned);
+  const settings = settingsAfter(stored.settings, { settings: parsed.settings, percent: parsed.traffic });
+  const after = leavesOf({ ...toFunctionDocument({ ...parsed, settings }) });
+  const unset = unsetKeys(stored);
+  // A setting that goes entirely is shown as one value.
+  const whole = Object.entries(stored.settings).filter(
+    ([key]) => isSettingName(key) && !(key in (settings ?? {})),
+  );
+  const leaves = [...leavesOf(stored.settings)].filter(
+    ([path]) => !whole.some(([key]) => key === keyOf(path)),
+  );
+  const removals = [...leaves, ...whole].flatMap(([key, value]): readonly Removal[] => {
+    if (isOfCode(key) || DERIVED.test(key) || unset.includes(key)) return [];
+    if (LISTS.has(key)) return missingItems(value, after.get(key)).map((item) => ({ key, value: item }));
+    // The cluster fills in the default of such a key.
+    const stays = FILLED_KEYS.some((filled) => filled === key) ? one.merged.sources.has(key) : after.has(key);
+    return stays ? [] : [keyOf(key) === 'env' ? { key } : { key, value }];
+  });
+  const routes = missingItems(lambdaRoutesOf(stored.settings), lambdaRoutesOf(planned));
+  return [
+    ...removals.filter((removal) => !mayBeDetected(removal, one, planned)),
+    ...routes.map((value) => ({ key: 'route', value })),
+  ];
+}
+
+/** A plan knows neither the port of an image, the downloaded Node, nor the schedules of a Worker that is built first. */
+function mayBeDetected({ key, value }: Removal, { layers, merged }: Layered, planned: Document): boolean {
+  if (key === 'port') return planned['runtime'] === 'image';
+  if (key === 'interpreter')
+    return String(value).startsWith(INTERPRETER_DIRECTORY) || merged.sources.has(key);
+  const isOfWorker = key === 'triggers' && JSON.stringify(value).includes(`"${SCHEDULED_PATH}?`);
+  return isOfWorker && layers.detected?.implied?.schedules === undefined;
+}
+
+function missingItems(before: unknown, after: unknown): readonly unknown[] {
+  const kept = new Set([after ?? []].flat().map((item) => JSON.stringify(item)));
+  return [before].flat().filter((item) => !kept.has(JSON.stringify(item)));
+}
+
+function lambdaRoutesOf({ env }: Document): readonly string[] {
+  const facts = projectFactsIn((env as Readonly<Record<string, string>> | undefined)?.[PROJECT_VARIABLE]);
+  return facts?.routes.filter((one) => one.isUnsupported !== true).map(routeText) ?? [];
+}
+
+export function removalText({ key, value }: Removal): string {
+  return value === undefined ? key : `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`;
+}

@@ -1,0 +1,73 @@
+/** Repeats a deployment whose trial has opened another port than $PORT. */
+import { documentFromWire, type ApiClient, type PutFunctionReply } from '../../api/client/client.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import { shellQuoted } from '../../lib/text.ts';
+import { isLambdaImage } from '../../packaging/formats/start-failures.ts';
+import type { Packaged } from '../../packaging/packaged.ts';
+import { LISTEN_ON_PORT } from '../../packaging/node/listen-on-port.ts';
+import { observedPort } from '../../images/port-choice.ts';
+import type { Context } from '../context.ts';
+import { currentFunction } from '../commands/current.ts';
+
+type Document = Readonly<Record<string, unknown>>;
+
+interface Remedy {
+  readonly keys: Document;
+  readonly text: string;
+  readonly isIn: (document: Document) => boolean;
+}
+
+export async function withObservedPort(
+  context: Context,
+  client: ApiClient,
+  document: Document,
+  put: (document: Document) => Promise<PutFunctionReply>,
+  imageCommand?: Packaged['imageCommand'],
+): Promise<PutFunctionReply> {
+  try {
+    return await put(document);
+  } catch (error) {
+    if (!isBatonError(error, 'trial-failed')) throw error;
+    const port = observedPort(error.message);
+    // A second attempt would run the release command again.
+    if (port === undefined || document['release'] !== undefined) throw error;
+    const name = String(document['name']);
+    const current = await currentFunction(client, name);
+    // That port is the emulator's.
+    if (current === undefined && imageCommand && isLambdaImage({ imageCommand }, String(error.fields['log'])))
+      throw error;
+    // Only a worker with jails suggests the key.
+    const remedy = error.message.includes('(--port') ? fixedPort(port) : movedServer(document);
+    // A function that has served without it is only slow, and this port may be for its metrics.
+    if (remedy === undefined || (current?.spec !== undefined && !remedy.isIn(documentFromWire(current.spec))))
+      throw error;
+    context.progress(`${name}: warning: it listens only on port ${port}, not on $PORT, so ${remedy.text}`);
+    return put({ ...document, ...remedy.keys });
+  }
+}
+
+function fixedPort(port: number): Remedy {
+  return {
+    keys: { port },
+    text: `it is deployed with --port ${port} (port: ${port} in baton.yaml); if it is only slow, use --set port- --start-timeout 2m`,
+    isIn: (document) => document['port'] === port,
+  };
+}
+
+/** Sandboxes without jails share their worker's ports. @returns undefined unless the command starts Node */
+export function movedServer(document: Document): Remedy | undefined {
+  const commandOf = ({ command = [] }: Document): readonly string[] => command as readonly string[];
+  const isIn = (one: Document): boolean =>
+    LISTEN_ON_PORT.every((word) => commandOf(one).join().includes(word));
+  const [program = '', ...args] = commandOf(document);
+  const flags = LISTEN_ON_PORT.map(shellQuoted).join(' ');
+  const moved =
+    program === 'node'
+      ? [...LISTEN_ON_PORT, ...args]
+      : args.map((word) => word.replace('; exec node ', (start) => `${start}${flags} `));
+  const keys = { command: [program, ...moved] };
+  if (isIn(document) || !isIn(keys)) return undefined;
+  const text =
+    'its server is moved there; listen on process.env.PORT to avoid this wait; if it is only slow, use --start-timeout 2m';
+  return { keys, text, isIn };
+}

@@ -1,0 +1,57 @@
+/** Makes `baton deploy --plan` refuse the mistakes that a deployment would refuse before it runs any code. */
+import type { ApiClient } from '../../api/client/client.ts';
+import { inRouteOrder, withoutMovedRoutes } from '../../api/client/route-order.ts';
+import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { oneInstanceNotice } from '../../config/volumes.ts';
+import { withoutFormatKeys } from './project/format-keys.ts';
+import type { Layered } from './layers/described.ts';
+import type { Document } from './layers/draft.ts';
+import { demandSecrets } from './project/required-secrets.ts';
+import type { DeployFlags } from './flags.ts';
+import { planSecrets, type Member } from './preview/preview-secrets.ts';
+
+/** A function whose document has placeholders for its code. */
+export interface Planned extends Layered, Member {}
+
+const NO_ARTIFACT = '0'.repeat(64);
+
+/** @throws BatonError `invalid-argument` that names the key */
+export function plannedDocument(one: Layered): Document {
+  const document = { ...withoutFormatKeys(one.document), ...placeholdersOf(one) };
+  parseFunctionDocument(document, one.where);
+  return document;
+}
+
+/** About the keys that the cluster would add to a planned document. */
+export function derivedNotices(document: Document): readonly string[] {
+  return [oneInstanceNotice(parseFunctionDocument(document).spec) ?? []].flat();
+}
+
+function placeholdersOf({ document, path, imported }: Layered): Document {
+  if (path === undefined && document['image'] === undefined) return {};
+  const common = { artifact: NO_ARTIFACT, image: undefined, entry: '' };
+  if (path === undefined || document['runtime'] === 'image') return { ...common, runtime: 'image' };
+  if (imported?.facts.isGateway === true || document['runtime'] === 'javascript')
+    return { ...common, runtime: 'javascript', entry: 'index.mjs' };
+  // The build may still produce a handler, which may have an interpreter.
+  return { ...common, command: ['program'], interpreter: undefined };
+}
+
+/**
+ * @param previewSecrets the values that flags give the secrets of a preview. Undefined: it is no preview
+ * @throws BatonError as the deployment would
+ */
+export async function demandAccepted(
+  client: ApiClient,
+  functions: readonly Planned[],
+  flags: DeployFlags,
+  previewSecrets: ReadonlyMap<string, string> | undefined,
+): Promise<void> {
+  const { ifGeneration, trial, canary, step: stepMs, inheritSecret: inherited = [] } = flags;
+  if (previewSecrets === undefined) await demandSecrets(client, functions);
+  else await planSecrets(client, functions, { values: previewSecrets, inherited });
+  const ordered = await withoutMovedRoutes(client, await inRouteOrder(client, functions));
+  // A preview gets its secrets only with the deployment.
+  const documents = ordered.map(({ document }) => ({ ...document, secrets: undefined }));
+  await client.checkFunctions(documents, { ifGeneration, trial, canary, stepMs });
+}

@@ -1,0 +1,305 @@
+/** `baton deploy --preview` deploys a project, or one function, beside production (docs/functions/ci.md#previews). */
+import { resolve } from 'node:path';
+import { settingsWithEffect } from '../../../api/client/client.ts';
+import type { ApiClient } from '../../../api/client/client.ts';
+import {
+  nameInPreview,
+  previewDocument,
+  withMovedHosts,
+  type Preview,
+} from '../../../api/client/preview-document.ts';
+import type { PreviewHosts } from '../../../api/client/preview-hosts.ts';
+import { assert } from '../../../lib/assert.ts';
+import type { BuildKeys } from '../../../packaging/kinds/project.ts';
+import { taskLabel } from '../../../packaging/tasks/commands.ts';
+import type { Context } from '../../context.ts';
+import { defaultName, imageFunctionName } from '../project/default-name.ts';
+import { usage } from '../../arguments/flags.ts';
+import { functionsIn, type Described } from '../project/functions-file.ts';
+import { lookUpIn, type LookUp } from '../lambda-project/existing.ts';
+import { importProject } from '../lambda-project/import.ts';
+import { withLayers, type Layered } from '../layers/described.ts';
+import { pathOf, type Document } from '../layers/draft.ts';
+import type { PreviewLayer } from '../layers/merge.ts';
+import { storedOf } from '../layers/stored.ts';
+import type { Prepared } from '../prepare.ts';
+import { listedSecrets } from '../project/required-secrets.ts';
+import type { Change } from '../project/settings.ts';
+import { processesOf } from '../project/process-keys.ts';
+import {
+  overridden,
+  projectFunctions,
+  targetOf,
+  withSettingFiles,
+  type Overrides,
+} from '../project/project.ts';
+import { tellNotices } from '../../commands/answers.ts';
+import { currentFunction } from '../../commands/current.ts';
+import type { DeployFlags } from '../flags.ts';
+import { DEFAULT_LIFETIME_MS, type PreviewFlags } from './preview-flags.ts';
+import { moveHosts, previewHostsOf } from './preview-hosts.ts';
+import { timeText } from '../../commands/preview.ts';
+import { demandOwnVariables } from './preview-variables.ts';
+import { inheritedKeys, secretValues, withSecrets, type Member } from './preview-secrets.ts';
+import { prepareAll, putFunctions, type Deployed } from '../put-functions.ts';
+
+type Move = (original: string, document: Document) => Document;
+
+export async function deployPreview(
+  context: Context,
+  name: string,
+  path: string | undefined,
+  overrides: Overrides,
+  flags: DeployFlags,
+): Promise<readonly Deployed[]> {
+  const { functions, values, expiry, separated } = await describePreview(
+    context,
+    name,
+    path,
+    overrides,
+    flags,
+  );
+  const prepared = await prepareAll(context, functions, flags, {
+    changes: overrides.changes,
+    replica: flags.replica,
+  });
+  const expiresMs = expiry();
+  const members: (Member & Prepared)[] = [];
+  for (const one of prepared)
+    members.push({ ...(await separated(one, expiresMs)), original: String(one.document.name) });
+  return context.withClient(async (client) => {
+    for (const member of members) await demandPreview(context, client, member);
+    const secrets = { values, inherited: flags.inheritSecret ?? [] };
+    const deployed = await withSecrets(context, client, members, secrets, () =>
+      putFunctions(context, client, members, flags, overrides.changes),
+    );
+    context.progress(
+      `preview ${name} expires on ${timeText(expiresMs)}; baton preview delete ${name} removes it now`,
+    );
+    return deployed;
+  }, flags.replica);
+}
+
+interface DescribedPreview {
+  /** Under the names of production, but with the preview's hosts: a build may write variables into pages. */
+  readonly functions: readonly Described[];
+  /** Of the secrets that flags set. */
+  readonly values: ReadonlyMap<string, string>;
+  /** For a deployment at this moment. */
+  readonly expiry: () => number;
+  /** Completes the preview's layer, once the function has that of its code. */
+  readonly separated: <One extends Layered>(one: One, expiresMs?: number) => Promise<One>;
+}
+
+export async function describePreview(
+  context: Context,
+  name: string,
+  path: string | undefined,
+  overrides: Overrides,
+  flags: DeployFlags,
+): Promise<DescribedPreview> {
+  const { functions: given, all, values } = await describe(context, path, overrides, flags);
+  for (const { document } of given) nameInPreview(String(document.name), name);
+  const hostsFor = (client: ApiClient, texts: unknown): Promise<PreviewHosts> =>
+    previewHostsOf(client, name, [...all, ...given], flags.keepHost ?? [], texts);
+  // Beside a project file, flags are meant for the preview. Without one, they repeat production's settings.
+  const literal = new Set(all.length === 0 ? [] : overrides.changes.map(pathOf));
+  const moverOf =
+    (hosts: PreviewHosts): Move =>
+    (original, document) =>
+      moveHosts(context, nameInPreview(original, name), document, hosts, literal);
+  return context.withClient(async (client) => {
+    const functions: Layered[] = [];
+    for (const one of given) {
+      const original = String(one.document.name);
+      const production = storedOf(await currentFunction(client, original));
+      const stored = storedOf(await currentFunction(client, nameInPreview(original, name)));
+      const hosts = await hostsFor(client, [one.document, one.buildKeys, production, stored]);
+      const move = moverOf(hosts);
+      const buildKeys = move(original, { ...one.buildKeys }) as BuildKeys;
+      const listed = listedSecrets(one.document) ?? [];
+      const preview: PreviewLayer = {
+        name: nameInPreview(original, name),
+        secrets: [
+          ...listed.filter((key) => values.has(key)),
+          ...(await inheritedKeys(client, original, flags.inheritSecret)),
+        ],
+        production,
+        moveHosts: (keys) => withMovedHosts(keys, hosts, literal).document,
+      };
+      // Only the first merge prints the keys that move.
+      const told = withLayers(one, {
+        stored,
+        preview: { ...preview, moveHosts: (keys) => move(original, keys) },
+      });
+      functions.push(withLayers({ ...told, ...(one.buildKeys && { buildKeys }) }, { preview }));
+    }
+    await demandOwnVariables(context, client, functions, flags);
+    const expiry = (): number => expiryOf(functions, flags);
+    const allowed = flags.allowCall && { allowCalls: flags.allowCall };
+    const separated: DescribedPreview['separated'] = async (one, expiresMs = expiry()) => {
+      const variables = one.layers.detected?.implied?.variables;
+      const hosts = await context.withClient((later) => hostsFor(later, variables), flags.replica);
+      return withSeparation(context, one, { name, expiresMs, ...allowed }, moverOf(hosts), flags);
+    };
+    return { functions, values, expiry, separated };
+  }, flags.replica);
+}
+
+/** An omitted flag never shortens the life of a preview. */
+function expiryOf(functions: readonly Layered[], { expires }: PreviewFlags): number {
+  if (expires !== undefined) return Date.now() + expires;
+  const stored = functions.map(({ layers }) => layers.stored?.settings['preview'] as Preview | undefined);
+  return Math.max(Date.now() + DEFAULT_LIFETIME_MS, ...stored.map((preview) => preview?.expiresMs ?? 0));
+}
+
+/** A preview may share production's database and queues. */
+function withAskedCommands(
+  given: Document,
+  { withRelease = false, withProcesses = false }: PreviewFlags,
+): { readonly document: Document; readonly notices: readonly string[] } {
+  const document: Record<string, unknown> = { ...given };
+  const processes = withProcesses ? [] : Object.entries(processesOf(given));
+  const left = processes.map(([name]) => taskLabel(name));
+  const flags = processes.length > 0 ? ['--with-processes'] : [];
+  // A function without a web process must have another one.
+  const stopped = given['web'] === false ? processes.map(([name, one]) => [name, { ...one, count: 0 }]) : [];
+  if (processes.length > 0)
+    document['processes'] = stopped.length > 0 ? Object.fromEntries(stopped) : undefined;
+  if (!withRelease && given['release'] !== undefined) {
+    delete document['release'];
+    left.unshift('the release command');
+    flags.unshift('--with-release');
+  }
+  const notice = `left out of the preview: ${left.join(', ')}; to run them, add ${flags.join(' ')}`;
+  return { document, notices: left.length > 0 ? [notice] : [] };
+}
+
+/** Variables of flags apply to all functions. Those that the project lists as secrets become secrets. */
+async function describe(
+  context: Context,
+  path: string | undefined,
+  given: Overrides,
+  flags: DeployFlags,
+): Promise<{
+  functions: readonly Described[];
+  all: readonly Described[];
+  values: ReadonlyMap<string, string>;
+}> {
+  const { image, envFile = [] } = flags;
+  if (given.changes.some(({ key }) => key === 'triggers'))
+    throw usage(
+      '--set',
+      'a preview has no triggers',
+      'omit triggers, and call the function with baton invoke',
+    );
+  if (image !== undefined && path !== undefined)
+    throw usage(
+      '--image',
+      `cannot be combined with the path ${path}`,
+      'remove the path; put a command after --',
+    );
+  const withFiles = (one: Described): Described => withSettingFiles(one, envFile);
+  const imported =
+    image === undefined
+      ? await importProject(path, given, withoutSettings(lookUpIn(context, flags)))
+      : undefined;
+  if (imported !== undefined) {
+    for (const line of imported.notices) context.progress(line);
+    return { functions: imported.functions.map(withFiles), all: imported.functions, values: new Map() };
+  }
+  const target = image === undefined ? targetOf(path) : undefined;
+  const all = target?.kind === 'project' ? await functionsIn(target.file, true) : [];
+  const values = secretValues(all, given.changes);
+  const shared = given.changes.map((change) =>
+    change.key === 'env' ? { ...change, isShared: true as const } : change,
+  );
+  const changes = shared.filter(({ key, inner = '' }) => key !== 'env' || !values.has(inner));
+  const overrides = { ...given, changes };
+  const functions =
+    target?.kind === 'project'
+      ? await projectFunctions(target.file, overrides, true)
+      : [overridden(withoutFile(target?.path, image ?? '', given.name), overrides)];
+  const ofProduction = all.flatMap(({ envFiles = [] }) => envFiles);
+  const emptiedFiles = ofProduction.filter((file) => !envFile.some((own) => resolve(own) === file));
+  return {
+    functions: functions.map((one) => ({
+      ...withLayers(withSettingFiles(one, [...envFile, ...ofProduction]), {
+        flags: shared.filter((change) => changes.includes(change) || isPlainIn(one, change)),
+      }),
+      emptiedFiles,
+    })),
+    all,
+    values,
+  };
+}
+
+/** Whether production's function has this variable in clear, although another function lists it as a secret. */
+function isPlainIn({ document, withheld }: Described, { inner = '' }: Change): boolean {
+  if (listedSecrets(document)?.includes(inner) === true) return false;
+  return Object.hasOwn(document['env'] ?? {}, inner) || withheld?.names.includes(inner) === true;
+}
+
+/** A preview gets production's access, but none of the variables and settings that flags have given production. */
+function withoutSettings(lookUp: LookUp): LookUp {
+  return async (name) => {
+    const existing = await lookUp(name);
+    const kept = settingsWithEffect('restricts-callers').map(
+      (key) => [key, existing?.settings[key]] as const,
+    );
+    return existing && { ...existing, settings: Object.fromEntries(kept), secrets: [] };
+  };
+}
+
+/** @param path undefined: the function is the image */
+function withoutFile(path: string | undefined, image: string, name: string | undefined): Described {
+  const place = { base: undefined, where: '' };
+  if (path === undefined)
+    return { ...place, path, document: { name: name ?? imageFunctionName(image), image } };
+  return { ...place, path: resolve(path), document: { name: name ?? defaultName(path) } };
+}
+
+/** The `vars` of a Worker that name a moved host. They are part of its code, so the preview overrides them. */
+function movedDefaults({ document, layers }: Layered, move: Move): Record<string, unknown> {
+  const defaults = Object.fromEntries(
+    Object.entries(layers.detected?.implied?.variables ?? {}).filter(
+      ([key, value]) => typeof value === 'string' && !Object.hasOwn(document['env'] ?? {}, key),
+    ),
+  );
+  const moved = move(String(document.name), { env: defaults })['env'] as object;
+  return Object.fromEntries(Object.entries(moved).filter(([key, value]) => value !== defaults[key]));
+}
+
+function withSeparation<One extends Layered>(
+  context: Context,
+  one: One,
+  preview: Preview,
+  move: Move,
+  flags: PreviewFlags,
+): One {
+  const layer = one.layers.preview;
+  assert(layer !== undefined, 'the function was described for a preview');
+  const variables = movedDefaults(one, move);
+  const separate = (document: Document): Document => {
+    const env = { ...variables, ...(document['env'] as object | undefined) };
+    return withAskedCommands(previewDocument({ ...document, env }, preview), flags).document;
+  };
+  const hasTriggers = [one.document['triggers'] ?? []].flat().length > 0;
+  tellNotices(context, nameInPreview(String(one.document.name), preview.name), [
+    ...(hasTriggers ? ['a preview has no triggers'] : []),
+    ...withAskedCommands(one.document, flags).notices,
+  ]);
+  return withLayers(one, { preview: { ...layer, separate } });
+}
+
+async function demandPreview(context: Context, client: ApiClient, { document }: Member): Promise<void> {
+  const name = String(document.name);
+  const current = await currentFunction(client, name);
+  if (current !== undefined && current.spec?.settings?.['preview'] === undefined)
+    throw usage('--preview', `${name} exists, and is not a preview`, 'choose another name');
+  await client.demandSupported(document);
+  if (current === undefined && document['access'] === 'key')
+    context.progress(
+      `${name}: production's keys do not work here; baton key create ${name} NAME creates one`,
+    );
+}

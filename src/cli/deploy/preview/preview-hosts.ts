@@ -1,0 +1,58 @@
+/** Finds the hosts of production that move with a preview, and reports the keys that name them. */
+import type { ApiClient } from '../../../api/client/client.ts';
+import { routesIn, withMovedHosts } from '../../../api/client/preview-document.ts';
+import { hostsIn, PreviewHosts } from '../../../api/client/preview-hosts.ts';
+import type { Context } from '../../context.ts';
+import type { Described } from '../project/functions-file.ts';
+import { printable } from '../../terminal/terminal.ts';
+import { keysText } from '../../commands/answers.ts';
+
+type Document = Described['document'];
+
+/**
+ * @param project all functions of the project, also those that are not deployed now
+ * @param texts has all values that the result is used for. Only the routes of their hosts are read
+ */
+export async function previewHostsOf(
+  client: ApiClient,
+  preview: string,
+  project: readonly Described[],
+  kept: readonly string[],
+  texts: unknown,
+): Promise<PreviewHosts> {
+  const [routes, dataPlanes] = await Promise.all([
+    client.call('listRoutes', { only: { preview, hosts: [...new Set(hostsIn(texts))] } }),
+    client.call('listDataPlanes', {}),
+  ]);
+  const isCopy = (row: { function: string }): boolean => row.function.endsWith(`--${preview}`);
+  // Earlier deployments may have put other functions into the preview.
+  const copied = routes.rows.filter(isCopy).map(({ route }) => route.replace(`${preview}.`, ''));
+  return new PreviewHosts({
+    preview,
+    functions: project.map(({ document }) => String(document.name)),
+    routes: [...project.flatMap(({ document }) => routesIn(document)), ...copied],
+    deployed: routes.rows.filter((row) => !isCopy(row)).map(({ route }) => route),
+    dataPlanes: dataPlanes.rows,
+    kept,
+  });
+}
+
+/** Prints no value: a variable may hold a password. */
+export function moveHosts(
+  context: Context,
+  name: string,
+  document: Document,
+  hosts: PreviewHosts,
+  literal: ReadonlySet<string>,
+): Document {
+  const { document: result, moved, left } = withMovedHosts(document, hosts, literal);
+  if (moved.length > 0)
+    context.progress(
+      `${name}: the preview's hosts are used in ${keysText(moved)}; --keep-host HOST keeps one of production`,
+    );
+  for (const { key, host } of left)
+    context.progress(
+      `${name}: warning: ${printable(key)} names ${host}, which leads to production; set another value, or confirm it with --keep-host ${host}`,
+    );
+  return result;
+}

@@ -1,0 +1,60 @@
+/** A preview takes nothing from the key `envFile`, so its command must supply those variables. */
+import type { ApiClient } from '../../../api/client/client.ts';
+import { assert } from '../../../lib/assert.ts';
+import { BatonError } from '../../../lib/errors.ts';
+import type { Context } from '../../context.ts';
+import type { Layered } from '../layers/described.ts';
+import { keysAtDeployment } from '../project/required-secrets.ts';
+import { tellNotices } from '../../commands/answers.ts';
+import type { DeployFlags } from '../flags.ts';
+
+interface Gap {
+  /** Of the preview's function. */
+  readonly name: string;
+  readonly unset: readonly string[];
+  readonly missingFiles: readonly string[];
+}
+
+/**
+ * With `--env-file`, the user has chosen the preview's variables, so the others are only listed.
+ * @throws BatonError `invalid-argument` that names all variables without a value
+ */
+export async function demandOwnVariables(
+  context: Context,
+  client: ApiClient,
+  functions: readonly Layered[],
+  { envFile = [] }: DeployFlags,
+): Promise<void> {
+  const all = await Promise.all(functions.map((one) => gapOf(client, one)));
+  const gaps = all.filter(({ unset, missingFiles }) => unset.length + missingFiles.length > 0);
+  if (envFile.length > 0) {
+    for (const gap of gaps)
+      tellNotices(context, gap.name, [`a preview takes nothing from envFile, so it lacks ${gapText(gap)}`]);
+    return;
+  }
+  if (gaps.length === 0) return;
+  const lacks = gaps.map((gap) => `${gap.name} lacks ${gapText(gap)}`);
+  const names = [...new Set(gaps.flatMap(({ unset }) => unset))];
+  const flags = gaps.some(({ missingFiles }) => missingFiles.length > 0)
+    ? ''
+    : `, or with ${names.map((name) => `--env ${name}=VALUE`).join(' ')}; --env ${names[0]}- leaves one unset`;
+  throw new BatonError('invalid-argument', `a preview takes nothing from envFile, so ${lacks.join('; ')}`, {
+    fields: { path: 'envFile' },
+    hint: `give it values of its own with --env-file FILE${flags}`,
+  });
+}
+
+async function gapOf(client: ApiClient, { layers, withheld }: Layered): Promise<Gap> {
+  assert(layers.preview !== undefined, 'the function was described for a preview');
+  const { name, secrets } = layers.preview;
+  const { names = [], missingFiles = [] } = withheld ?? {};
+  const open = names.filter(
+    (variable) => !layers.flags?.some(({ key, inner = variable }) => key === 'env' && inner === variable),
+  );
+  const stored = open.length === 0 ? [] : await keysAtDeployment(client, name);
+  return { name, unset: open.filter((key) => !secrets.includes(key) && !stored.includes(key)), missingFiles };
+}
+
+function gapText({ unset, missingFiles }: Gap): string {
+  return [...unset, ...missingFiles.map((file) => `the variables of ${file} (not found here)`)].join(', ');
+}

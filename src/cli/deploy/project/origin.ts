@@ -1,0 +1,44 @@
+/** Records where a function is deployed from, so that a function of the same name from another folder does not replace it unnoticed. */
+import { realpathSync, statSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
+import { changedKeys, documentFromWire, type FunctionMessage } from '../../../api/client/client.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/spec.ts';
+import { BatonError } from '../../../lib/errors.ts';
+import { parseImageName } from '../../../images/image-name.ts';
+import type { Context } from '../../context.ts';
+
+/** Host name and path, with links resolved. */
+export function originOf(path: string): string {
+  const source = resolve(path);
+  const real = statSync(source).isDirectory()
+    ? realpathSync(source)
+    : join(realpathSync(dirname(source)), basename(source));
+  return `${hostname()}:${real}`;
+}
+
+/** The tags of one repository are versions of one application. */
+const placeOf = (origin: string): string => parseImageName(origin)?.repository ?? origin;
+
+/**
+ * Asks before a function that was deployed from elsewhere is replaced. Without an interactive terminal it only prints a warning.
+ * @throws BatonError `canceled`
+ */
+export async function confirmReplacement(
+  { terminal, progress }: Context,
+  current: FunctionMessage,
+  next: { readonly document: unknown; readonly origin: string },
+): Promise<void> {
+  const { name, spec, revisions } = current;
+  const before = revisions.find(({ number }) => number === current.revision)?.origin ?? '';
+  if (before === '' || placeOf(before) === placeOf(next.origin) || spec === undefined) return;
+  const document = toFunctionDocument(parseFunctionDocument(next.document));
+  if (changedKeys(documentFromWire(spec), document).length === 0) return;
+  const was = `${name} was deployed from ${before}`;
+  if (terminal.ask === undefined) return progress(`warning: ${was} and is being replaced`);
+  const answer = await terminal.ask(`${was}; replace it? [y/N] `);
+  if (/^y(es)?$/i.test(answer.trim())) return;
+  throw new BatonError('canceled', `${name} was not changed`, {
+    hint: 'choose another name with --name, or confirm with --yes',
+  });
+}

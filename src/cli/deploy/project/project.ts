@@ -1,0 +1,126 @@
+/** The functions that `deploy` and `dev` are about: those of a project file, or the code at a path. Flags override what the file says. */
+import { existsSync, statSync } from 'node:fs';
+import { basename, dirname, extname, relative } from 'node:path';
+import type { Command } from 'commander';
+import type { ApiClient } from '../../../api/client/client.ts';
+import { functionName } from '../../../lib/ids.ts';
+import { findAbove } from '../../files/ancestors.ts';
+import type { GivenBuildKeys } from './build-keys.ts';
+import { usage } from '../../arguments/flags.ts';
+import { functionsIn, projectFileIn, YAML_EXTENSIONS, type Described } from './functions-file.ts';
+import { withLayers } from '../layers/described.ts';
+import { changeOf } from '../layers/draft.ts';
+import { originOf } from './origin.ts';
+import { removedCommands } from './process-keys.ts';
+import type { Change } from './settings.ts';
+
+/** What the command line says. */
+export interface Overrides {
+  readonly name: string | undefined;
+  /** argv of a program; empty: not given. */
+  readonly command: readonly string[];
+  readonly changes: readonly Change[];
+  readonly buildKeys?: GivenBuildKeys;
+}
+
+/**
+ * The words of `COMMAND [path] -- [command...]`. Commander does not tell them apart if there is no path. Its `rawArgs` are what was parsed:
+ * node_modules/commander/lib/command.js, _prepareUserArgs.
+ */
+export function pathAndCommand(of: Command): { path: string | undefined; command: readonly string[] } {
+  const { rawArgs } = (of.parent ?? of) as Command & { readonly rawArgs: readonly string[] };
+  const words = of.args;
+  const dashes = rawArgs.indexOf('--');
+  const after = dashes < 0 ? 0 : rawArgs.length - dashes - 1;
+  const [, extra = ''] = words;
+  if (after === 0 && /^\w+=/.test(extra))
+    throw usage('--env', `missing before ${extra}`, `write --env ${extra}`);
+  return words.length > after
+    ? { path: words[0], command: words.slice(1) }
+    : { path: undefined, command: words };
+}
+
+/** A project file, or code without one. */
+export type Target =
+  { readonly kind: 'project'; readonly file: string } | { readonly kind: 'code'; readonly path: string };
+
+/**
+ * @param path undefined: search the working directory and those above it for a project file
+ * @throws BatonError `invalid-argument` if there is neither a path nor a project file
+ */
+export function targetOf(path: string | undefined): Target {
+  const file = path === undefined ? findAbove(projectFileIn) : projectFileAt(path);
+  if (file !== undefined) return { kind: 'project', file: relative('.', file) };
+  if (path !== undefined) return { kind: 'code', path };
+  throw usage(
+    'PATH',
+    'missing, and no baton.yaml was found in this or a parent directory',
+    'pass a module, a program or a directory',
+  );
+}
+
+function projectFileAt(path: string): string | undefined {
+  if (!existsSync(path)) return undefined;
+  if (statSync(path).isDirectory()) return projectFileIn(path);
+  return YAML_EXTENSIONS.includes(extname(path)) ? path : undefined;
+}
+
+/** @throws BatonError `invalid-argument` if the flags do not say which function they are about */
+export async function projectFunctions(
+  file: string,
+  overrides: Overrides,
+  isPreview = false,
+): Promise<readonly Described[]> {
+  const all = await functionsIn(file, isPreview);
+  const { name, command, changes } = overrides;
+  if (all.length === 1) return all.map((described) => overridden(described, overrides));
+  const names = [...new Set(all.map(({ document }) => String(document.name)))].join(', ');
+  if (name === undefined) {
+    if (changes.every(({ isShared }) => isShared) && command.length === 0)
+      return all.map((described) => overridden(described, overrides));
+    throw usage('--name', `missing: ${basename(file)} has several functions`, `choose one of ${names}`);
+  }
+  const chosen = all.filter(({ document }) => document.name === name);
+  if (chosen.length === 0) throw usage('--name', `no ${name} in ${file}`, `available: ${names}`);
+  return chosen.map((described) => overridden(described, overrides));
+}
+
+export function overridden(described: Described, overrides: Overrides): Described {
+  const { changes, buildKeys } = overrides;
+  return {
+    ...withLayers(described, { flags: changes, identity: identityOf(overrides) }),
+    tasks: { omitted: removedCommands(changes) },
+    ...(buildKeys && { buildKeys: { ...described.buildKeys, ...buildKeys } }),
+  };
+}
+
+export function identityOf({ name, command }: Overrides): readonly Change[] {
+  return [
+    ...(name === undefined ? [] : [changeOf('name', functionName(name, '--name'))]),
+    ...(command.length === 0 ? [] : [changeOf('command', command)]),
+  ];
+}
+
+export function withSettingFiles(described: Described, files: readonly string[] = []): Described {
+  return { ...described, settingFiles: [...(described.settingFiles ?? []), ...files] };
+}
+
+/** Functions that were deployed from the project's directory, and are not described any more. */
+export async function undescribed(
+  client: ApiClient,
+  file: string,
+  described: readonly Described[],
+): Promise<readonly string[]> {
+  const names = new Set(described.map(({ document }) => document.name));
+  const home = originOf(dirname(file));
+  const { rows } = await client.call('listFunctions', { origin: home, brief: true });
+  return rows
+    .filter(({ spec }) => spec?.settings?.['preview'] === undefined)
+    .filter(({ name }) => !names.has(name))
+    .filter(({ origin }) => {
+      // Another project may lie in a directory below.
+      const nearest = findAbove(projectFileIn, origin.slice(origin.indexOf(':') + 1));
+      return nearest !== undefined && originOf(dirname(nearest)) === home;
+    })
+    .map(({ name }) => name);
+}

@@ -1,0 +1,133 @@
+/** Sends a deployment. Its release command runs first, with its output here, and its processes are waited for afterwards. */
+import { systemClock } from '../../adapters/system/clock.ts';
+import {
+  DISCARDED,
+  type ApiClient,
+  type ProcessState,
+  type PutFunctionReply,
+  type PutOptions,
+  type ReadRunReply,
+  type Run,
+} from '../../api/client/client.ts';
+import { readToEnd } from '../../api/client/run-streams.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { Obstacle, until } from '../../lib/waiting.ts';
+import type { Context } from '../context.ts';
+import { onInterrupt } from '../terminal/interrupt.ts';
+import { counted } from '../terminal/quantities.ts';
+import { printable } from '../terminal/terminal.ts';
+import { demandRunningProcesses } from '../commands/processes.ts';
+import { withPulls } from '../commands/pulls.ts';
+import { withObservedPort } from './observed-port.ts';
+import { tellCauses } from '../warnings/hints.ts';
+import type { Packaged } from '../../packaging/packaged.ts';
+
+const WAIT_EVERY_MS = 500;
+const LOST_FILES =
+  'the application will not see the files that the release command wrote, because they are discarded';
+
+type Document = Readonly<Record<string, unknown>>;
+
+/** One for all attempts of a deployment, so that its release command runs once. */
+export interface Deployment {
+  releaseId?: string;
+  /** The release command whose output was printed. */
+  shown?: string;
+}
+
+export async function putDocument(
+  context: Context,
+  client: ApiClient,
+  document: Document,
+  given: PutOptions & { readonly waits: boolean; readonly packaged: Packaged | undefined },
+  deployment: Deployment = {},
+): Promise<PutFunctionReply> {
+  const { waits, packaged, ...rest } = given;
+  const hasRelease = document['release'] !== undefined;
+  if (hasRelease) deployment.releaseId ??= await client.newRequestId();
+  const options = { ...rest, releaseId: deployment.releaseId, begunAt: context.begunAt };
+  const reply = await withPulls(context, client, document, async () => {
+    if (hasRelease) await release(context, client, document, options, deployment);
+    const put = (sent: Document): Promise<PutFunctionReply> => client.putFunction(sent, options);
+    return withObservedPort(context, client, document, put, packaged?.imageCommand).catch(
+      (error: unknown) => {
+        tellCauses(context, String(document['name']), packaged?.hints, error);
+        if (!isBatonError(error) || error.fields['release'] !== (deployment.shown ?? '')) throw error;
+        const { log: _printed, ...fields } = error.fields;
+        throw new BatonError(error.code, error.message, {
+          fields,
+          ...(error.hint !== undefined && { hint: error.hint }),
+        });
+      },
+    );
+  });
+  if (waits && document['processes'] !== undefined) {
+    const processes = await demandRunningProcesses(context, client, reply.name, reply.revision);
+    for (const process of processes)
+      context.progress(`${reply.name}: process ${process.name}: ${stateText(process)}`);
+  }
+  return reply;
+}
+
+function stateText({ function: owner, name, count, running, reason }: ProcessState): string {
+  if (count > 0) return `${counted(running, 'instance')} running`;
+  return reason || `0 instances running; baton run ${owner} ${name} runs it once`;
+}
+
+/** The deployment then gets the outcome from the leader, whatever was seen here. */
+async function release(
+  context: Context,
+  client: ApiClient,
+  document: Document,
+  options: PutOptions,
+  deployment: Deployment,
+): Promise<void> {
+  const name = String(document['name']);
+  const start = async (): Promise<Obstacle | { readonly run?: Run | undefined }> => {
+    const reply = await client.startRelease(document, options);
+    return reply.waitsFor === '' ? reply : new Obstacle(`${name}: waiting for ${reply.waitsFor}`);
+  };
+  const { run } = await until(systemClock, start, { everyMs: WAIT_EVERY_MS, progress: context.progress });
+  if (run === undefined || run.id === deployment.shown) return;
+  deployment.shown = run.id;
+  context.progress(`${name}: release: ${printable(String(document['release']))}`);
+  context.terminal.ticker?.show(`${name}: release`);
+  let stopped: Promise<unknown> | undefined;
+  const removeListeners = onInterrupt(() => {
+    context.progress(`${name}: stopping the release command; Ctrl-C again leaves it`);
+    stopped = client.call('stopRun', { id: run.id, force: false }).catch(() => undefined);
+  });
+  // Replicas would delete the artifact after an hour without a use.
+  const keeping = setInterval(() => void start().catch(() => undefined), limits.unusedArtifactMs / 6);
+  try {
+    await readToEnd(client, run, (reply) => show(context, run, reply));
+  } catch (error) {
+    if (!isBatonError(error, 'not-found')) throw error;
+  } finally {
+    clearInterval(keeping);
+    await stopped;
+    removeListeners();
+  }
+  if (stopped !== undefined)
+    throw new BatonError('canceled', `the release command of ${name} was interrupted`, {
+      hint: 'the revision was not deployed',
+    });
+  context.terminal.ticker?.show(`${name}: starting`);
+}
+
+function show(context: Context, { id, function: name }: Run, { output, skipped }: ReadRunReply): void {
+  if (skipped > 0) context.progress(`  … ${counted(skipped, 'line')} more in baton logs --sandbox ${id}`);
+  const lines = output.map(({ data }) =>
+    printable(
+      Buffer.from(data)
+        .toString()
+        .replace(/\r?\n$/, ''),
+    ),
+  );
+  const discarded = lines.find((line) => line.startsWith(DISCARDED));
+  const own = lines.filter((line) => line !== discarded);
+  if (own.length > 0) context.progress(own.map((line) => `  ${line}`).join('\n'));
+  if (discarded !== undefined)
+    context.progress(`${name}: warning: ${discarded.replace(DISCARDED, LOST_FILES)}`);
+}

@@ -1,0 +1,81 @@
+/** Finds the functions that `baton deploy` is about: an image, the code at a path, a project file or a Lambda project. */
+import { resolve } from 'node:path';
+import { functionName } from '../../lib/ids.ts';
+import type { Context } from '../context.ts';
+import { defaultName, imageFunctionName } from './project/default-name.ts';
+import { usage } from '../arguments/flags.ts';
+import { isFormatChange } from './project/format-keys.ts';
+import type { Described } from './project/functions-file.ts';
+import { lookUpIn } from './lambda-project/existing.ts';
+import { importProject, type Imported } from './lambda-project/import.ts';
+import { merge } from './layers/merge.ts';
+import {
+  identityOf,
+  projectFunctions,
+  targetOf,
+  withSettingFiles,
+  type Overrides,
+} from './project/project.ts';
+import type { DeployFlags } from './flags.ts';
+
+export interface ProjectTarget {
+  readonly file: string;
+  readonly functions: readonly Described[];
+  readonly imported: Imported | undefined;
+}
+
+/** A function without a project file. */
+interface SingleTarget {
+  readonly file?: undefined;
+  readonly functions: readonly [Described];
+}
+
+/** @throws BatonError `invalid-argument` */
+export async function describeTarget(
+  context: Context,
+  path: string | undefined,
+  overrides: Overrides,
+  flags: DeployFlags,
+): Promise<ProjectTarget | SingleTarget> {
+  const { image, envFile } = flags;
+  if (image !== undefined) {
+    demandOnlyImage(path, overrides, flags);
+    const one = single(overrides.name ?? imageFunctionName(image), undefined, overrides);
+    return { functions: [{ ...one, document: { ...one.document, image } }] };
+  }
+  const imported = await importProject(path, overrides, lookUpIn(context, flags));
+  for (const line of imported ? [`using ${imported.file}`, ...imported.notices] : []) context.progress(line);
+  const target =
+    imported === undefined ? targetOf(path) : ({ kind: 'project', file: imported.file } as const);
+  if (target.kind === 'code') {
+    const one = single(overrides.name ?? defaultName(target.path), resolve(target.path), overrides);
+    return { functions: [withSettingFiles(one, envFile)] };
+  }
+  const functions = imported?.functions ?? (await projectFunctions(target.file, overrides));
+  return { file: target.file, imported, functions: functions.map((one) => withSettingFiles(one, envFile)) };
+}
+
+/** Its document has only the keys that choose its code. The others depend on the stored function. */
+function single(name: string, path: string | undefined, overrides: Overrides): Described {
+  const { changes, buildKeys = {} } = overrides;
+  const identity = identityOf({ ...overrides, name: functionName(name, '--name') });
+  const { document } = merge({ flags: changes.filter(isFormatChange), identity });
+  return { document, layers: { flags: changes, identity }, path, base: undefined, where: '', buildKeys };
+}
+
+function demandOnlyImage(path: string | undefined, overrides: Overrides, flags: DeployFlags): void {
+  if (flags.dockerfile === true || overrides.buildKeys?.build || flags.buildSecret)
+    throw usage(
+      '--image',
+      'an image is not built',
+      'remove --build, --build-command, --build-secret and --dockerfile',
+    );
+  if (flags.procfile === true)
+    throw usage('--procfile', 'an image has no Procfile', 'give its commands with --release and --process');
+  if (path !== undefined)
+    throw usage(
+      '--image',
+      `cannot be combined with the path ${path}`,
+      'remove the path; put a command after --',
+    );
+}
