@@ -40,7 +40,7 @@ baton uses the first NATS server that is available:
   1. the one in BATON_NATS_SERVER
   2. a recent one on the PATH, or in ~/.cache/baton/tools
   3. the official release, which it downloads and verifies
-  4. a build with Go 1.25 or later
+  4. a build with Go 1.26, which an older Go may fetch
   5. an older installed one; baton then prints what will not work
 
 macOS is untested. It has no jails, images or clones, only handlers can be paused, and baton run needs --no-tty. Secret files are written to a private directory in /tmp. If a worker is killed, a daemon that has left its sandbox's process group keeps running.

@@ -53,13 +53,12 @@ export async function provision(
     );
     return older;
   }
-  const [goMajor, goMinor] = tool.go.minimum;
   throw new BatonError(
     'unavailable',
     `${name} was not found and cannot be installed (${reasons.join('; ')})`,
     {
       fields: { tool: name },
-      hint: `install ${name} ${tool.version} or Go ${goMajor}.${goMinor} into PATH, or set ${tool.variable} to the server's path, or ${tool.release.mirrorVariable} to a mirror of its releases`,
+      hint: `install ${name} ${tool.version} or Go ${tool.go.version} into PATH, or set ${tool.variable} to the server's path, or ${tool.release.mirrorVariable} to a mirror of its releases`,
     },
   );
 }
@@ -247,11 +246,8 @@ async function fromGo(
   progress: Progress,
   folder: string,
 ): Promise<Provisioned | string> {
-  const { code, output } = await host.run('go', ['version'], { timeoutMs: VERSION_TIMEOUT_MS });
-  const found = /go(\d+)\.(\d+)/.exec(output);
-  if (code !== 0 || found === null) return 'no Go';
-  const go = `${found[1]}.${found[2]}`;
-  if (!isAtLeast(go, tool.go.minimum)) return `Go ${go} is older than ${tool.go.minimum.join('.')}`;
+  // An older Go fetches the toolchain that the module names, or else says which it needs (https://go.dev/doc/toolchain).
+  if ((await host.run('go', ['version'], { timeoutMs: VERSION_TIMEOUT_MS })).code !== 0) return 'no Go';
   progress(`building ${tool.name} ${tool.version} with Go (once, about a minute) …`);
   const built = await host.run('go', ['install', tool.go.module], {
     env: { GOBIN: folder, GOFLAGS: '-mod=mod', CGO_ENABLED: '0' },

@@ -18,7 +18,8 @@ export interface Tool {
   readonly go: {
     readonly module: string;
     readonly binary: string;
-    readonly minimum: readonly [number, number];
+    /** The version of Go in the module's go.mod. Only hints use it. */
+    readonly version: string;
   };
   readonly release: {
     /** The address of all releases. */
@@ -52,7 +53,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     go: {
       module: `github.com/nats-io/nats-server/v2@v${NATS_VERSION}`,
       binary: 'nats-server',
-      minimum: [1, 25],
+      version: '1.26',
     },
     release: {
       base: 'https://github.com/nats-io/nats-server/releases/download',
@@ -79,7 +80,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     go: {
       module: `github.com/Shopify/toxiproxy/v2/cmd/server@v${TOXIPROXY_VERSION}`,
       binary: 'server',
-      minimum: [1, 22],
+      version: '1.23',
     },
     release: {
       base: 'https://github.com/Shopify/toxiproxy/releases/download',

@@ -160,6 +160,12 @@ describe('go install', () => {
     expect(readdirSync(host.cacheDir)).toEqual([`toxiproxy-server-${toxiproxy.version}`]);
   });
 
+  // https://go.dev/doc/toolchain#switch
+  it('is left to an older Go too, which fetches the toolchain that the module names', async () => {
+    const host = machine({ commands: { go: go('1.24.9', 'nats-server', `v${nats.version}`) } });
+    expect((await provision('nats-server', quiet, host)).source).toBe('go install');
+  });
+
   it('two at once do not disturb each other', async () => {
     const host = machine({ commands: { go: go('1.26.1', 'nats-server', `v${nats.version}`) } });
     const both = await Promise.all([1, 2].map(() => provision('nats-server', quiet, host)));
@@ -169,7 +175,17 @@ describe('go install', () => {
 
   it.each([
     ['no Go', undefined, 'no Go'],
-    ['an old Go', go('1.24.9', 'nats-server', 'v2'), 'Go 1.24 is older than 1.25'],
+    [
+      'an old Go that may fetch no toolchain',
+      ((args) =>
+        args[0] === 'version'
+          ? { code: 0, output: 'go version go1.25.3' }
+          : {
+              code: 1,
+              output: 'go: requires go >= 1.26.0 (running go 1.25.3; GOTOOLCHAIN=local)\n',
+            }) satisfies Run,
+      'requires go >= 1.26.0',
+    ],
     [
       'a failing build',
       ((args) =>
@@ -371,7 +387,7 @@ it('when nothing helps, one line says what to install and which variable to set'
   expect(error.fields).toEqual({ tool: 'nats-server' });
   expect(error.message).toMatch(/^nats-server was not found and cannot be installed \([^\n]+\)$/);
   expect(error.hint).toBe(
-    `install nats-server ${nats.version} or Go 1.25 into PATH, or set BATON_NATS_SERVER to the server's path, or BATON_NATS_SERVER_MIRROR to a mirror of its releases`,
+    `install nats-server ${nats.version} or Go 1.26 into PATH, or set BATON_NATS_SERVER to the server's path, or BATON_NATS_SERVER_MIRROR to a mirror of its releases`,
   );
 });
 
