@@ -73,7 +73,12 @@ module.exports = {
       'stored calls, for data planes and the leader',
     ),
     rule('os-knows-no-domain', os, [lib, systemClock], 'files, locks and processes of this machine'),
-    rule('images-start-nothing', images, [lib, '^src/core/model/'], 'clients and workers share it'),
+    rule(
+      'images-start-nothing',
+      images,
+      [lib, '^src/core/model/', '^src/adapters/system/clock'],
+      'clients and workers share it',
+    ),
     rule('tls-knows-no-role', tls, [lib, os, ports], 'certificates for whoever opens a socket'),
     ...roles.map((role) =>
       rule(

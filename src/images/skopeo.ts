@@ -1,20 +1,37 @@
 /** What skopeo says when it cannot get an image, as errors with a hint (https://github.com/containers/skopeo). */
 import { BatonError, type ErrorCode } from '../lib/errors.ts';
+import { isLoopbackRegistry } from './image-name.ts';
 
 interface Cause {
   readonly says: RegExp;
   readonly code: ErrorCode;
   readonly message: string;
-  /** `{registry}` and `{repository}` stand for the image's. */
+  /** `{registry}` and `{repository}` stand for the image's, and `{login}` for the command that logs in. */
   readonly hint: string;
+  /** Another attempt may succeed. */
+  readonly isPassing?: true;
 }
 
+const UNREACHABLE: Omit<Cause, 'says'> = {
+  code: 'disconnected',
+  message: 'the registry cannot be reached',
+  hint: 'check that {registry} is correct and reachable from this host',
+};
+
+/** The first match counts. */
 const CAUSES: readonly Cause[] = [
   {
     says: /toomanyrequests|too many requests|(?:HTTP|code:?|status:?|registry) 429\b/i,
     code: 'disconnected',
     message: 'the registry’s rate limit is reached',
-    hint: 'try again later, log in with skopeo login {registry}, or set a mirror in /etc/containers/registries.conf',
+    hint: 'try again later, log in with {login}, or set a mirror in /etc/containers/registries.conf',
+  },
+  {
+    says: /(?:HTTP|[Cc]ode:?|status:?|registry) 5\d\d\b/,
+    code: 'disconnected',
+    message: 'the registry responds with an error',
+    hint: 'try again later, or check the state of {registry}',
+    isPassing: true,
   },
   {
     says: /Source image rejected/,
@@ -32,13 +49,13 @@ const CAUSES: readonly Cause[] = [
     says: /reading JSON file|getting username and password/,
     code: 'unauthorized',
     message: 'the credentials cannot be read',
-    hint: 'fix auth.json, or recreate it: skopeo login {registry}',
+    hint: 'fix auth.json, or recreate it: {login}',
   },
   {
     says: /unauthorized|authentication required|denied|unable to retrieve auth token/,
     code: 'unauthorized',
     message: 'the registry denied access',
-    hint: 'log in with skopeo login {registry}, or correct the image name',
+    hint: 'log in with {login}, or correct the image name',
   },
   {
     says: /manifest unknown|name unknown|not found|no such file|no descriptor found/,
@@ -59,11 +76,12 @@ const CAUSES: readonly Cause[] = [
     hint: 'put its CA certificate in /etc/containers/certs.d/{registry}/ca.crt',
   },
   {
-    says: /pinging container registry|dial tcp|connection refused|no such host|timeout|EOF/,
-    code: 'disconnected',
-    message: 'the registry cannot be reached',
-    hint: 'check that {registry} is correct and reachable from this host',
+    says: /connection (?:refused|reset)|broken pipe|EOF|handshake timeout|stream error|GOAWAY|server misbehaving/,
+    ...UNREACHABLE,
+    isPassing: true,
   },
+  // A dial that times out has already repeated its packets for 30 s.
+  { says: /pinging container registry|dial tcp|no such host|timeout/, ...UNREACHABLE },
   {
     says: /no space left/,
     code: 'io',
@@ -81,13 +99,36 @@ const UNKNOWN: Omit<Cause, 'says'> = {
 /** Errors that say all that there is to know. */
 const EXPLAINED: ReadonlySet<ErrorCode> = new Set(['not-found', 'unauthorized', 'unsupported']);
 
+const saidIn = (output: string): string =>
+  [...output.matchAll(/msg="((?:[^"\\]|\\.)*)"/g)].at(-1)?.[1] ?? output.trim().split('\n').at(-1) ?? '';
+
+const causeOf = (said: string): Omit<Cause, 'says'> =>
+  CAUSES.find(({ says }) => says.test(withoutNames(said))) ?? UNKNOWN;
+
+/** Whether the registry or the connection to it has failed in a way that may end by itself. */
+export const isPassingFault = (output: string): boolean => causeOf(saidIn(output)).isPassing === true;
+
+/** The file of a worker's logins. skopeo's default file belongs to a session, and a reboot removes it. */
+export const WORKER_LOGINS = '/etc/baton/auth.json';
+
 /**
  * @param image as people wrote it
+ * @param place where skopeo ran, which decides how one logs in
  */
-export function skopeoError(output: string, image: string, repository: string): BatonError {
-  const said = /msg="((?:[^"\\]|\\.)*)"/.exec(output)?.[1] ?? output.trim().split('\n').at(-1) ?? '';
-  const { code, message, hint } = CAUSES.find(({ says }) => says.test(withoutNames(said))) ?? UNKNOWN;
+export function skopeoError(
+  output: string,
+  image: string,
+  repository: string,
+  place: 'client' | 'worker' = 'client',
+): BatonError {
+  const said = saidIn(output);
+  const { code, message, hint } = causeOf(said);
   const registry = repository.split('/')[0] ?? '';
+  const target = `${registry}${isLoopbackRegistry(registry) ? ' --tls-verify=false' : ''}`;
+  const login =
+    place === 'worker'
+      ? `sudo skopeo login --authfile ${WORKER_LOGINS} ${target} on each worker`
+      : `skopeo login ${target}`;
   // Skopeo begins with the name, and says the same several times.
   const cause = new Error(
     said
@@ -97,7 +138,10 @@ export function skopeoError(output: string, image: string, repository: string): 
   );
   return new BatonError(code, `${image}: ${message}`, {
     fields: { path: 'image' },
-    hint: hint.replaceAll('{registry}', registry).replaceAll('{repository}', repository),
+    hint: hint
+      .replaceAll('{login}', login)
+      .replaceAll('{registry}', registry)
+      .replaceAll('{repository}', repository),
     ...(EXPLAINED.has(code) ? {} : { cause }),
   });
 }

@@ -533,6 +533,8 @@ export const limits = {
    * @remarks containerd has the same timeout (image_pull_progress_timeout).
    */
   imageStallMs: 300_000,
+  /** Attempts after a registry's 5xx or a broken connection. @exceeded The deployment or the start fails. */
+  registryAttempts: 4,
   /** Concurrent pulls per worker. @exceeded Further pulls wait. */
   imagePulls: 3,
   /** Free space that pulls leave on a worker's disk. @exceeded The pull fails. Cached code is removed once less than twice this is free. */

@@ -18,6 +18,7 @@ registries. Its parts:
   systemd     runs the commands for hosts on five machines under load: joins, the loss and replacement of the
               first host, and upgrades
   ports       restarts, upgrades and adds the data planes of one host with systemd, under load
+  registry    logs a host with systemd in to a private registry, and pulls before and after a reboot
   static      installs three hosts manually, and adopts them
   https       orders certificates on three hosts, and checks them with Pebble, curl, Go, Chromium and certutil
   disaster    changes a host's address, loses the other two hosts, and recovers on the survivor and on a new host

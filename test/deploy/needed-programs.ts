@@ -6,6 +6,7 @@ export const NEEDED_PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   compose: [...FOR_MACHINES, 'micromamba'],
   systemd: FOR_MACHINES,
   ports: FOR_MACHINES,
+  registry: FOR_MACHINES,
   static: FOR_MACHINES,
   https: [...FOR_MACHINES, 'pebble', 'curl', 'go', 'chromium', 'certutil'],
   disaster: FOR_MACHINES,

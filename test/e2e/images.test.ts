@@ -275,7 +275,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     );
     logIn('wrong');
     expect(await refusal(`${guarded.address}/app:1`)).toBe(
-      'baton: HOST/app:1: the registry denied access — log in with skopeo login HOST, or correct the image name\n',
+      'baton: HOST/app:1: the registry denied access — log in with skopeo login HOST --tls-verify=false, or correct the image name\n',
     );
     logIn('secret');
     expect(

@@ -15,6 +15,7 @@ const SECTIONS = {
     'Redirect `www`': 'js sh',
     'A password for a staging site': 'js sh',
   },
+  'docs/functions/images.md': { 'A private registry': 'sh' },
   'docs/operate/backup.md': { 'All replica hosts are lost': 'sh', 'Most replica hosts are lost': 'sh' },
   'docs/operate/hosts.md': {
     'Install baton': 'sh',

@@ -2,15 +2,18 @@
 import { BatonError } from '../../lib/errors.ts';
 import { digest } from '../../lib/ids.ts';
 import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../images/image-name.ts';
+import { withRetries } from '../../images/retries.ts';
 import { skopeoError } from '../../images/skopeo.ts';
 import type { Packaged } from '../packaged.ts';
 import { imageCommandOf, imagePortsOf, imageVolumesOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';
-import { runSkopeo } from './run-skopeo.ts';
+import { runSkopeo, type SkopeoOutput } from './run-skopeo.ts';
 
 interface Inspected extends BuiltFor {
   readonly Digest: string;
 }
+
+const askRegistry = (words: readonly string[]): Promise<SkopeoOutput> => withRetries(() => runSkopeo(words));
 
 /**
  * @param written NAME[:TAG][@DIGEST]
@@ -36,14 +39,14 @@ export async function registryImage(
   const wanted = name.digest === undefined ? `${repository}:${tag}` : pinnedImage(repository, name.digest);
   const plain = isLoopbackRegistry(registry) ? ['--tls-verify=false'] : [];
   const inspect = ['inspect', '--no-tags', ...plain, `docker://${wanted}`];
-  const { ok, stdout, stderr } = await runSkopeo([...platform.flags, ...inspect]);
+  const { ok, stdout, stderr } = await askRegistry([...platform.flags, ...inspect]);
   if (!ok) throw skopeoError(stderr, written, repository);
   const inspected = JSON.parse(stdout) as Inspected;
   platform.demand(written, inspected);
   const artifact = digest(inspected.Digest.replace('sha256:', ''));
   const pinned = `docker://${pinnedImage(repository, artifact)}`;
   // Only for warnings and defaults, so a failure does not stop the deployment.
-  const configuration = await runSkopeo([...platform.flags, 'inspect', '--config', ...plain, pinned]);
+  const configuration = await askRegistry([...platform.flags, 'inspect', '--config', ...plain, pinned]);
   return {
     ...(configuration.ok && {
       imagePorts: imagePortsOf(configuration.stdout),

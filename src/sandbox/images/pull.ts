@@ -11,7 +11,8 @@ import type { Digest } from '../../lib/ids.ts';
 import { shortened } from '../../lib/text.ts';
 import { isLoopbackRegistry, parseImageName } from '../../images/image-name.ts';
 import { limits } from '../../lib/limits.ts';
-import { COPY_AS_GZIP, skopeoError } from '../../images/skopeo.ts';
+import { withRetries } from '../../images/retries.ts';
+import { COPY_AS_GZIP, skopeoError, WORKER_LOGINS } from '../../images/skopeo.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import { JAIL_USERS } from '../jail/jail-users.ts';
 import { ROOTFS } from '../layers.ts';
@@ -29,10 +30,16 @@ const OWNED = 'owned';
  * @param stallMs skopeo itself waits for ever for a registry that has stopped sending
  * @throws BatonError as {@link skopeoError}; `timeout`
  */
-export async function pullImage(name: string, options: ToolOptions, stallMs: number): Promise<void> {
+export async function pullImage(
+  name: string,
+  options: ToolOptions,
+  stallMs: number,
+  logins: string = WORKER_LOGINS,
+): Promise<void> {
   const { registry = '', repository = name } = parseImageName(name) ?? {};
   const plain = isLoopbackRegistry(registry) ? ['--src-tls-verify=false'] : [];
-  const words = [...COPY_AS_GZIP, ...plain, `docker://${name}`, `oci:${TAGGED}`];
+  const login = await loginFlags(logins, repository, options);
+  const words = [...COPY_AS_GZIP, ...plain, ...login, `docker://${name}`, `oci:${TAGGED}`];
   const stalled = new AbortController();
   const deadline = setTimeout(() => stalled.abort(), stallMs);
   let bytes = 0;
@@ -42,13 +49,21 @@ export async function pullImage(name: string, options: ToolOptions, stallMs: num
     if (bytes !== before) deadline.refresh();
   }, stallMs / 10);
   const signal = AbortSignal.any([options.signal, stalled.signal]);
-  const { ok, stderr } = await runTool('skopeo', words, { ...options, signal }).finally(() => {
+  const copy = (): ReturnType<typeof runTool> => runTool('skopeo', words, { ...options, signal });
+  const { ok, stderr } = await withRetries(copy, signal).finally(() => {
     clearTimeout(deadline);
     clearInterval(look);
   });
   if (stalled.signal.aborted)
     throw new BatonError('timeout', `${name}: the registry has sent nothing for ${stallMs / 1_000} s`);
-  if (!ok) throw skopeoError(stderr, name, repository);
+  if (!ok) throw skopeoError(stderr, name, repository, 'worker');
+}
+
+/** The flag replaces the file that skopeo would read, so it is given only for a repository that has a login. */
+async function loginFlags(file: string, repository: string, options: ToolOptions): Promise<string[]> {
+  if (!existsSync(file)) return [];
+  const { ok } = await runTool('skopeo', ['login', '--get-login', '--authfile', file, repository], options);
+  return ok ? ['--src-authfile', file] : [];
 }
 
 /**

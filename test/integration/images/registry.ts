@@ -28,7 +28,7 @@ export interface Registry {
 }
 
 /** Of the user `me`: `secret`, by bcrypt. */
-const PASSWORDS = 'me:$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n';
+export const PASSWORDS = 'me:$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n';
 
 export async function startRegistry(options: { readonly isPrivate?: boolean } = {}): Promise<Registry> {
   const directory = mkdtempSync(join(tmpdir(), 'baton-registry-'));
