@@ -1,9 +1,7 @@
 /** Connections to servers outside the cluster. They follow `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, which Node ignores. Import it on demand. */
-import { BlockList, isIP } from 'node:net';
 import { EnvHttpProxyAgent, Pool, type Dispatcher } from 'undici';
 import { BatonError } from '../lib/errors.ts';
-
-const LOOPBACK = ['127.0.0.0/8', '::1', '0.0.0.0'];
+import { hasProxy, proxyOf } from './proxy-variables.ts';
 
 export interface OutboundLimits {
   readonly connectMs: number;
@@ -22,7 +20,7 @@ export function outboundAgent(
   only?: URL,
 ): Dispatcher {
   const isProxied = (protocol: string): boolean =>
-    only === undefined || (only.protocol === protocol && !isDirect(only));
+    only === undefined || (only.protocol === protocol && hasProxy(only));
   return new EnvHttpProxyAgent({
     httpProxy: isProxied('http:') ? proxyOf('HTTP_PROXY') : '',
     httpsProxy: isProxied('https:') ? proxyOf('HTTPS_PROXY') : '',
@@ -32,22 +30,6 @@ export function outboundAgent(
     bodyTimeout: silenceMs,
     maxResponseSize: maxBytes,
   });
-}
-
-/** A proxy would connect to its own loopback. undici matches the names in `NO_PROXY`, but no ranges. */
-function isDirect({ hostname }: URL): boolean {
-  const host = hostname.replaceAll(/[[\]]/g, '');
-  const ip = isIP(host);
-  if (ip === 0) return /(?:^|\.)localhost\.?$/.test(host);
-  const family = ip === 4 ? 'ipv4' : 'ipv6';
-  const allBits = ip === 4 ? 32 : 128;
-  const exempt = (process.env['no_proxy'] ?? process.env['NO_PROXY'] ?? '').split(/[,\s]/);
-  const direct = new BlockList();
-  for (const range of [...LOOPBACK, ...exempt]) {
-    const [, address = '', bits = allBits] = /^([^/]+)(?:\/(\d+))?$/.exec(range) ?? [];
-    if (isIP(address) === ip && Number(bits) <= allBits) direct.addSubnet(address, Number(bits), family);
-  }
-  return direct.check(host, family);
 }
 
 /** Its errors name the proxy. With its own error for a closed connection, undici would also reconnect without end. */
@@ -77,14 +59,4 @@ export function loginHeader({ username, password }: URL): Record<string, string>
   return {
     authorization: `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')}`,
   };
-}
-
-/** As for curl, a proxy may be written without its scheme. */
-function proxyOf(variable: string): string {
-  const value = process.env[variable.toLowerCase()] || process.env[variable] || '';
-  const url = value === '' || value.includes('://') ? value : `http://${value}`;
-  if (url === '' || (/^(https?|socks5?):/i.test(url) && URL.canParse(url))) return url;
-  throw new BatonError('invalid-argument', `${variable}: not the URL of a proxy`, {
-    hint: 'write it like http://proxy.example:3128',
-  });
 }

@@ -166,6 +166,22 @@ it('admits the right ones, and passes on the caller’s identity and no other', 
   expect(await started()).toEqual(['inside', 'internal', 'jwt', 'key', 'public']);
 });
 
+// RFC 6750, section 3.1, and the MCP specification's "Scope Challenge Handling"
+it('responds with 403 and the scopes to a JWT that lacks only a scope', async () => {
+  const jwt = { issuer: issuer.url, audience: 'shop', claims: { scope: ['tools:write', 'admin:*'] } };
+  await deploy('scoped', { access: 'jwt', jwt, cors: ['https://page.test'] });
+  const ask = async (claims: Record<string, string>): ReturnType<typeof http> =>
+    http(`${urls[0]}/function/scoped`, { headers: bearer(await issuer.token(claims)) });
+  const { status, headers } = await ask({ scope: 'tools:use' });
+  expect([status, headers['x-baton-error']]).toEqual([403, 'insufficient-scope']);
+  expect(headers['www-authenticate']).toBe(
+    `Bearer error="insufficient_scope", scope="tools:write", resource_metadata="${urls[0]}/function/scoped/.well-known/oauth-protected-resource"`,
+  );
+  expect(headers['access-control-expose-headers']).toContain('www-authenticate');
+  expect((await ask({ scope: 'tools:use', aud: 'other' })).status).toBe(401);
+  expect((await ask({ scope: 'tools:use tools:write' })).status).toBe(200);
+});
+
 it('baton invoke reaches an internal function with a token that may deploy it, and with no other', async () => {
   const invoke = async (name: string, role: string, prefix: string): Promise<string> => {
     const { token } = await client.createToken({ name, role, prefix });

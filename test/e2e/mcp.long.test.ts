@@ -1,6 +1,6 @@
-/** examples/mcp behind `access: jwt`, with both generations of the official client. Needs the npm registry. */
+/** examples/mcp behind `access: jwt`, with both generations of the official client. Its issuer has only the metadata of RFC 8414. Needs the npm registry. */
 import { execFile } from 'node:child_process';
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -12,7 +12,7 @@ import { TestCluster, until } from './harness.ts';
 const WAIT_MS = 300_000;
 const CLIENTS = { '@modelcontextprotocol/sdk': '1.32.3', '@modelcontextprotocol/client': '2.6.0' };
 
-/** Logs in as a user's browser would. It then calls a tool once, or until the file `stop` exists. */
+/** Logs in as a user's browser would. It then calls a tool once, or until the file `stop` exists, and logs in again if it must. */
 const CLIENT = `
 import dns from 'node:dns';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -42,9 +42,20 @@ const anonymous = newTransport();
 await newClient().connect(anonymous).catch((error) => { if (!kept.callback) throw error; });
 await anonymous.finishAuth(kept.callback.searchParams.get('code'));
 const client = newClient();
-await client.connect(newTransport());
-const call = async (name, args) => (await client.callTool({ name, arguments: args })).content[0].text;
-const results = new Set([await call('whoami', {})]);
+const transport = newTransport();
+await client.connect(transport);
+async function call(name, args) {
+  kept.callback = undefined;
+  const result = await client.callTool({ name, arguments: args }).catch(async (error) => {
+    if (!kept.callback) throw error;
+    await transport.finishAuth(kept.callback.searchParams.get('code'));
+    results.add('login');
+    return client.callTool({ name, arguments: args });
+  });
+  return result.content[0].text;
+}
+const results = new Set();
+results.add(await call('whoami', {}));
 do {
   results.add(await call('add', { a: 2, b: 3 }));
   if (repeats) writeFileSync('calling-' + generation, '');
@@ -75,6 +86,7 @@ beforeAll(async () => {
   vi.stubEnv('BATON_TEST_REGISTRIES', '1');
   vi.stubEnv('BATON_BUILD_CACHE', folder.at('cache'));
   issuer = await Issuer.start();
+  issuer.metadataPath = '/.well-known/oauth-authorization-server';
   cpSync(join(packageRoot(), 'examples/mcp'), folder.at('mcp'), { recursive: true });
   folder.write({
     'client/package.json': JSON.stringify({ dependencies: CLIENTS }),
@@ -113,3 +125,21 @@ it('loses no call to a restart of its two sandboxes', { timeout: WAIT_MS }, asyn
   await cluster.json('restart', 'tools').finally(() => folder.write({ 'client/stop': '' }));
   expect(await clients).toEqual(['ann 5', 'ann 5']);
 });
+
+it(
+  'has the client of SDK 2 log in again after the required scope has changed',
+  { timeout: WAIT_MS },
+  async () => {
+    for (const name of ['stop', 'calling-2']) rmSync(folder.at(`client/${name}`), { force: true });
+    const calls = client('2', at(ADDRESSES[0]), 'repeat');
+    const isCalling = (): boolean => existsSync(folder.at('client/calling-2'));
+    await until('the first call', isCalling, 60_000);
+    await cluster.json('deploy', folder.at('mcp'), '--set', 'jwt.claims.scope=tools:write');
+    for (let call = 0; call < 2; call++) {
+      rmSync(folder.at('client/calling-2'));
+      await Promise.race([calls, until('a further call', isCalling, 60_000)]);
+    }
+    folder.write({ 'client/stop': '' });
+    expect(await calls).toBe('ann 5 login');
+  },
+);

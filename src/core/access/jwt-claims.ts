@@ -5,8 +5,12 @@ import { isIssuer } from './jwt-issuers.ts';
 
 export type Claims = Readonly<Record<string, unknown>>;
 
-/** `subject` undefined: the token names nobody. `refusal` is sent to the caller. */
-export type ClaimsVerdict = { readonly subject: string | undefined } | { readonly refusal: string };
+/**
+ * `subject` undefined: the token names nobody. `refusal` is sent to the caller. With `lacksScope`, the token
+ * is refused for nothing but a scope, which its client can ask the issuer for.
+ */
+export type ClaimsVerdict =
+  { readonly subject: string | undefined; readonly lacksScope: boolean } | { readonly refusal: string };
 
 /** Tokens that an issuer signs for other purposes than a call (RFC 8725, section 3.11), by the `typ` of the header or, in Keycloak, of the claims. */
 const OTHER_PURPOSE =
@@ -28,18 +32,23 @@ export function judgeClaims(rule: JwtRule, claims: Claims, type: unknown): Claim
   const audiences = textsOf(aud ?? claims['client_id'] ?? claims['azp']);
   if (rule.audience !== undefined && ![rule.audience].flat().some((wanted) => audiences.includes(wanted)))
     return refused('aud', aud);
-  for (const [name, patterns] of Object.entries(rule.claims ?? {})) {
-    const texts = textsOf(claimAt(claims, name));
-    const values = SCOPES.test(name) ? texts.flatMap((text) => text.split(' ')) : texts;
-    if (!values.some((value) => matchesAny(patterns, value))) return refused(name);
-  }
+  const unmet = Object.entries(rule.claims ?? {})
+    .filter(([name, patterns]) => !valuesOf(claims, name).some((value) => matchesAny(patterns, value)))
+    .map(([name]) => name);
+  const other = unmet.find((name) => !SCOPES.test(name));
+  if (other !== undefined) return refused(other);
   const { subjectClaim = 'sub', subjects } = rule;
   const subject = subjectOf(claimAt(claims, subjectClaim));
   const isAccepted =
     subject === undefined
       ? rule.subjectClaim === undefined && (subjects?.includes('*') ?? true)
       : subjects === undefined || matchesAny(subjects, subject);
-  return isAccepted ? { subject } : refused(subjectClaim);
+  return isAccepted ? { subject, lacksScope: unmet.length > 0 } : refused(subjectClaim);
+}
+
+function valuesOf(claims: Claims, name: string): string[] {
+  const texts = textsOf(claimAt(claims, name));
+  return SCOPES.test(name) ? texts.flatMap((text) => text.split(' ')) : texts;
 }
 
 /** @param value also goes into the record of the request, so it must not be personal */

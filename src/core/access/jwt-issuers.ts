@@ -1,9 +1,13 @@
-/** The particulars of well-known JWT issuers: other spellings of their names, and whether strangers get tokens from them. */
+/** The particulars of well-known JWT issuers: other spellings of their names and scopes, and whether strangers get tokens from them. */
 import type { JwtRule } from '../model/access.ts';
 
 const GOOGLE = 'https://accounts.google.com';
 /** https://learn.microsoft.com/en-us/entra/identity-platform/access-tokens#validate-the-issuer */
 const ENTRA = /^https:\/\/(?:login\.microsoftonline\.com|sts\.windows\.net)\/([^/]+)(?:\/v2\.0)?$/;
+/** Entra's hosts, with those of its national clouds and of its tenants for customers. */
+const ENTRA_HOST =
+  /^https:\/\/(?:login\.microsoftonline\.(?:com|us)|login\.partner\.microsoftonline\.cn|sts\.windows\.net|[\w-]+\.(?:ciamlogin|b2clogin)\.com)\//;
+const OPENID_SCOPE = /^(?:openid|profile|email|offline_access)$/;
 const ANY_TENANT = /^(?:common|organizations|\{tenantid\})$/;
 
 interface SharedIssuer {
@@ -12,8 +16,8 @@ interface SharedIssuer {
   readonly users: string;
   /** Claims besides `sub` that name an owner, and that a stranger cannot choose. */
   readonly ownerClaim: RegExp;
-  /** A value begins with its owner, so a `*` must not come before this character. */
-  readonly ownerEnd?: string;
+  /** A value begins with its owner, so a `*` must not come before a character that ends the owner. */
+  readonly ownerEnd?: RegExp;
   readonly example: string;
 }
 
@@ -22,14 +26,16 @@ const SHARED: readonly SharedIssuer[] = [
     name: /^https:\/\/token\.actions\.githubusercontent\.com$/,
     users: 'every repository on GitHub',
     ownerClaim: /^(?:(?:repository|repository_owner|enterprise)(?:_id)?|(?:job_)?workflow_ref)$/,
-    ownerEnd: '/',
-    example: 'jwt.subjects to repo:OWNER/REPO:*',
+    // A subject begins with repo:OWNER/REPO, or with repo:OWNER@ID/REPO@ID for a repository that was created or
+    // renamed since July 2026. The claim `repository` has one form (https://docs.github.com/actions/reference/security/oidc).
+    ownerEnd: /[/@]/,
+    example: 'jwt.claims.repository to OWNER/REPO',
   },
   {
     name: /^https:\/\/gitlab\.com$/,
     users: 'every project on GitLab.com',
     ownerClaim: /^(?:(?:job_)?(?:namespace|project)_(?:id|path)|user_(?:id|login|email)|groups_direct)$/,
-    ownerEnd: '/',
+    ownerEnd: /\//,
     example: 'jwt.subjects to project_path:GROUP/PROJECT:*',
   },
   {
@@ -67,6 +73,25 @@ export function isIssuer(configured: string, named: unknown): boolean {
   );
 }
 
+/**
+ * The scopes of a rule, as a client must ask the issuer for them. Entra writes a short name into its tokens,
+ * but takes a request for that name as one for Microsoft Graph. It needs the application's URI or id in front
+ * (https://learn.microsoft.com/en-us/entra/identity-platform/scopes-oidc).
+ * @param resource the URL that the client calls
+ */
+export function scopesToRequest({ issuer, audience = [], claims = {} }: JwtRule, resource = ''): string[] {
+  const scopes = [...(claims['scope'] ?? []), ...(claims['scp'] ?? [])].filter((one) => !one.includes('*'));
+  const audiences = [audience].flat();
+  const application =
+    audiences.find((one) => one === resource || one === `${resource}/`) ??
+    audiences.find((one) => one.includes(':')) ??
+    audiences[0];
+  if (!ENTRA_HOST.test(issuer) || application === undefined) return scopes;
+  return scopes.map((scope) =>
+    OPENID_SCOPE.test(scope) ? scope : `${application.replace(/\/$/, '')}/${scope}`,
+  );
+}
+
 /** Undefined: the rule admits no strangers, or says with the subject `*` that it is meant to. */
 export function strangersOf(rule: JwtRule): { readonly problem: string; readonly hint: string } | undefined {
   const shared = SHARED.find(({ name }) => name.test(normalized(rule.issuer).toLowerCase()));
@@ -74,7 +99,7 @@ export function strangersOf(rule: JwtRule): { readonly problem: string; readonly
   const { users, ownerClaim, ownerEnd, example } = shared;
   const namesOwner = (pattern: string): boolean => {
     const [fixed = '', ...rest] = pattern.split('*');
-    return rest.length === 0 || (ownerEnd === undefined ? /[^*]/.test(pattern) : fixed.includes(ownerEnd));
+    return rest.length === 0 || (ownerEnd === undefined ? /[^*]/.test(pattern) : ownerEnd.test(fixed));
   };
   const rules = [[rule.subjectClaim ?? 'sub', rule.subjects] as const, ...Object.entries(rule.claims ?? {})];
   if (rules.some(([claim, all]) => (claim === 'sub' || ownerClaim.test(claim)) && all?.every(namesOwner)))

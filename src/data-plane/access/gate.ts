@@ -7,6 +7,7 @@
  */
 import { admitsCaller, isInternalAt } from '../../core/access/callers.ts';
 import { allowsOrigin, isOwnOrigin, preflightHeaders } from '../../core/access/cors.ts';
+import { scopesToRequest } from '../../core/access/jwt-issuers.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import { functionOf, type CallerIdentity, type CorsRule } from '../../core/model/access.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
@@ -21,6 +22,7 @@ import { respondError, type ErrorReason } from '../http/answers.ts';
 import { callerByProxy } from '../http/caller.ts';
 import { headerOf } from '../http/headers.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
+import { challengeOf, isChallenged } from './challenge.ts';
 import { GuardedRequest } from './guarded-request.ts';
 import type { JwtCheck } from './jwt-check.ts';
 import { KeyCheck } from './key-check.ts';
@@ -61,11 +63,6 @@ const NO_SETTINGS: FunctionSettings = {};
 const RESTRICTIONS = settingsWithEffect('restricts-callers', 'restricts-requests').filter(
   (name) => name !== 'oldRevisions',
 );
-/** RFC 6750, section 3. */
-const CHALLENGES: Partial<Record<ErrorReason, HeaderList>> = {
-  'missing-credential': [['www-authenticate', 'Bearer']],
-  'invalid-credential': [['www-authenticate', 'Bearer error="invalid_token"']],
-};
 /** Some senders, such as Amazon SNS, send a password only after this challenge. A browser would open a dialog for it. */
 const WITH_BASIC: HeaderList = [
   ['www-authenticate', 'Basic realm="baton"'],
@@ -212,11 +209,12 @@ export class Gate {
     const { request, callId, settings } = entrant;
     const { resourceMetadata } = this.#options;
     if (resourceMetadata.serves(request, callId)) return;
-    const url = reason in CHALLENGES ? resourceMetadata.urlFor(request) : undefined;
-    if (url === undefined) return this.#refuse(entrant, reason, message);
-    const error = reason === 'invalid-credential' ? 'error="invalid_token", ' : '';
+    if (!isChallenged(reason)) return this.#refuse(entrant, reason, message);
+    const resource = resourceMetadata.resourceOf(request);
+    const scopes =
+      reason === 'insufficient-scope' ? settings.jwt && scopesToRequest(settings.jwt, resource?.url) : [];
     this.#refuse(entrant, reason, message, [
-      ['www-authenticate', `Bearer ${error}resource_metadata="${url}"`],
+      ...challengeOf(reason, scopes, resource?.metadataUrl),
       ...(settings.cors === undefined
         ? []
         : [['access-control-expose-headers', 'www-authenticate'] as const]),
@@ -258,7 +256,7 @@ export class Gate {
       callId,
       reason,
       message,
-      headers ?? CHALLENGES[reason],
+      headers ?? challengeOf(reason),
     );
   }
 }

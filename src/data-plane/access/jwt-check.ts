@@ -108,6 +108,7 @@ export class JwtCheck {
       return invalid(
         `the token's claim ${rule.subjectClaim ?? 'sub'} must be text of at most ${SUBJECT_CHARS} characters`,
       );
+    if (judged.lacksScope) return { reason: 'insufficient-scope' };
     const caller = `jwt:${subject.replace(NOT_PLAIN, encodeURIComponent)}` as const;
     this.#remembered.set(token.slice(-TAIL_CHARS), {
       token,

@@ -2,9 +2,10 @@
  * The OAuth metadata of a function with `access: jwt` (RFC 9728), by which a client without a token finds the issuer.
  *
  *   PRM1  the metadata of a URL is at that URL with WELL_KNOWN inserted: after the host, as the RFC has it, or after the path;
- *   PRM2  it only replaces a 401 or a `no-route` of the data plane, so it takes no request from a function, and passes none to one.
+ *   PRM2  it only replaces a refusal or a `no-route` of the data plane, so it takes no request from a function, and passes none to one.
  */
 import { isInternalAt } from '../../core/access/callers.ts';
+import { scopesToRequest } from '../../core/access/jwt-issuers.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import type { JwtRule } from '../../core/model/access.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
@@ -19,8 +20,6 @@ import { GuardedRequest } from './guarded-request.ts';
 
 const WELL_KNOWN = '/.well-known/oauth-protected-resource';
 const INSERTED = /\/\.well-known\/oauth-protected-resource(?=\/|$)/;
-/** A URL that needs no escapes in a quoted string, and fits into the 4 KiB that nginx has for response headers. */
-const QUOTABLE = /^[\x21\x23-\x5b\x5d-\x7e]{1,1024}$/;
 
 export class ResourceMetadata {
   readonly #specs: SpecReplica;
@@ -49,8 +48,8 @@ export class ResourceMetadata {
     return true;
   }
 
-  /** The URL of the metadata for a request that gets 401. Undefined: it has none. */
-  urlFor(request: InboundRequest): string | undefined {
+  /** The URL of a refused request, and that of its metadata. Undefined: it has no metadata. */
+  resourceOf(request: InboundRequest): { readonly url: string; readonly metadataUrl: string } | undefined {
     const { host } = request;
     const path = pathOf(request);
     const fn = this.#functionAt(host, path);
@@ -60,9 +59,9 @@ export class ResourceMetadata {
     const owner = this.#functionAt(host, standard);
     // A function that has a route for the metadata serves its own. One that merely has the rest of the host knows nothing of it.
     const isServed = owner === fn || (owner !== undefined && owner !== this.#functionAt(host, '/'));
-    const url =
+    const metadataUrl =
       origin + (isServed && prefix === '' ? standard : prefix + path.replace(/\/?$/, `${WELL_KNOWN}$&`));
-    return QUOTABLE.test(url) ? url : undefined;
+    return { url: origin + prefix + path, metadataUrl };
   }
 
   /** As an anonymous caller finds it. */
@@ -85,9 +84,10 @@ export class ResourceMetadata {
 const pathOf = ({ target }: InboundRequest): string => target.split('?', 1)[0] ?? '';
 
 /** Clients send `resource` to the issuer, which makes it the token's audience, and they ask for the scopes. */
-function documentOf(url: string, { issuer, audience, claims = {} }: JwtRule): object {
+function documentOf(url: string, rule: JwtRule): object {
+  const { issuer, audience } = rule;
   const isOrigin = !/\/\/.*\//.test(url);
-  const scopes = [...(claims['scope'] ?? []), ...(claims['scp'] ?? [])].filter((one) => !one.includes('*'));
+  const scopes = scopesToRequest(rule, url);
   return {
     resource: isOrigin && [audience].flat().includes(`${url}/`) ? `${url}/` : url,
     authorization_servers: [issuer],

@@ -52,6 +52,12 @@ export type ErrorReason =
    */
   | 'invalid-credential'
   /**
+   * The JWT is valid, but lacks the scope that the function’s `jwt.claims` demands.
+   * @retry No.
+   * @remedy Ask the issuer for a token with a scope that `WWW-Authenticate` names. A refreshed token keeps its old scopes.
+   */
+  | 'insufficient-scope'
+  /**
    * The data plane has never been able to fetch the key set of the function’s JWT issuer.
    * @retry Safe.
    * @remedy The message has the cause. Check `jwt.issuer` and `jwt.jwksUrl`, and that data planes can reach them.
@@ -249,6 +255,7 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   unauthorized: answer(401, UNAUTHENTICATED, 'the internal token is missing or wrong'),
   'missing-credential': answer(401, UNAUTHENTICATED, 'this function requires a credential'),
   'invalid-credential': answer(401, UNAUTHENTICATED, 'the credential is not valid for this function'),
+  'insufficient-scope': answer(403, PERMISSION_DENIED, 'the token lacks a scope that this function requires'),
   'issuer-unavailable': answer(503, UNAVAILABLE, "cannot fetch the keys of the token's issuer", 5),
   'origin-not-allowed': answer(403, PERMISSION_DENIED, "the origin is not in the function's cors.origins"),
   'rate-limited': answer(429, RESOURCE_EXHAUSTED, "the function's rateLimit is exceeded"),

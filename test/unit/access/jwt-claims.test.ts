@@ -15,9 +15,8 @@ const ruleOf = (written: object): ReturnType<typeof jwt.parse> =>
 function verdictOf(written: object, claims: object, type = 'JWT'): string | undefined {
   const rule = ruleOf(written);
   const verdict = judgeClaims(rule, { iss: rule.issuer, aud: 'shop', sub: 'ann', ...claims }, type);
-  return 'refusal' in verdict
-    ? `refused ${/claim (\S+)/.exec(verdict.refusal)?.[1] ?? 'type'}`
-    : verdict.subject;
+  if ('refusal' in verdict) return `refused ${/claim (\S+)/.exec(verdict.refusal)?.[1] ?? 'type'}`;
+  return verdict.lacksScope ? 'lacks a scope' : verdict.subject;
 }
 
 it.each<[string, object, object, string | undefined]>([
@@ -29,7 +28,11 @@ it.each<[string, object, object, string | undefined]>([
     'ann',
   ],
   ['a scope', { claims: { scope: 'orders:write' } }, { scope: 'openid orders:write' }, 'ann'],
-  ['a part of a scope', { claims: { scope: 'orders' } }, { scope: 'orders:read' }, 'refused scope'],
+  ['a part of a scope', { claims: { scope: 'orders' } }, { scope: 'orders:read' }, 'lacks a scope'],
+  // RFC 6750, section 3.1: only a token that is otherwise valid can be mended by asking for a scope.
+  ['no scope at all', { claims: { scp: 'use' } }, {}, 'lacks a scope'],
+  ['neither the scope nor a role', { claims: { scope: 'use', role: 'admin' } }, {}, 'refused role'],
+  ['neither the scope nor the subject', { claims: { scope: 'use' }, subjects: 'bo' }, {}, 'refused sub'],
   ['Cognito', {}, { aud: undefined, client_id: 'shop' }, 'ann'],
   ['Cognito, another client', {}, { aud: undefined, client_id: 'bank' }, 'refused aud'],
   [
@@ -108,6 +111,8 @@ it.each<[object, boolean]>([
   [{ issuer: `${GITHUB}/`, claims: { ref: 'refs/heads/main' } }, true],
   [{ issuer: GITHUB, subjects: 'repo:acme/a:*,repo:acme*' }, true],
   [{ issuer: GITHUB, subjects: 'repo:acme/*' }, false],
+  [{ issuer: GITHUB, subjects: 'repo:acme@*/shop@*:*' }, false],
+  [{ issuer: GITHUB, subjects: 'repo:*@1001/*' }, true],
   [{ issuer: GITHUB, claims: { repository_owner_id: 65 } }, false],
   [{ issuer: GITHUB, subjects: '*' }, false],
   [{ issuer: `${GITHUB}/acme-enterprise` }, false],
@@ -119,6 +124,23 @@ it.each<[object, boolean]>([
 ])('%j admits strangers: %s', (written, admits) => {
   expect(settingWarnings({ jwt: ruleOf(written) })).toHaveLength(admits ? 1 : 0);
 });
+
+// https://docs.github.com/actions/reference/security/oidc, on immutable subject claims
+it.each([
+  ['acme/shop', 'acme/shop', true],
+  ['acme@1001/shop@2002', 'acme/shop', true],
+  ['acme@1001/blog@2003', 'acme/blog', false],
+])(
+  'with the hint’s rule for acme/shop, the subject repo:%s of %s is admitted: %s',
+  (name, repository, admits) => {
+    const [hint = ''] = settingWarnings({ jwt: ruleOf({ issuer: GITHUB }) });
+    const [, claim = '', value = ''] = /set jwt\.claims\.(\w+) to ([^ ,]+)/.exec(hint) ?? [];
+    const rule = { issuer: GITHUB, claims: { [claim]: value.replace('OWNER/REPO', 'acme/shop') } };
+    const sub = `repo:${name}:ref:refs/heads/main`;
+    expect(settingWarnings({ jwt: ruleOf(rule) })).toEqual([]);
+    expect(verdictOf(rule, { sub, repository }) === sub).toBe(admits);
+  },
+);
 
 it('lets a function that admits strangers be deployed again, but no new one', () => {
   const after = { jwt: ruleOf({ issuer: GITHUB }) };

@@ -90,6 +90,20 @@ it('lists the required scopes, and spells the origin as the audience does', asyn
   });
 });
 
+// https://learn.microsoft.com/en-us/entra/identity-platform/scopes-oidc
+it.each([
+  [['id', 'api://id', 'http://ant/mcp'], 'http://ant/mcp/tools.use'],
+  [['id', 'api://id/'], 'api://id/tools.use'],
+  [['id'], 'id/tools.use'],
+])('with Entra and the audience %j, names the scope as %s', async (audience, scope) => {
+  const entra = 'https://login.microsoftonline.com/tenant/v2.0';
+  const get = await planeOf({
+    access: 'jwt',
+    jwt: { issuer: entra, audience, claims: { scp: ['tools.use'] } },
+  });
+  expect(documentIn(await get(`http://ant${WELL_KNOWN}/mcp`))).toMatchObject({ scopes_supported: [scope] });
+});
+
 it('opens no path of the function', async () => {
   const get = await planeOf(JWT);
   expect((await get(`http://ant${WELL_KNOWN}`, 'POST'))['status']).toBe('401');
