@@ -15,10 +15,11 @@ import {
   warnLaggards,
   tellWarnings,
 } from './answers.ts';
-import { prepareAll, putFunctions } from '../deploy/put-functions.ts';
+import { documentsTarget, putFunctions } from '../deploy/put-functions.ts';
 import { certificateLines } from './https.ts';
 import { triggerLines } from './trigger.ts';
 import { tellHints } from '../warnings/hints.ts';
+import { deployTarget } from '../deploy/stages.ts';
 
 interface ApplyFlags {
   readonly file: readonly string[];
@@ -53,10 +54,10 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   const described: Described[] = [];
   for (const file of flags.file) described.push(...(await functionsIn(file)));
   context.takeOrder({ isDeployment: true });
-  const deployed = await working(context.terminal, async () => {
-    const prepared = await prepareAll(context, described, flags);
-    return context.withClient((client) => putFunctions(context, client, prepared, flags));
-  });
+  const target = documentsTarget(context, described, flags, (prepared) =>
+    context.withClient((client) => putFunctions(context, client, prepared, flags)),
+  );
+  const deployed = await working(context.terminal, () => deployTarget(context, target, flags));
   const replies = deployed.map(({ reply }) => reply);
   if (!flags.trial) context.progress('registered without trial starts');
   for (const { reply, described: one } of deployed) {

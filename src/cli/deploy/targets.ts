@@ -1,31 +1,34 @@
 /** Finds the functions that `baton deploy` is about: an image, the code at a path, a project file or a Lambda project. */
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
 import { defaultName, imageFunctionName } from './project/default-name.ts';
 import { usage } from '../arguments/flags.ts';
 import { isFormatChange } from './project/format-keys.ts';
 import type { Described } from './project/functions-file.ts';
-import { lookUpIn } from './lambda-project/existing.ts';
+import { deployedNames, lookUpIn } from './lambda-project/existing.ts';
 import { importProject, type Imported } from './lambda-project/import.ts';
 import { merge } from './layers/merge.ts';
 import {
   identityOf,
   projectFunctions,
   targetOf,
+  undescribed,
   withSettingFiles,
   type Overrides,
 } from './project/project.ts';
 import type { DeployFlags } from './flags.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import { documentsTarget, putFunctions, type Target } from './put-functions.ts';
 
-export interface ProjectTarget {
+interface ProjectFunctions {
   readonly file: string;
   readonly functions: readonly Described[];
   readonly imported: Imported | undefined;
 }
 
 /** A function without a project file. */
-interface SingleTarget {
+interface SingleFunction {
   readonly file?: undefined;
   readonly functions: readonly [Described];
 }
@@ -36,7 +39,7 @@ export async function describeTarget(
   path: string | undefined,
   overrides: Overrides,
   flags: DeployFlags,
-): Promise<ProjectTarget | SingleTarget> {
+): Promise<ProjectFunctions | SingleFunction> {
   const { image, envFile } = flags;
   if (image !== undefined) {
     demandOnlyImage(path, overrides, flags);
@@ -53,6 +56,40 @@ export async function describeTarget(
   }
   const functions = imported?.functions ?? (await projectFunctions(target.file, overrides));
   return { file: target.file, imported, functions: functions.map((one) => withSettingFiles(one, envFile)) };
+}
+
+/** After the deployment, it names the functions that the file no longer describes. */
+export function projectTarget(
+  context: Context,
+  { file, functions, imported }: ProjectFunctions,
+  overrides: Overrides,
+  flags: DeployFlags,
+): Target {
+  if (imported === undefined && dirname(file) !== '.') context.progress(`using ${file}`);
+  return documentsTarget(context, functions, flags, (prepared) =>
+    context.withClient(async (client) => {
+      const deployed = await putFunctions(context, client, prepared, flags, overrides.changes);
+      let left: readonly string[] = [];
+      try {
+        if (imported !== undefined)
+          left = (await deployedNames(client, imported.name)).filter(
+            (name) => !imported.names.includes(name),
+          );
+        else if (overrides.name === undefined) left = await undescribed(client, file, prepared);
+      } catch (error) {
+        // The deployment has taken effect.
+        if (!isBatonError(error)) throw error;
+        context.progress(
+          `warning: cannot look for functions that are no longer in ${file}: ${error.message}`,
+        );
+      }
+      for (const name of left)
+        context.progress(
+          `${name} was deployed from here, but is not in ${file}: baton delete ${name} removes it`,
+        );
+      return deployed;
+    }, flags.replica),
+  );
 }
 
 /** Its document has only the keys that choose its code. The others depend on the stored function. */

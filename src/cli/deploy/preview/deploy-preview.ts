@@ -41,17 +41,17 @@ import { moveHosts, previewHostsOf } from './preview-hosts.ts';
 import { timeText } from '../../commands/preview.ts';
 import { demandOwnVariables } from './preview-variables.ts';
 import { inheritedKeys, secretValues, withSecrets, type Member } from './preview-secrets.ts';
-import { prepareAll, putFunctions, type Deployed } from '../put-functions.ts';
+import { documentsTarget, putFunctions, type Target } from '../put-functions.ts';
 
 type Move = (original: string, document: Document) => Document;
 
-export async function deployPreview(
+export async function previewTarget(
   context: Context,
   name: string,
   path: string | undefined,
   overrides: Overrides,
   flags: DeployFlags,
-): Promise<readonly Deployed[]> {
+): Promise<Target> {
   const { functions, values, expiry, separated } = await describePreview(
     context,
     name,
@@ -59,25 +59,24 @@ export async function deployPreview(
     overrides,
     flags,
   );
-  const prepared = await prepareAll(context, functions, flags, {
-    changes: overrides.changes,
-    replica: flags.replica,
+  const target = documentsTarget(context, functions, flags, async (prepared) => {
+    const expiresMs = expiry();
+    const members: (Member & Prepared)[] = [];
+    for (const one of prepared)
+      members.push({ ...(await separated(one, expiresMs)), original: String(one.document.name) });
+    return context.withClient(async (client) => {
+      for (const member of members) await demandPreview(context, client, member);
+      const secrets = { values, inherited: flags.inheritSecret ?? [] };
+      const deployed = await withSecrets(context, client, members, secrets, () =>
+        putFunctions(context, client, members, flags, overrides.changes),
+      );
+      context.progress(
+        `preview ${name} expires on ${timeText(expiresMs)}; baton preview delete ${name} removes it now`,
+      );
+      return deployed;
+    }, flags.replica);
   });
-  const expiresMs = expiry();
-  const members: (Member & Prepared)[] = [];
-  for (const one of prepared)
-    members.push({ ...(await separated(one, expiresMs)), original: String(one.document.name) });
-  return context.withClient(async (client) => {
-    for (const member of members) await demandPreview(context, client, member);
-    const secrets = { values, inherited: flags.inheritSecret ?? [] };
-    const deployed = await withSecrets(context, client, members, secrets, () =>
-      putFunctions(context, client, members, flags, overrides.changes),
-    );
-    context.progress(
-      `preview ${name} expires on ${timeText(expiresMs)}; baton preview delete ${name} removes it now`,
-    );
-    return deployed;
-  }, flags.replica);
+  return { ...target, changes: overrides.changes };
 }
 
 interface DescribedPreview {
