@@ -76,7 +76,7 @@ module.exports = {
     rule(
       'images-start-nothing',
       images,
-      [lib, '^src/core/model/', '^src/adapters/system/clock'],
+      [lib, '^src/core/model/', systemClock],
       'clients and workers share it',
     ),
     rule('tls-knows-no-role', tls, [lib, os, ports], 'certificates for whoever opens a socket'),
