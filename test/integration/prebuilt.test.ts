@@ -1,5 +1,16 @@
 /** The built package: its size, and the packages in its bundles. */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { manifestOf, planDependencies, resolver } from '../../src/hosting/host/package-copy.ts';
@@ -23,6 +34,17 @@ function filesIn(path: string): string[] {
   if (stat === undefined || path.endsWith('__pycache__')) return [];
   return stat.isDirectory() ? readdirSync(path).flatMap((name) => filesIn(join(path, name))) : [path];
 }
+
+it('runs if all its files have the time 0, as in a reproducible image', ({ onTestFinished }) => {
+  const copy = mkdtempSync(join(tmpdir(), 'baton-epoch-'));
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  for (const path of ['package.json', 'deploy', 'dist/src/bin', 'dist/src/lib', 'dist/processes'])
+    cpSync(join(ROOT, path), join(copy, path), { recursive: true });
+  symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
+  for (const file of filesIn(join(copy, 'dist'))) utimesSync(file, 0, 0);
+  const output = execFileSync(process.execPath, [join(copy, 'dist/src/bin/baton.js'), '--version']);
+  expect(String(output)).toContain(manifestOf(ROOT).version);
+});
 
 it('no file of the package has the path of the checkout', () => {
   const paths = [join(ROOT, 'dist'), join(ROOT, 'node_modules')];
