@@ -3,7 +3,7 @@ import { messageOption } from '../deploy/authorship.ts';
 import type { Context } from '../context.ts';
 import { functionsIn, type Described } from '../deploy/project/functions-file.ts';
 import { PLATFORM_HELP } from '../../packaging/images/platform.ts';
-import { djangoWarnings } from '../warnings/host-warnings.ts';
+import { allowedHostWarnings } from '../warnings/host-warnings.ts';
 import { working } from '../progress/progress.ts';
 import type { UserCommand } from '../user-command.ts';
 import {
@@ -61,7 +61,7 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   const replies = deployed.map(({ reply }) => reply);
   if (!flags.trial) context.progress('registered without trial starts');
   for (const { reply, described: one } of deployed) {
-    tellNotices(context, reply.name, djangoWarnings(one.packaged?.hostSettings, reply));
+    tellNotices(context, reply.name, allowedHostWarnings(one.packaged, reply));
     tellTrial(context, reply);
     noteKeptSettings(context, reply);
     tellWarnings(context, reply);

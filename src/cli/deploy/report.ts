@@ -6,7 +6,7 @@ import { untakenVariables } from './project/dotenv.ts';
 import { canaryText } from '../summary/figures.ts';
 import type { Described } from './project/functions-file.ts';
 import { hostUrl, inPrintedOrder } from '../connection/host-url.ts';
-import { redeploy, djangoWarnings, missingHostWarnings } from '../warnings/host-warnings.ts';
+import { redeploy, allowedHostWarnings, missingHostWarnings } from '../warnings/host-warnings.ts';
 import { summaryLine } from '../progress/progress.ts';
 import type { pathAndCommand } from './project/project.ts';
 import {
@@ -36,7 +36,7 @@ export async function reportDeployment(
   const source = flags.image === undefined ? [path ?? []].flat() : ['--image', flags.image];
   for (const { reply, described } of deployed) {
     tell(context, reply, described, flags);
-    tellNotices(context, reply.name, djangoWarnings(described.packaged?.hostSettings, reply));
+    tellNotices(context, reply.name, allowedHostWarnings(described.packaged, reply));
   }
   const untaken = untakenVariables(deployed.map(({ described }) => described));
   tellHints(

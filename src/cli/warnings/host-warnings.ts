@@ -1,6 +1,8 @@
 /** Warns about an application that will not work at its first URL, and gives the value or the command that it lacks. */
 import type { PutFunctionReply } from '../../api/client/client.ts';
 import type { HostSettings } from '../../packaging/builds/django.ts';
+import type { DomainPattern } from '../../packaging/node/astro.ts';
+import type { Packaged } from '../../packaging/packaged.ts';
 import { hostUrl } from '../connection/host-url.ts';
 import { shellWord } from '../../packaging/files/source.ts';
 import { commandText } from '../../packaging/builds/step.ts';
@@ -26,6 +28,42 @@ export function missingHostWarnings(
   return [
     `warning: links that start with / need a host name, and the cluster has no domain; point a DNS name HOST at ${address}, and run: ${commandWith('--set routes=HOST')}`,
   ];
+}
+
+/** For a framework that accepts only the hosts in its settings. */
+export function allowedHostWarnings(
+  packaged: Pick<Packaged, 'hostSettings' | 'allowedDomains'> | undefined,
+  reply: Urls,
+): readonly string[] {
+  return [
+    ...djangoWarnings(packaged?.hostSettings, reply),
+    ...astroWarnings(packaged?.allowedDomains, reply),
+  ];
+}
+
+function astroWarnings(allowed: readonly DomainPattern[] | undefined, reply: Urls): readonly string[] {
+  if (allowed === undefined) return [];
+  const urls = reply.routeUrls.length > 0 ? reply.routeUrls : [firstUrl(reply) ?? []].flat();
+  const missing = urls.map((url) => new URL(url)).filter((url) => !allowed.some((one) => admits(one, url)));
+  const names = [...new Set(missing.map(({ hostname }) => hostname))];
+  if (names.length === 0) return [];
+  const entries = names.map((name) => `{ hostname: '${name}' }`).join(', ');
+  return [
+    `warning: Astro ignores the host ${names.join(', ')}, so its absolute URLs lead to localhost, and forms may get 403; add ${entries} to security.allowedDomains in its configuration`,
+  ];
+}
+
+/** `*.` stands for one label, and `**.` for several. */
+function admits({ protocol, hostname, port }: DomainPattern, url: URL): boolean {
+  const [, stars = '', domain = ''] = /^(\**)(.*)$/.exec(hostname ?? '**') ?? [];
+  const labels = url.hostname.endsWith(domain)
+    ? url.hostname.slice(0, url.hostname.length - domain.length)
+    : undefined;
+  const isHost =
+    stars === ''
+      ? labels === ''
+      : labels !== undefined && (stars === '**' || domain === '' || !labels.includes('.'));
+  return isHost && (!protocol || `${protocol}:` === url.protocol) && (!port || port === url.port);
 }
 
 /** https://docs.djangoproject.com/en/stable/ref/settings/#allowed-hosts */

@@ -1,9 +1,12 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, type TestContext } from 'vitest';
 import {
+  allowedHostWarnings,
   djangoFormsHint,
   djangoWarnings,
   missingHostWarnings,
 } from '../../../src/cli/warnings/host-warnings.ts';
+import { allowedDomainsOf } from '../../../src/packaging/node/astro.ts';
+import { Folder } from './folder.ts';
 
 const at = (applicationUrl: string) => ({ applicationUrl, urls: [], routeUrls: [] });
 const NONE = { allowedHosts: [], trustedOrigins: [], hasProxyHeader: false };
@@ -15,6 +18,36 @@ it('an application without a host name gets the command that adds one', () => {
   ]);
   expect(missingHostWarnings(at('http://shop.fn.example:8080'), redeploy)).toEqual([]);
   expect(missingHostWarnings({ urls: [], routeUrls: [] }, redeploy)).toEqual([]);
+});
+
+describe('Astro', () => {
+  const reply = { ...at('http://shop.fn.example'), routeUrls: ['https://www.shop.example.com/'] };
+  const warningsFor = (
+    allowedDomains: readonly object[],
+    { onTestFinished }: TestContext,
+  ): readonly string[] => {
+    const folder = new Folder();
+    onTestFinished(() => folder.remove());
+    folder.write({
+      'dist/server/entry.mjs': `deserializeManifest(${JSON.stringify({ allowedDomains, key: [] })});`,
+    });
+    return allowedHostWarnings({ allowedDomains: allowedDomainsOf(folder.path) }, reply);
+  };
+
+  it.for(
+    [[], [{ hostname: '*.example.com' }], [{ hostname: 'shop.example.com' }], [{ protocol: 'http' }]].map(
+      (list) => ({ list }),
+    ),
+  )('gets the host of its route with $list', ({ list }, context) => {
+    expect(warningsFor(list, context)).toEqual([
+      expect.stringContaining("add { hostname: 'www.shop.example.com' } to security.allowedDomains"),
+    ]);
+  });
+
+  it.for([{}, { hostname: '**.example.com' }, { hostname: '*.shop.example.com', protocol: 'https' }])(
+    'accepts the host by %j',
+    (pattern, context) => expect(warningsFor([pattern], context)).toEqual([]),
+  );
 });
 
 describe('Django', () => {

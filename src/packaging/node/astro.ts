@@ -1,0 +1,36 @@
+/** Astro takes its host from a request only if that is allowed: https://docs.astro.build/en/reference/configuration-reference/#securityalloweddomains */
+import { join } from 'node:path';
+import { readSourceText } from '../../config/text.ts';
+import { entriesOf } from '../files/own-files.ts';
+
+/** A part that is missing matches any URL. */
+export interface DomainPattern {
+  readonly protocol?: string;
+  readonly hostname?: string;
+  readonly port?: string;
+}
+
+const IN_MANIFEST = /"allowedDomains":\s*(\[[^\]]*\])/;
+
+/**
+ * Reads the manifest that the build has put into the server, since the configuration is code.
+ * @returns undefined if the directory has no such server, or its Astro is too old to have the setting
+ */
+export function allowedDomainsOf(directory: string): readonly DomainPattern[] | undefined {
+  for (const place of ['dist/server', 'dist/server/chunks'].map((at) => join(directory, at)))
+    for (const { name } of entriesOf(place).filter(
+      (entry) => entry.isFile() && entry.name.endsWith('.mjs'),
+    )) {
+      const list = IN_MANIFEST.exec(readSourceText(join(place, name)))?.[1];
+      if (list !== undefined) return parsed(list);
+    }
+  return undefined;
+}
+
+function parsed(list: string): readonly DomainPattern[] | undefined {
+  try {
+    return JSON.parse(list) as DomainPattern[];
+  } catch {
+    return undefined;
+  }
+}
