@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { detect } from 'package-manager-detector/detect';
 import semver from 'semver';
+import { isModernYarn } from '../../lib/yarn.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { headTextOf, statOf } from '../files/source.ts';
 import type { ProductionQuery, Tool } from './step.ts';
@@ -39,6 +40,10 @@ const YARN_VERSIONS: Readonly<Record<string, string>> = {
   9: '4.14',
 };
 const PNPM_VERSIONS: Readonly<Record<string, string>> = { 5: '7', 6: '8' };
+/** The format's number has stayed. But a document that pins pnpm itself may come first, and a patch has only its hash, without a path. */
+const SINCE_PNPM_11 = /^---|\npatchedDependencies:\r?\n +\S.*: +['"]?[\da-z]+['"]?\r?\n/;
+/** pnpm lists its catalogs and overrides before the patches. */
+const LOCK_HEAD_BYTES = 262_144;
 
 const NPM_FLAGS = ['--no-audit', '--no-fund'];
 const FROZEN = { locked: ['install', '--frozen-lockfile'], unlocked: ['install'] };
@@ -58,9 +63,8 @@ const PNPM: Row = {
   locks: ['pnpm-lock.yaml'],
   ...FROZEN,
   production: { list: ['pnpm', 'list', '--recursive', '--prod', '--depth=Infinity', '--parseable'] },
-  // Since version 11, a document of its own may come first, which pins pnpm itself.
   versionsOf: (head) =>
-    head.startsWith('---') ? '>=11' : PNPM_VERSIONS[/^lockfileVersion: ['"]?(\d+)/m.exec(head)?.[1] ?? ''],
+    SINCE_PNPM_11.test(head) ? '>=11' : PNPM_VERSIONS[/^lockfileVersion: ['"]?(\d+)/m.exec(head)?.[1] ?? ''],
 };
 const BERRY: Row = {
   program: 'yarn',
@@ -108,8 +112,8 @@ export async function managerOf(root: string): Promise<Manager> {
   const lock = locks.find((name) => statOf(join(root, name))?.isFile());
   if (detected === undefined)
     return lock === undefined ? NPM : { ...NPM, lock, install: ['ci', ...NPM_FLAGS] };
-  const head = lock === undefined ? '' : headTextOf(join(root, lock), 512);
-  const row = program === 'yarn' && head.includes('__metadata') ? BERRY : detected;
+  const head = lock === undefined ? '' : headTextOf(join(root, lock), LOCK_HEAD_BYTES);
+  const row = program === 'yarn' && isModernYarn(undefined, head) ? BERRY : detected;
   const declared = declaredVersions(root, program);
   const ofLock = row.versionsOf?.(head);
   // A wide range, such as >=10, also allows versions that would reject the lock file.
