@@ -37,7 +37,9 @@ export interface Manifest {
   readonly scripts?: Readonly<Record<string, string>>;
   readonly workspaces?: unknown;
   readonly packageManager?: string;
-  readonly devEngines?: { readonly packageManager?: DevEngine | readonly DevEngine[] };
+  readonly devEngines?: Readonly<
+    Partial<Record<'packageManager' | 'runtime', DevEngine | readonly DevEngine[]>>
+  >;
   readonly exports?: unknown;
   readonly type?: string;
   readonly os?: readonly string[];
