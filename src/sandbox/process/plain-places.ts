@@ -44,6 +44,7 @@ export class PlainPlaces implements Places {
   readonly portHost: string;
   readonly guardian: Guardian;
   readonly ports: PortCursor;
+  readonly #directory: string;
   readonly #relay: CallRelay | undefined;
   #connected: Promise<ReadonlyMap<number, PortUse>> | undefined;
   #processes: Promise<ReadonlyMap<string, readonly number[]>> | undefined;
@@ -58,6 +59,7 @@ export class PlainPlaces implements Places {
     this.guardian = new Guardian({ directory, logger });
     this.ports = new PortCursor(directory, ports, clock, random);
     this.mark = { [MARK]: this.guardian.mark };
+    this.#directory = directory;
     this.#relay = options.relay;
     this.peers = [host ?? ''].filter(isIP);
     this.nodePath = linkOwnNode(resolve(directory, 'node-links'));
@@ -89,6 +91,11 @@ export class PlainPlaces implements Places {
 
   share(file: string): string {
     return file;
+  }
+
+  programDirectory(name: string): PlacePath {
+    const path = resolve(this.#directory, name);
+    return { inside: path, outside: path };
   }
 
   directoryOf(artifactDir: string): string {

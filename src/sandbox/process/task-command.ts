@@ -7,6 +7,7 @@ import { INTERPRETER_DIRECTORY, TASK_SETUP_FILE } from '../../lib/formats.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { hasImageFile } from '../images/image-files.ts';
 import { ROOTFS } from '../layers.ts';
+import { standInsFor } from './package-managers.ts';
 import type { Command, Places } from './place.ts';
 import { environmentOf, programOf } from './program-command.ts';
 import { withHeapSizes } from './heap-sizes.ts';
@@ -48,8 +49,11 @@ function inArtifact(request: StartRequest, places: Places, port: number, mergesO
   const own = PROGRAM_DIRECTORIES.filter((directory) => existsSync(join(artifactDir, directory)));
   const node =
     spec.runtime === 'javascript' ? [dirname(resolve(cwd, spec.interpreter ?? process.execPath))] : [];
+  const standIns = standInsFor(request, places)?.inside;
   // A Go module has its programs in bin.
-  const path = [...own.map((at) => join(cwd, at)), ...node, env['PATH'], join(cwd, 'bin')].filter(Boolean);
+  const path = [...own.map((at) => join(cwd, at)), standIns, ...node, env['PATH'], join(cwd, 'bin')].filter(
+    Boolean,
+  );
   const setup = existsSync(join(artifactDir, TASK_SETUP_FILE)) ? `. ./${TASK_SETUP_FILE} && ` : '';
   // Through a shell, a missing program has the usual message and the exit status 127.
   const argv = ['/bin/sh', '-c', `${setup}exec "$@"${mergesOutput ? ' 2>&1' : ''}`, 'baton', ...spec.command];
