@@ -35,6 +35,7 @@ import {
 } from './inventory.ts';
 import type { Mirror } from './mirror.ts';
 import { dropOwnEnvironment, restoreWorkersEnvironment } from './python-for-steps.ts';
+import { dropOwnPackage } from './python-own-package.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 
 const RECORD = 'inventory.json';
@@ -113,6 +114,7 @@ async function installAnew(work: Installation): Promise<void> {
   entry.state = { compiledWith: entry.state.compiledWith };
   remove(mirror.at(''));
   dropOwnEnvironment(copy);
+  dropOwnPackage(copy);
   const configuration = configurationDigests(mirror, copy);
   await mirror.write();
   let nodeEndedMs = 0;
@@ -162,6 +164,7 @@ export async function installInPlace(work: Installation): Promise<void> {
   entry.state = { copied };
   removeAdditions((path) => PACKAGES.test(path) || (isInstalled && added.includes(path)));
   dropOwnEnvironment(copy);
+  dropOwnPackage(copy);
   for (const step of steps.install) await run(step);
   await entry.recordInstallation({ installed, added: mirror.additions(), copied, configuration });
 }
@@ -172,6 +175,7 @@ function recover({ entry, mirror, copy, steps: { caches = [] } }: Installation):
   if (entry.state.boot === bootId()) return;
   mirror.copyAllAgain();
   dropOwnEnvironment(copy);
+  dropOwnPackage(copy);
   for (const at of [copy.root, copy.directory]) remove(join(at, 'node_modules/.cache'));
   for (const name of caches) remove(join(copy.directory, name));
 }

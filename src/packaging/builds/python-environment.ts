@@ -51,7 +51,7 @@ PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}$here/lib/python${version}/site-packages
     join(site, 'sitecustomize.py'),
     `${isIsolated ? scriptSource('without_other_sites.py') : ''}import os, site\nsite.addsitedir(os.path.dirname(__file__))\n`,
   );
-  // The project's own package is not installed. As after an editable installation, a script in any directory can import it.
+  // A script in any directory can import the project's modules, even if the project is no package, or does not build.
   const roots = [
     ...(existsSync(join(directory, 'src')) ? ['../../../../src\n'] : []),
     ...(existsSync(join(directory, 'pyproject.toml')) ? ['../../../..\n'] : []),

@@ -5,6 +5,7 @@ import { isBatonError } from '../../lib/errors.ts';
 import { OWN_PLATFORM } from '../../os/machine.ts';
 import { siteOf } from './python-environment.ts';
 import { distributionsIn, foreignDistribution } from './python-installed.ts';
+import { addOwnPackage } from './python-own-package.ts';
 import { runStep } from './run-step.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 
@@ -46,6 +47,7 @@ export async function withOwnPackages(
     return work();
   }
   try {
+    addOwnPackage(copy);
     await work();
   } finally {
     if (existsSync(environment)) renameSync(environment, own);

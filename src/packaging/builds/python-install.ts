@@ -43,7 +43,7 @@ const MANAGERS = {
 export async function installPythonPackages(step: PythonPackagesStep, copy: WorkCopy): Promise<void> {
   const { target, manager, source, hasLocals } = step;
   await rm(join(copy.directory, '.venv'), { recursive: true, force: true });
-  await MANAGERS[manager](await Installer.of(target, copy, hasLocals), source);
+  if (manager !== undefined) await MANAGERS[manager](await Installer.of(target, copy, hasLocals), source);
   writeEnvironment(copy.directory, target.version, step);
 }
 
@@ -58,6 +58,17 @@ export async function installPythonServers(
   makePortable(copy.directory, target.version);
 }
 
+/** Installs only the project, into a directory of its own. Its backend runs on this machine, whatever the workers' platform is. */
+export async function installEditable(
+  { target, manager }: PythonPackagesStep,
+  copy: WorkCopy,
+  into: string,
+): Promise<void> {
+  const installer = await Installer.of({ ...target, platform: OWN_PLATFORM }, copy, false, into);
+  const words = ['--no-deps', '--editable', '.'];
+  await (manager === 'uv' ? installer.uvPip(words) : installer.pip(words));
+}
+
 function installWithPip(installer: Installer, source: string): Promise<void> {
   const { directory } = installer.copy;
   if (source === 'pyproject.toml') return installer.pip(['--', ...standardDependencies(directory)]);
@@ -70,8 +81,16 @@ class Installer implements Installation {
   readonly python: string | undefined;
   readonly #hasPip: boolean;
   readonly #hasLocals: boolean;
+  readonly #site: string;
 
-  private constructor(target: PythonTarget, copy: WorkCopy, hasLocals: boolean, facts: readonly string[]) {
+  private constructor(
+    target: PythonTarget,
+    copy: WorkCopy,
+    hasLocals: boolean,
+    site: string,
+    facts: readonly string[],
+  ) {
+    this.#site = site;
     this.copy = copy;
     this.target = target;
     this.python = facts[0];
@@ -79,28 +98,25 @@ class Installer implements Installation {
     this.#hasLocals = hasLocals;
   }
 
-  static async of(target: PythonTarget, copy: WorkCopy, hasLocals: boolean): Promise<Installer> {
+  /** @param site gets the packages; absolute, or from the work copy's directory */
+  static async of(
+    target: PythonTarget,
+    copy: WorkCopy,
+    hasLocals: boolean,
+    site = siteOf('.', target.version),
+  ): Promise<Installer> {
     const probe = scriptSource('interpreter.py');
     const facts = await outputOf(copy, [`python${target.version}`, '-c', probe], { cwd: '/' }).then(
       (output) => output.split('\n'),
       () => [],
     );
-    return new Installer(target, copy, hasLocals, target.platform === OWN_PLATFORM ? facts : []);
+    return new Installer(target, copy, hasLocals, site, target.platform === OWN_PLATFORM ? facts : []);
   }
 
   /** With pip where it can install for the workers, and else with uv, which can for any platform. */
   pip(words: readonly string[]): Promise<void> {
     if (this.python === undefined || !this.#hasPip) return this.uvPip(words);
-    const command = [
-      this.python,
-      '-m',
-      'pip',
-      'install',
-      '--no-compile',
-      '--target',
-      siteOf('.', this.target.version),
-      ...words,
-    ];
+    const command = [this.python, '-m', 'pip', 'install', '--no-compile', '--target', this.#site, ...words];
     return this.copy.run(command, { shown: 'pip install', env: PIP_ENV, hint: this.target.hint });
   }
 
@@ -117,7 +133,7 @@ class Installer implements Installation {
     // An index in a file outranks pip's settings, but not uv's variables.
     const hasIndex = lines.some((line) => /^(?:-i|--index-url|--no-index)\b/.test(line));
     const env = hasIndex ? {} : await pipSettingsForUv(this.copy);
-    const target = ['--target', siteOf(this.copy.directory, version)];
+    const target = ['--target', resolve(this.copy.directory, this.#site)];
     await this.uv(['pip', 'install', ...python, ...target, ...this.refresh, ...words], { cwd, env });
   }
 

@@ -13,6 +13,7 @@ import { entriesOf } from '../files/own-files.ts';
 import { linesOf } from '../files/source.ts';
 import type { Project, Surroundings } from '../kinds/project.ts';
 import { scriptSource } from '../python/scripts.ts';
+import { needsInstallation, normalizedName, ownPackageOf } from './python-project.ts';
 import type { Requirements } from './python-requirements.ts';
 import { isInRange } from './python-versions.ts';
 
@@ -54,11 +55,33 @@ export async function environmentMismatch(
   }
   const missing = requirements.listed.find(
     ({ name, isConditional }) =>
-      name !== '' && !isConditional && !installed.some((one) => one.name === normalized(name)),
+      name !== '' && !isConditional && !installed.some((one) => one.name === normalizedName(name)),
   );
-  return missing === undefined
-    ? pinMismatch(environment, installed, requirements)
-    : `${environment} lacks ${missing.name}`;
+  if (missing !== undefined) return `${environment} lacks ${missing.name}`;
+  return (
+    pinMismatch(environment, installed, requirements) ?? ownPackageMismatch(project, environment, installed)
+  );
+}
+
+/** `uv run` would install the project again after such a change. An environment without it counts if the project can do without. */
+function ownPackageMismatch(
+  project: Project,
+  environment: string,
+  installed: readonly Distribution[],
+): string | undefined {
+  const { directory } = project;
+  const own = ownPackageOf(directory);
+  if (own?.name === undefined) return undefined;
+  const { name, version = '' } = own;
+  const present = installed.find((one) => one.name === normalizedName(name));
+  if (present === undefined)
+    return needsInstallation(project, own) ? `${environment} lacks ${name}` : undefined;
+  const script = Object.keys(own.scripts).find(
+    (one) => !existsSync(join(directory, environment, 'bin', one)),
+  );
+  if (script !== undefined) return `${environment} lacks the script ${script}`;
+  if (own.isDynamic || present.version === '' || isInRange(present.version, `==${version}`)) return undefined;
+  return `${environment} has ${name} ${present.version}, and pyproject.toml has version ${version}`;
 }
 
 /** @param home the directory of the interpreter that made the environment at `root` */
@@ -79,7 +102,9 @@ export async function hostMismatch(
   requirements: Requirements,
 ): Promise<string | undefined> {
   const installed = distributionsIn(hostSites());
-  const used = installed.find(({ name }) => requirements.listed.some((one) => normalized(one.name) === name));
+  const used = installed.find(({ name }) =>
+    requirements.listed.some((one) => normalizedName(one.name) === name),
+  );
   if (used === undefined) return undefined;
   const platform = (await project.workersPlatform()) ?? OWN_PLATFORM;
   if (platform !== OWN_PLATFORM) return `this machine’s ${used.name} was not installed for ${platform}`;
@@ -93,7 +118,7 @@ export function distributionsIn(sites: readonly string[]): readonly Distribution
     for (const entry of entriesOf(site)) {
       const [, written, version = ''] =
         /^(.+?)(?:-(\d[^-]*).*)?\.(?:dist-info|egg-info|egg-link)$/.exec(entry.name) ?? [];
-      const name = normalized(written ?? '');
+      const name = normalizedName(written ?? '');
       if (name !== '' && !found.has(name)) found.set(name, { name, version, path: join(site, entry.name) });
     }
   return [...found.values()];
@@ -125,7 +150,7 @@ function pinMismatch(
   for (const { name, version } of installed.filter((one) => one.version !== ''))
     for (const all of [pinned, listed]) {
       const ranges = all
-        .filter((one) => normalized(one.name) === name && one.path === undefined)
+        .filter((one) => normalizedName(one.name) === name && one.path === undefined)
         .map(({ range }) => range);
       if (ranges.length > 0 && !ranges.some((range) => isInRange(version, range)))
         return `${owner} has ${name} ${version}, and ${source} asks for ${ranges.join(' or ')}`;
@@ -141,8 +166,4 @@ function hostSites(): readonly string[] {
   });
   const [_program, _hasPip, ...sites] = (stdout ?? '').split('\n');
   return sites.filter(Boolean);
-}
-
-function normalized(name: string): string {
-  return name.toLowerCase().replaceAll(/[-_.]+/g, '-');
 }

@@ -9,6 +9,7 @@ import { pythonEnvironment } from '../python/python.ts';
 import { collectStaticStep } from './django.ts';
 import { environmentMismatch, hostMismatch } from './python-installed.ts';
 import { runsOnHost } from './python-on-host.ts';
+import { gainsByInstallation, needsInstallation, ownPackageOf } from './python-project.ts';
 import {
   includedFiles,
   namesOf,
@@ -44,14 +45,14 @@ export async function pythonSteps(
 ): Promise<Steps> {
   const { directory, shown, isBuildAsked } = project;
   const requirements = project.mayBuild ? requirementsOf(directory) : undefined;
-  if (requirements === undefined) return NO_STEPS;
+  if (requirements === undefined) return ownPackageSteps(project);
   const environment = pythonEnvironment(directory);
   let reason: string | undefined;
   if (!isBuildAsked && (environment !== undefined || runsOnHost(project, requirements, line))) {
     reason = await (environment === undefined
       ? hostMismatch(project, requirements)
       : environmentMismatch(project, environment, requirements));
-    if (reason === undefined) return NO_STEPS;
+    if (reason === undefined) return ownPackageSteps(project);
   }
   const { workers, secrets } = await project.surroundings();
   let chosen: ReturnType<typeof pythonVersion>;
@@ -92,6 +93,34 @@ export async function pythonSteps(
     notes: [...(steps.notes ?? []), ...(note === undefined ? [] : [note])],
     build: project.has('manage.py') && names.includes('django') ? [collectStaticStep(withheld)] : [],
   });
+}
+
+/** For a project that has no dependencies to install, and no environment. This one has only its own package, and sees those of the machine. */
+async function ownPackageSteps(project: Project): Promise<Steps> {
+  const { directory } = project;
+  const own = project.mayBuild ? ownPackageOf(directory) : undefined;
+  if (own === undefined || (pythonEnvironment(directory) !== undefined && !project.isBuildAsked))
+    return NO_STEPS;
+  // The work copy would lack the Node packages of a project in both languages.
+  const isWanted = project.has('package.json')
+    ? needsInstallation(project, own)
+    : project.isBuildAsked || gainsByInstallation(directory, own);
+  if (!isWanted) return NO_STEPS;
+  const { pythons = [], platform = '' } = (await project.surroundingsIfUniform())?.workers ?? {};
+  const [version] = pythons;
+  if (version === undefined) return NO_STEPS;
+  const step: Step = {
+    action: 'python-packages',
+    shown: `pip install --no-deps --editable ., for Python ${version}`,
+    target: { version, platform, hint: HINT },
+    manager: undefined,
+    source: '',
+    project: directory,
+    hasLocals: false,
+    isUsual: true,
+    isIsolated: false,
+  };
+  return { ...NO_STEPS, install: [step], withheld: [join(directory, '.python-version')] };
 }
 
 /** The packages for a build command, such as a site generator. They run on this machine, and not on the workers. */
@@ -138,10 +167,21 @@ function installation(
   const root = manager === 'uv' ? dirname(join(directory, source)) : directory;
   const files = [...PYTHON_MANIFESTS, ...PYTHON_LOCKS, ...CONFIGURATION];
   const unused = PYTHON_LOCKS.filter((name) => name !== source && existsSync(join(directory, name)));
+  // A line such as `-e .` installs the project among its dependencies.
+  const project = ownPackageOf(directory) === undefined || locals.includes(directory) ? undefined : directory;
   return {
     root,
     install: [
-      { action: 'python-packages', shown, target, manager, source, hasLocals: locals.length > 0, ...kind },
+      {
+        action: 'python-packages',
+        shown,
+        target,
+        manager,
+        source,
+        project,
+        hasLocals: locals.length > 0,
+        ...kind,
+      },
     ],
     inputs: [
       ...[root, directory].flatMap((at) => files.map((name) => join(at, name))),
@@ -150,7 +190,11 @@ function installation(
     ],
     build: [],
     outside: locals,
-    notes: [...unused.map((name) => `${source} is used, and ${name} is not`), ...unpinnedNotes(requirements)],
+    notes: [
+      ...(project === undefined ? [] : ['its own package is installed too']),
+      ...unused.map((name) => `${source} is used, and ${name} is not`),
+      ...unpinnedNotes(requirements),
+    ],
     // pyenv would select that version, here and on a worker, and fail if it is missing.
     withheld: [root, directory].map((at) => join(at, '.python-version')),
   };

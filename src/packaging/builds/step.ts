@@ -72,8 +72,12 @@ export interface PythonTarget {
   readonly hint: string;
 }
 
-export interface PythonPackagesStep extends Shown, Pick<Requirements, 'manager' | 'source'> {
+export interface PythonPackagesStep extends Shown, Pick<Requirements, 'source'> {
   readonly action: 'python-packages';
+  /** Undefined: the environment gets no dependencies. */
+  readonly manager: Requirements['manager'] | undefined;
+  /** The absolute path of the project, if its own package is installed too (./python-own-package.ts). */
+  readonly project?: string | undefined;
   readonly target: PythonTarget;
   /** Some packages are built from local files. */
   readonly hasLocals: boolean;
@@ -150,13 +154,21 @@ export function hasSteps({ install, build }: Steps): boolean {
   return install.length + build.length > 0;
 }
 
+/** False for a Python environment without dependencies. */
+export function installsPythonPackages(step: Step): boolean {
+  return step.action === 'python-packages' && step.manager !== undefined;
+}
+
 export function joinedSteps(all: readonly Steps[]): Steps {
+  const install = all.flatMap((one) => one.install);
+  const isReplaced = (step: Step): boolean =>
+    step.action === 'python-packages' && step.manager === undefined && install.some(installsPythonPackages);
   const [root] = all.flatMap((one) => one.root ?? []).toSorted((one, other) => one.length - other.length);
   return {
     ...all[0],
     ...(root !== undefined && { root }),
     manager: all.find((one) => one.manager !== undefined)?.manager,
-    install: all.flatMap((one) => one.install),
+    install: install.filter((step) => !isReplaced(step)),
     hooks: all.flatMap((one) => one.hooks ?? []),
     hooked: all.flatMap((one) => one.hooked ?? []),
     inputs: all.flatMap((one) => one.inputs),
