@@ -1,18 +1,6 @@
 /** The projects that the frameworks' generators and documentation make, with nothing installed. */
-
-export interface Framework {
-  readonly name: string;
-  readonly documentation: string;
-  /** Programs that make the folder. */
-  readonly tools: readonly string[];
-  readonly files: Readonly<Record<string, string>>;
-  /** One line of a shell, run in the folder. */
-  readonly make: string;
-  /** Default: `/`. */
-  readonly request?: string;
-  /** Stands in the answer to the request. */
-  readonly expected: string;
-}
+import type { Framework } from './framework.ts';
+import { INITIALIZED } from './initialized.ts';
 
 /** Lists packages and locks their versions, without installing them. */
 const NPM = 'npm install --package-lock-only --no-audit --no-fund --silent';
@@ -264,4 +252,5 @@ export default () => exports.add(40, 2);
 export const FRAMEWORKS: readonly Framework[] = [
   ...[hono, express, ...managers, vite, next, svelteKit, nuxt, astro],
   ...[flask, fastapi, uv, django, go, sharp, webAssembly],
+  ...INITIALIZED,
 ];
