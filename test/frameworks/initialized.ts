@@ -5,7 +5,7 @@ import type { Framework } from './framework.ts';
 const newest = (name: string): string => `npx --yes --package=node@24 --package=${name}@latest --`;
 const ADD_SCRIPTS = `node -e "const file = './package.json'; fs.writeFileSync(file, JSON.stringify({ ...require(file), scripts: require('./scripts.json') }, null, 2))" && rm scripts.json`;
 
-const NODE_TOOLS: Readonly<Record<string, readonly [package: string, line: string, documentation: string]>> =
+const NODE_TOOLS: Readonly<Record<string, readonly [name: string, line: string, documentation: string]>> =
   {
     npm: ['npm', 'npm init --yes && npm install ms', 'https://docs.npmjs.com/cli/commands/npm-init'],
     pnpm: ['pnpm', 'pnpm init && pnpm add ms', 'https://pnpm.io/cli/init'],

@@ -66,7 +66,7 @@ function causeOf(error: unknown): string {
   if (!isBatonError(error, 'invalid-argument') || error.message.includes('was ended by')) throw error;
   const lines = String(error.fields['log'] ?? '').split('\n');
   const cause = lines.findLast((line) => /\w(?:Error|Exception)\b|\bExpected\b/.test(line)) ?? lines.at(-1);
-  return cause?.replace(/^\W+/, '').trim() || error.message;
+  return cause?.replace(/^\W*(?:cause: )?/, '').trim() || error.message;
 }
 
 function versionsIn(directory: string): ReadonlyMap<string, string> {
