@@ -201,6 +201,17 @@ it('refuses a deployment that would give a staged value to a revision that keeps
   await client.deleteFunction('split');
 });
 
+it('refuses a new or changed variable that a secret hides, also from a client of the API', async () => {
+  await deploy('hidden', { env: { PASSWORD: 'deployed' } });
+  await set('hidden', { PASSWORD: 'first' });
+  const test = { env: { PASSWORD: 'test' }, traffic: 0, tag: 'test' };
+  await expect(deploy('hidden', test)).rejects.toThrow('env.PASSWORD would have no effect');
+  expect(await deploy('hidden', { env: { PASSWORD: 'deployed', VERSION: '2' } })).toMatchObject({
+    revision: 2,
+  });
+  await client.deleteFunction('hidden');
+});
+
 it('keeps a file a file, and warns of a variable of the same name', async () => {
   await deploy('rotated', { env: { KEY_FILE: '/etc/key' } });
   await set('rotated', { KEY_FILE: 'first' });
