@@ -94,6 +94,8 @@ http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), http.serve
   const release = ['--env', 'MIGRATES=no', '--release', 'python3 migrate.py'];
   expect(await deploy(...release)).toMatchObject(refusal('orders: its release command wrote the SQLite'));
   expect(await deploy('--env', 'MIGRATES=no')).toMatchObject({ code: 0 });
+  // The refused deployment had the same revision number.
+  expect(await cluster.json('describe', 'orders')).toMatchObject({ discardedFiles: [] });
   expect(await deploy('--env', 'MIGRATES=yes', '--preview', 'one')).toMatchObject({ code: 0 });
   const refused = await deploy('--env', 'MIGRATES=yes');
   expect(refused).toMatchObject(refusal('orders: first export its rows through the application'));

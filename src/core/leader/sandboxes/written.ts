@@ -20,7 +20,8 @@ const MAX_FUNCTIONS = 1_000;
 
 /**
  * Remembers the files of a sandbox that has ended. One-off commands, such as those of `baton run`, also write
- * dumps and assets that nobody expects to last, so only their databases count.
+ * dumps and assets that nobody expects to last, so only their databases count. A database that a release
+ * command has changed does not: its deployment is refused, and the next one gets the same revision number.
  */
 export function noteDiscarded(s: LeaderState, { written, task, revision }: SandboxStatus): void {
   if (written === undefined) return;
@@ -28,7 +29,9 @@ export function noteDiscarded(s: LeaderState, { written, task, revision }: Sandb
   const name = task?.function ?? node?.name;
   const number = task?.number ?? node?.revision.number;
   if (name === undefined || number === undefined) return;
-  const added = written.rows.filter(({ kind }) => task?.request === undefined || kind === 'sqlite');
+  const added = written.rows
+    .filter(({ kind }) => task?.request === undefined || kind === 'sqlite')
+    .filter(({ isChanged }) => task?.kind !== 'release' || isChanged !== true);
   const { discarded } = edit(s.sandboxes);
   const older = discarded.get(name)?.filter((old) => !added.some(({ path }) => path === old.path)) ?? [];
   discarded.set(
