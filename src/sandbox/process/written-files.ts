@@ -18,11 +18,14 @@ const DISPOSABLE_FILE = /.\.(?:pyc|pid|lock|log|tmp)$/;
 /** The runtime and entry scripts write these at each start of an image. */
 const OF_SYSTEM = new Set(['dev', 'etc', 'run', 'var/run', 'var/log']);
 const OF_DATABASE = /-(?:wal|shm|journal)$/;
-/** The output of builds, and logs. Only a database is data there: a compiled program may keep one beside its code. */
-const OF_BUILD = /(?:^|\/)(?:dist|build|staticfiles|logs?|\.output)(?:\/|$)/;
+/**
+ * The output of builds, logs, and `~/.local`. Only a database is data there: a compiled program may keep one
+ * beside its code, and `~/.local/share` is the usual place for a program's data.
+ */
+const ONLY_DATABASES = /(?:^|\/)(?:dist|build|staticfiles|logs?|\.output|\.local)(?:\/|$)/;
 /** These are lost too, but are no data: the output of tools, the companions of other files, caches and drafts. */
 const NOT_DATA: readonly RegExp[] = [
-  /(?:^|\/)(?:site-packages|\.(?:venv|local|nuxt|svelte-kit|pm2|yarn))(?:\/|$)/,
+  /(?:^|\/)(?:site-packages|\.local\/(?:state|share\/pnpm)|\.(?:venv|nuxt|svelte-kit|pm2|yarn))(?:\/|$)/,
   /\.(?:[cm]?js|html|css|map|py|conf|out|tsbuildinfo|log\.\d+)$|-lock\.\w+$/,
   OF_DATABASE,
   /(?:\.(?:temp|swp)|~)$/,
@@ -136,7 +139,7 @@ export class WrittenFiles {
       if (use === 'read') this.#hasOpenDatabase = true;
       if (use === 'written' && !written.some((file) => file.path === path))
         written.push({ path, kind: 'sqlite', isChanged: true });
-      if (use === 'written' || use === 'read' || OF_BUILD.test(path)) continue;
+      if (use === 'written' || use === 'read' || ONLY_DATABASES.test(path)) continue;
       const siblings = others.filter((other) => dirname(other.path) === dirname(path)).length;
       if (size === undefined) directories.push({ path, kind: 'directory' });
       else if (use === 'unknown') databases.push({ path, kind: 'sqlite' });

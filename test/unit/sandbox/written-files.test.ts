@@ -97,6 +97,14 @@ describe.runIf(process.platform === 'linux')('a SQLite database', () => {
     expect(changed()).toEqual(['dist/shop.db']);
   });
 
+  it('counts in the home directory’s place for data, but not in a package manager’s store there', () => {
+    const { folder, run, changed } = overlay();
+    run('upper/.local/share/shop/shop.db', TABLE);
+    for (const path of ['.local/share/pnpm/store/index.db', '.local/share/pki/nssdb/cert9.db'])
+      cpSync(folder.at('upper/.local/share/shop/shop.db'), folder.at(`upper/${path}`));
+    expect(changed()).toEqual(['.local/share/shop/shop.db']);
+  });
+
   it('counts for a clone if its template has written it', () => {
     const { folder, run, files, changed } = overlay();
     run('upper/shop.db', TABLE);
