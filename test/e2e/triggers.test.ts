@@ -254,7 +254,7 @@ it('delivers no message again when the subject of a trigger is widened or remove
   expect(stderr).toContain('needs attention: parcels: source shop, stream PARCELS: it waits');
   expect(stderr).toContain(command);
   expect((await cluster.run('status')).stdout).toContain(command);
-  await cluster.json('trigger', 'parcels', '--index', '0', '--from', '4');
+  await cluster.json('trigger', 'parcels', '--from', '4');
   await until('the call of the later message', () => bodies().includes('late'), WAIT_MS);
   expect(bodies()).toEqual([...steps.map(([, subject]) => subject), 'late']);
 });

@@ -1,4 +1,6 @@
 /** API calls for triggers. A deployment sets them, with the key `triggers`. */
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { isSchedule } from '../../core/model/trigger.ts';
 import type { StreamStart } from '../../core/triggers/position.ts';
 import { unknownFunction } from '../errors.ts';
 import { invalidField } from '../resources/invalid.ts';
@@ -17,9 +19,11 @@ export const fireTrigger: Call<'fireTrigger'> = {
       route: 'POST /v1/functions/{name}/trigger',
       summary: 'Enqueues the call of a schedule now, or continues a stream trigger that waits',
       query: {
-        index: wholeNumber('the position in the function’s triggers, from 0; omitted: its first schedule'),
+        index: wholeNumber(
+          'the position in the function’s triggers, from 0; omitted: its first schedule, or with `from` its only stream',
+        ),
         from: text(
-          'with `index`: where a stream trigger that has lost its position continues: `first`, `new` or a sequence number',
+          'where a stream trigger that has lost its position continues: `first`, `new` or a sequence number',
         ),
       },
     },
@@ -32,19 +36,27 @@ export const fireTrigger: Call<'fireTrigger'> = {
     const { index, from } = request;
     const requestId = `${base}-${nonce}`;
     if (from === undefined) return { name, ...(await backend.triggers().fire(record, index, requestId)) };
-    if (index === undefined)
-      throw invalidField(
-        'index',
-        'missing',
-        'give the position of the stream trigger, as baton status prints it',
-      );
     return {
       name,
       id: '',
-      ...(await backend.triggers().continueFrom(record, index, startOf(from), requestId)),
+      ...(await backend
+        .triggers()
+        .continueFrom(record, index ?? onlyStream(record), startOf(from), requestId)),
     };
   },
 };
+
+/** @returns the position of the function's only stream trigger */
+function onlyStream({ name, settings }: FunctionRecord): number {
+  const streams = (settings?.triggers ?? []).flatMap((trigger, index) => (isSchedule(trigger) ? [] : index));
+  const [only] = streams;
+  if (only !== undefined && streams.length === 1) return only;
+  throw invalidField(
+    'index',
+    `missing, and ${name} has ${streams.length} stream triggers`,
+    'baton status prints the command for a trigger that waits',
+  );
+}
 
 function startOf(from: string): StreamStart {
   if (from === 'first' || from === 'new') return from;

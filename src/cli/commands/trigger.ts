@@ -1,6 +1,5 @@
 /** `baton trigger` fires a schedule now, or continues a stream trigger that has lost its position. */
 import type { TriggerState } from '../../api/client/client.ts';
-import { BatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
 import { wholeNumber } from '../arguments/flags.ts';
@@ -28,12 +27,12 @@ export function addTriggerCommand(program: UserCommand): void {
     .argument('<name>', 'function name')
     .option(
       '--index <n>',
-      'position in the function’s triggers, from 0 (default: its first schedule)',
+      'position in the function’s triggers, from 0 (default: its first schedule, or with --from its only stream)',
       wholeNumber('--index'),
     )
     .option(
       '--from <position>',
-      'with --index: where a stream trigger that has lost its position continues: first, new or a sequence number',
+      'where a stream trigger that has lost its position continues: first, new or a sequence number',
     )
     .addHelpText('after', HELP)
     .runs(runTrigger);
@@ -45,10 +44,6 @@ export async function runTrigger(
   { index, from }: { index?: number; from?: string },
 ): Promise<void> {
   const name = functionName(given);
-  if (from !== undefined && index === undefined)
-    throw new BatonError('invalid-argument', '--from needs --index', {
-      hint: 'baton status prints the command for a trigger that waits',
-    });
   const { id, trigger } = await context.withClient((client) =>
     client.mutate('fireTrigger', { name, index, from }),
   );
