@@ -37,6 +37,7 @@ const NAMES = [
   'other',
   'disks',
   'store',
+  'ledger',
 ];
 const FILES = {
   'app/media/logo': 'logo',
@@ -232,6 +233,16 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
     await cluster.baton('invoke', 'writer');
     await expect.poll(async () => (await cluster.run('describe', 'writer')).stdout).toContain('notes.json');
     expect(await advice()).toContain('notes.json:file --stop-first');
+  });
+
+  it.runIf(hasJails)('refuses a database in an image, and names its absolute path', async () => {
+    await writeImage(folder.at('ledger-layout'), { programs: ['/bin/sh'], config: {} });
+    const release = String.raw`printf 'SQLite format 3\000' > /srv/ledger.db`;
+    const flags = ['--image', `oci:${folder.at('ledger-layout')}`, '--name=ledger', '--release', release];
+    const deployImage = (...more: string[]) =>
+      cluster.run('deploy', ...flags, '--no-trial', '--set=initial=0', ...more);
+    expect((await deployImage()).stderr).toContain('--volume ledger-db:/srv/ledger.db:file');
+    expect(await deployImage('--volume=ledger:/srv/ledger.db:file')).toMatchObject({ code: 0 });
   });
 
   it.runIf(runtime === 'runsc')('refuses a second writer under gVisor', async () => {
