@@ -369,6 +369,124 @@ tests:
       - { series: 'baton_problems{instance="r1",kind="disk"}', values: '0x20' }
       - { series: 'baton_problems{instance="r1",kind="queue"}', values: '1x20' }
     alert_rule_test: [{ eval_time: 20m, alertname: BatonProblem }]
+  - name: BatonFunctionFailing fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_function_failing{instance="r1",function="shop"}', values: '0x5 1x15' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonFunctionFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop }
+            exp_annotations:
+              summary: The last requests to shop have all failed. Run baton requests shop --failed.
+  - name: BatonFunctionFailing stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_function_failing{instance="r1",function="shop"}', values: '0x20' }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: BatonFunctionFailing }
+  - name: BatonFunctionCrashes fires
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_function_crashes_total{instance="r1",function="shop"}',
+          values: '0x13 1 1 2 2 3 3 3',
+        }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonFunctionCrashes
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop }
+            exp_annotations:
+              summary: Function shop keeps crashing, or is killed for memory. Run baton logs shop.
+  - name: BatonFunctionCrashes stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_function_crashes_total{instance="r1",function="shop"}', values: '0x13 3x3 4x3' }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: BatonFunctionCrashes }
+  - name: BatonBacklogFull fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_calls_backlog_full{instance="r1",function="shop"}', values: '0x5 1x15' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonBacklogFull
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop }
+            exp_annotations:
+              summary: The backlog of shop is full, and refuses asynchronous calls. Run baton calls usage.
+  - name: BatonBacklogFull stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_calls_backlog_full{instance="r1",function="shop"}', values: '0x18 1 1' }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: BatonBacklogFull }
+  - name: The rules wait for planned work, until it is overdue
+    interval: 1m
+    input_series:
+      - { series: 'baton_problems{instance="r1",kind="worker"}', values: '1x20' }
+      - { series: 'baton_planned_problems{instance="r1",kind="worker"}', values: '1x10 0x9' }
+      - { series: 'baton_problems{instance="r1",kind="queue"}', values: '1x20' }
+      - { series: 'baton_planned_problems{instance="r1",kind="queue"}', values: '1x10 0x9' }
+      - { series: 'baton_problems{instance="r1",kind="capacity"}', values: '1x20' }
+      - { series: 'baton_planned_problems{instance="r1",kind="capacity"}', values: '1x10 0x9' }
+      - { series: 'baton_workers{instance="r1"}', values: '0x20' }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: BatonProblem }
+      - { eval_time: 10m, alertname: BatonQueueFailing }
+      - { eval_time: 10m, alertname: BatonNoWorkers }
+      - eval_time: 13m
+        alertname: BatonProblem
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: worker }
+            exp_annotations:
+              summary: A check of the kind worker fails. Run baton status for the host and the cause.
+          - exp_labels: { severity: warning, kind: capacity }
+            exp_annotations:
+              summary: A check of the kind capacity fails. Run baton status for the host and the cause.
+  - name: Planned work does not hide the failure of another host
+    interval: 1m
+    input_series:
+      - { series: 'baton_problems{instance="r1",kind="worker"}', values: '2x20' }
+      - { series: 'baton_planned_problems{instance="r1",kind="worker"}', values: '1x20' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: BatonProblem
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: worker }
+            exp_annotations:
+              summary: A check of the kind worker fails. Run baton status for the host and the cause.
+  - name: Spread, headroom and mixed versions get the time of the built-in alerts
+    interval: 1m
+    input_series:
+      - { series: 'baton_problems{instance="r1",kind="spread"}', values: '1x70' }
+      - { series: 'baton_problems{instance="r1",kind="headroom"}', values: '1x70' }
+      - { series: 'baton_problems{instance="r1",kind="versions"}', values: '1x70' }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: BatonProblem }
+      - eval_time: 59m
+        alertname: BatonProblem
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: spread }
+            exp_annotations:
+              summary: A check of the kind spread fails. Run baton status for the host and the cause.
+          - exp_labels: { severity: warning, kind: headroom }
+            exp_annotations:
+              summary: A check of the kind headroom fails. Run baton status for the host and the cause.
+      - eval_time: 61m
+        alertname: BatonProblem
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: spread }
+            exp_annotations:
+              summary: A check of the kind spread fails. Run baton status for the host and the cause.
+          - exp_labels: { severity: warning, kind: headroom }
+            exp_annotations:
+              summary: A check of the kind headroom fails. Run baton status for the host and the cause.
+          - exp_labels: { severity: warning, kind: versions }
+            exp_annotations:
+              summary: A check of the kind versions fails. Run baton status for the host and the cause.
   - name: BatonWorkerDisconnected fires
     interval: 1m
     input_series:

@@ -33,13 +33,13 @@ groups:
         annotations:
           summary: The leader has not finished rebuilding its state.
       - alert: BatonNoWorkers
-        expr: baton_workers == 0
+        expr: baton_workers == 0 unless on () baton_planned_problems{kind="capacity"} > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: No worker is alive.
       - alert: BatonNoDataPlanes
-        expr: baton_data_planes == 0
+        expr: baton_data_planes == 0 unless on () baton_planned_problems{kind="capacity"} > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -65,6 +65,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Revision {{ $labels.revision }} of {{ $labels.function }} fails more than 5 % of its requests.
+      # For functions with too few requests for the rule above. A new leader counts the failures from zero.
+      - alert: BatonFunctionFailing
+        expr: max by (function) (baton_function_failing) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The last requests to {{ $labels.function }} have all failed. Run baton requests {{ $labels.function }} --failed.
+      # Crashes between the same two scrapes count as one, because one request may end several sandboxes.
+      - alert: BatonFunctionCrashes
+        expr: sum by (function) (changes(baton_function_crashes_total[10m])) >= 3
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Function {{ $labels.function }} keeps crashing, or is killed for memory. Run baton logs {{ $labels.function }}.
       - alert: BatonFunctionAbandoned
         expr: |
           sum by (function, revision) (rate(baton_function_abandoned_total[5m]))
@@ -120,18 +134,48 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Asynchronous calls are refused because a backlog is full. Run baton calls usage.
+      - alert: BatonBacklogFull
+        expr: max by (function) (baton_calls_backlog_full) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The backlog of {{ $labels.function }} is full, and refuses asynchronous calls. Run baton calls usage.
+      # As the built-in alerts do, these rules wait up to ten minutes for a host that joins, leaves or is upgraded.
       - alert: BatonQueueFailing
-        expr: max(baton_problems{kind="queue"}) > 0
+        expr: max(baton_problems{kind="queue"} unless baton_problems == baton_planned_problems) > 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: The queue fails, lacks a copy, or has lost calls. Run baton status for the cause.
       - alert: BatonProblem
-        expr: max by (kind) (baton_problems{kind!~"queue|process"}) > 0
+        expr: |
+          max by (kind) (
+            baton_problems{kind!~"queue|process|spread|headroom|versions"} unless baton_problems == baton_planned_problems
+          ) > 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: A check of the kind {{ $labels.kind }} fails. Run baton status for the host and the cause.
+      # Sandboxes return to a host only some time after its restart.
+      - alert: BatonProblem
+        expr: max(baton_problems{kind="spread"} unless baton_problems == baton_planned_problems) > 0
+        for: 5m
+        labels: { severity: warning, kind: spread }
+        annotations:
+          summary: A check of the kind spread fails. Run baton status for the host and the cause.
+      - alert: BatonProblem
+        expr: max(baton_problems{kind="headroom"} unless baton_problems == baton_planned_problems) > 0
+        for: 5m
+        labels: { severity: warning, kind: headroom }
+        annotations:
+          summary: A check of the kind headroom fails. Run baton status for the host and the cause.
+      # A rolling upgrade runs two versions.
+      - alert: BatonProblem
+        expr: max(baton_problems{kind="versions"}) > 0
+        for: 1h
+        labels: { severity: warning, kind: versions }
+        annotations:
+          summary: A check of the kind versions fails. Run baton status for the host and the cause.
       - alert: BatonWorkerDisconnected
         expr: baton_worker_connected == 0
         for: 2m

@@ -574,16 +574,16 @@ export const limits = {
   recordedRefusals: 4_096,
   /** Revisions with Prometheus series of their own, per process. @exceeded The rest are summed as `function="(other)"`. */
   revisionSeries: 500,
-  /** Lifetime of a revision’s series after its last request. @exceeded Only the count of errors stays. */
+  /** Time after a revision’s last request for which it keeps its series. @exceeded It keeps them only while it has traffic, and there is room. */
   seriesIdleMs: 300_000,
-  /** Idle revisions whose count of errors a data plane exports. @exceeded The rest have no series until their next request. */
+  /** Further revisions whose count of errors a data plane exports, and functions whose crashes the leader exports. @exceeded The rest have no series until their next request or crash. */
   idleSeries: 5_000,
   /** History of a function’s requests in a data plane. @exceeded The oldest are dropped. */
   historyMs: 86_400_000,
   /**
    * Functions with a history in one data plane.
    * @exceeded The function that was idle longest loses its history.
-   * @remarks Each history takes about 12 KB.
+   * @remarks Each history takes about 14 KB.
    */
   historyFunctions: 4_096,
   /** Resolution of the history in `/v1/metrics`. @exceeded Requests within it are summed. */
@@ -685,14 +685,31 @@ export const limits = {
   lowDiskBytes: 268_435_456,
   /** Difference between a host’s clock and the cluster’s time. @exceeded baton’s processes use the cluster’s time, and `baton status` names the host. */
   clockSkewMs: 10_000,
+  /** Errors among a function’s requests in a minute. @exceeded It is `failing` in `baton top` and the dashboard. */
+  failingPercent: 5,
   /**
-   * Failed or abandoned requests of a function in a minute, if they are at least half of all.
-   * @exceeded The alert `errors`, after 75 s. Abandoned requests may be long polls, so they do not count while the function has a success
-   * every 90 s and is not overloaded.
+   * Failed or abandoned requests of a function in a minute, or failed requests in a row.
+   * @exceeded The alert `errors`, under the next two conditions. Abandoned requests may be long polls, so they do not count while the function
+   * has a success every 90 s and is not overloaded.
    */
   alertErrors: 5,
-  /** Crashes of a function within ten minutes. @exceeded The alert `crashes`. */
+  /**
+   * Share of those requests among all of that minute. It does not apply to failures in a row.
+   * @exceeded The alert `errors`. If abandoned requests alone exceed it, the function is also `failing`.
+   */
+  alertErrorPercent: 50,
+  /**
+   * Time for which a function fails in either way.
+   * @exceeded The alert `errors`.
+   * @remarks One burst of errors stays in the counts for `metricsWindowMs`.
+   */
+  alertErrorsMs: 75_000,
+  /** Time since the last of a function’s failures in a row, or since its last dead letter. @exceeded The alert ends. */
+  alertMemoryMs: 86_400_000,
+  /** Crashes of a function, including kills for memory. @exceeded The alert `crashes`. */
   alertCrashes: 3,
+  /** Time within which those crashes count. @exceeded They cause no alert. */
+  alertCrashesMs: 600_000,
   /**
    * Absence of a problem, or `--after` if that is shorter.
    * @exceeded Its alert ends. Each return within six hours doubles this time, up to an hour.

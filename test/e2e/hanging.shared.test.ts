@@ -36,7 +36,7 @@ it.concurrent.each([
   for (let call = 0; call < 3; call++) expect((await http(url)).body).toBe('ok');
   await until('the event', async () => {
     const { stdout } = await cluster.run('events', '--function', name, '--kind', 'withdrawn', '--json');
-    return stdout.includes('it is unreachable');
+    return stdout.includes('it accepts connections but does not respond');
   });
 });
 

@@ -59,7 +59,9 @@ function workerUrl(): string {
 beforeAll(async () => {
   folder.write({ 'f.js': SOURCE });
   // Without a sandbox, the first request is a cold start.
-  expect(await deploy(0, '--no-trial', '--set', 'initial=0')).toMatchObject({ code: 0 });
+  expect(await deploy(0, '--no-trial', '--set', 'initial=0', '--set', 'rateLimit=100000/s')).toMatchObject({
+    code: 0,
+  });
   await http(`${urls()[0]}/function/${NAME}`);
   const processes = { jobs: { command: 'true', count: 0 } };
   folder.write({ 'jobs.yaml': JSON.stringify({ name: JOBS, path: 'f.js', web: false, processes }) });

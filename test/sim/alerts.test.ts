@@ -1,6 +1,8 @@
 /** Alerts of the production roles, in virtual time. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { memoryKill } from '../../src/core/model/exit.ts';
 import { ROOT } from '../../src/core/model/token.ts';
+import { sandboxId } from '../../src/lib/ids.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { withUpkeepStowed } from '../../src/api/resources/backup-keys.ts';
 import { ApiService } from '../../src/api/server/service.ts';
@@ -119,6 +121,47 @@ it('abandoned requests are sent for a function that has no queue and also succee
       await cluster.sleep(1_000);
     }
     expect(gists).toEqual(['firing errors/busy']);
+  });
+});
+
+it('a quiet function that keeps failing is one alert, also under a new leader, until a success', async () => {
+  const cluster = new CallCluster(9, { workers: 1, dataPlanes: 1, lyingDisks: false });
+  const gists = receive(cluster);
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await cluster.deploy('form');
+    for (let n = 0; n < 5; n++) {
+      expect(gists).toEqual([]);
+      await cluster.send('/function/form', { method: 'POST', plan: [{ status: 500 }] });
+      await cluster.sleep(25_000);
+    }
+    expect(await cluster.world.leader()?.controlPlane?.functionSeries('')).toContain(
+      'baton_function_failing{function="form"} 1',
+    );
+    await cluster.api('transferLeadership', { to: '' });
+    await cluster.sleep(150_000);
+    expect(gists).toEqual(['firing errors/form']);
+    await cluster.send('/function/form');
+    await cluster.until('the end', () => gists.includes('resolved errors/form'));
+  });
+});
+
+it('kills for memory are crashes, for the alert and for Prometheus', async () => {
+  const cluster = new CallCluster(10, { replicas: 1, workers: 1, dataPlanes: 1, lyingDisks: false });
+  const gists = receive(cluster);
+  const series = () => cluster.world.leader()?.controlPlane?.functionSeries('');
+  await cluster.run(async () => {
+    await add(cluster, 'chat');
+    await cluster.deploy('leak', { min: 1 });
+    expect(await series()).toContain('baton_function_crashes_total{function="leak"} 0');
+    for (let n = 0; n < 3; n++) {
+      await cluster.sleep(35_000);
+      const [{ id = '' } = {}] = (await cluster.api('listSandboxes', {})).rows;
+      for (const { process, driver } of cluster.world.workers)
+        process?.enter(() => driver?.crash(sandboxId(id), memoryKill('in any words')));
+    }
+    await cluster.until('the alert', () => gists.includes('firing crashes/leak'));
+    expect(await series()).toContain('baton_function_crashes_total{function="leak"} 3');
   });
 });
 

@@ -1,6 +1,6 @@
 /** Canaries in a simulated cluster. canaries.long.test.ts repeats them with many seeds. */
 import { expect, it } from 'vitest';
-import { FULL_HOST } from '../../src/core/model/memory.ts';
+import { FULL_HOST, processExit } from '../../src/core/model/exit.ts';
 import { sandboxId } from '../../src/lib/ids.ts';
 import { CanaryRun, STEP_MS } from './canaries.ts';
 
@@ -88,8 +88,8 @@ it.for([404, 401, 301])('a canary that responds with %i to everything is rolled 
 
 it.each([
   [FULL_HOST, 'completed'],
-  ['exit 1', 'rolled-back'],
-])('a canary whose sandbox ends with "%s" and breaks many requests is %s', async (reason, state) => {
+  [processExit(1), 'rolled-back'],
+])('a canary whose sandbox ends with %j and breaks many requests is %s', async (how, state) => {
   const run = new CanaryRun(1, {});
   await run.run(async () => {
     const { world } = run.cluster;
@@ -102,7 +102,7 @@ it.each([
     const { rows } = await run.cluster.api('listSandboxes', {});
     for (const { id } of rows.filter(({ revision }) => revision === 2))
       for (const { process, driver } of world.workers)
-        process?.enter(() => driver?.crash(sandboxId(id), reason));
+        process?.enter(() => driver?.crash(sandboxId(id), how));
     expect((await Promise.all(posts)).filter(({ status }) => status === 502).length).toBeGreaterThan(15);
     expect((await run.ended()).canary?.state).toBe(state);
   });

@@ -126,6 +126,6 @@ export class EffectsWorkload {
   #crash(address: string): void {
     const [, worker, sandbox = ''] = address.split(':');
     this.#world.tell(`${sandbox} exits`);
-    this.#world.workers.find(({ id }) => id === worker)?.driver?.crash(sandboxId(sandbox), 'exit 1');
+    this.#world.workers.find(({ id }) => id === worker)?.driver?.crash(sandboxId(sandbox));
   }
 }

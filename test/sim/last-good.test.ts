@@ -54,7 +54,7 @@ const untilZero = (): Promise<void> => cluster.until('scale zero', () => running
 
 function crashSandboxes(): void {
   for (const { sandbox } of running())
-    for (const { driver } of cluster.world.workers) driver?.crash(sandboxId(sandbox), 'exit 1');
+    for (const { driver } of cluster.world.workers) driver?.crash(sandboxId(sandbox));
 }
 
 /** Restarts the leader, and the data planes: one with its table file, and one without. */

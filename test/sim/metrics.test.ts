@@ -60,25 +60,54 @@ it('counts each request once, ranks failing functions first, and forgets idle on
     const shaky = 'baton_function_requests_total{function="shaky",revision="1",status=';
     expect(['2xx', '4xx', '5xx'].map((status) => sumOf(text, `${shaky}"${status}"`))).toEqual([5, 1, 2]);
     expect(sumOf(text, 'baton_function_request_seconds_count{function="busy"')).toBe(20);
-    const asleep = 'baton_function_requests_total{function="asleep",revision="1",status="5xx"} 0';
-    expect(text.split('\n').filter((line) => line.includes('asleep'))).toEqual([asleep, asleep]);
+    expect(text).toContain('baton_function_requests_total{function="asleep",revision="1",status="2xx"} 0');
     const leader = cluster.world.leader()?.controlPlane;
     expect(await leader?.functionSeries('')).toContain('{function="busy",revision="1",state="ready"} 1');
     expect(await leader?.functionSeries('sh')).not.toContain('busy');
 
     // These data planes have no admin listener, so callers read their metrics.
     await cluster.deploy('busy', { initial: 0, access: 'internal' });
-    expect(await scrape()).not.toContain('busy');
+    expect(await scrape()).not.toContain('function="busy"');
 
     await cluster.sleep(320_000);
-    // Only the counts of errors stay, and they do not begin again.
     const idle = await scrape();
-    expect(idle.split('\n').filter((line) => /function="/.test(line) && !line.includes('5xx'))).toEqual([]);
-    expect(sumOf(idle, `${shaky}"5xx"`)).toBe(2);
+    expect(['2xx', '4xx', '5xx'].map((status) => sumOf(idle, `${shaky}"${status}"`))).toEqual([5, 1, 2]);
     expect((await list({ function: 'shaky' })).rows[0]).toMatchObject({
       state: 'idle',
       metrics: { rate: 0, recent: { requests: 0 }, total: { requests: 8, errors: 2 } },
     });
+  });
+});
+
+it('counts a full backlog as errors of the function, a rate limit apart, and neither for a revision', async () => {
+  const cluster = new CallCluster(1, { replicas: 1, dataPlanes: 1, lyingDisks: false });
+  const metricsOf = async (name: string) =>
+    (await cluster.api('listMetrics', { ...ALL, function: name })).rows[0];
+  const refusedOf = async (path: string, status: number): Promise<number> => {
+    let refused = 0;
+    for (let i = 0; i < 12; i++) {
+      const answer = await cluster.send(path, { method: 'POST', headers: { 'x-baton-delay': '1h' } });
+      if (answer.status === status) refused++;
+      await cluster.sleep(500);
+    }
+    expect(refused).toBeGreaterThan(5);
+    return refused;
+  };
+  await cluster.run(async () => {
+    await cluster.deploy('mail', { async: { maxBacklog: 2 } });
+    await cluster.deploy('api', { rateLimit: '1/m' });
+    const errors = await refusedOf('/async-function/mail', 503);
+    const rateLimited = await refusedOf('/function/api', 429);
+    await cluster.sleep(11_000);
+    expect(await metricsOf('mail')).toMatchObject({
+      state: 'failing',
+      metrics: { recent: { requests: errors, errors } },
+      revisions: [{ metrics: { total: { requests: 0, errors: 0 } } }],
+    });
+    expect((await metricsOf('api'))?.metrics?.recent).toMatchObject({ errors: 0, rateLimited });
+    const { rows } = await cluster.api('getMetricsHistory', { name: 'mail', rangeMs: 0 });
+    expect(rows.reduce((sum, row) => sum + (row.errors ?? 0), 0)).toBe(errors);
+    expect((await cluster.api('getStatus', {})).queue?.fullFunctions).toEqual(['mail']);
   });
 });
 

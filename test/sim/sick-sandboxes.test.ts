@@ -196,6 +196,10 @@ it('a lone sandbox that spins is replaced although every caller gives up, and th
     for (let call = 0; call < 6; call++) await shop.cluster.send('/function/shop', { patienceMs: 500 });
     await shop.cluster.sleep(10_000);
     expect(shop.replaced).toEqual([sick]);
+    const withdrawn = { after: 0, afterTerm: 0, kinds: ['withdrawn'], function: '' };
+    expect((await shop.cluster.api('listEvents', withdrawn)).rows[0]?.message).toContain(
+      'it accepts connections but does not respond',
+    );
     const all = { function: '', search: '', order: '', history: false };
     expect((await shop.cluster.api('listMetrics', all)).rows).toMatchObject([
       { state: 'failing', metrics: { recent: { requests: 6, errors: 0, abandoned: 6 } } },

@@ -3,6 +3,7 @@
  *
  * Only overload.test.ts and the tests in load/ use it. Elsewhere, starts and requests need no CPU.
  */
+import type { DescribedExit } from '../../src/core/model/exit.ts';
 import { DEFAULT_CPU_MILLIS, DEFAULT_MEMORY_MIB } from '../../src/core/model/resources.ts';
 import { isSet } from '../../src/core/model/set-keys.ts';
 import { CpuWeights, type Weight } from '../../src/core/worker/cpu-weights.ts';
@@ -162,11 +163,11 @@ export class SharedCpuDriver extends SimulatedDriver {
     }
   }
 
-  override crash(sandbox: SandboxId, reason: string, exitStatus?: number): void {
+  override crash(sandbox: SandboxId, how?: DescribedExit): void {
     this.#onEnd.get(sandbox)?.();
     this.#onEnd.delete(sandbox);
     this.#cpu.kill(sandbox);
     this.#cpu.weigh(this.#weights.remove(sandbox));
-    super.crash(sandbox, reason, exitStatus);
+    super.crash(sandbox, how);
   }
 }

@@ -1,5 +1,5 @@
 /** A simulated host with a fixed amount of memory. Its driver queues starts as the real one does, and its kernel kills when it is full. */
-import { FULL_HOST } from '../../src/core/model/memory.ts';
+import { FULL_HOST, type DescribedExit } from '../../src/core/model/exit.ts';
 import { roomOf } from '../../src/core/worker/host-room.ts';
 import { KILLED_FIRST, killScoreOf } from '../../src/core/worker/kill-score.ts';
 import type { HostMemory, Reading } from '../../src/core/worker/types.ts';
@@ -112,14 +112,14 @@ export class SizedDriver extends SimulatedDriver {
     return started;
   }
 
-  override crash(sandbox: SandboxId, reason: string, exitStatus?: number): void {
+  override crash(sandbox: SandboxId, how?: DescribedExit): void {
     const sized = this.#sized.get(sandbox);
     this.#sized.delete(sandbox);
     if (sized !== undefined) this.#gate.removeServing(sized.request);
     if (sized !== undefined) this.#killOrder.forget(sized);
     if (sized?.usedMiB === 0) sized.cancel();
     this.#onReading({ host: this.#memory });
-    super.crash(sandbox, reason, exitStatus);
+    super.crash(sandbox, how);
   }
 
   #look(): void {

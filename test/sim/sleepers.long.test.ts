@@ -50,8 +50,7 @@ function eventsOf(site: Site, pick: Pick): (() => unknown)[] {
     },
     async () => {
       const { driver } = pick(world.workers);
-      for (const { id } of (await cluster.api('listSandboxes', {})).rows)
-        driver?.crash(sandboxId(id), 'exit 1');
+      for (const { id } of (await cluster.api('listSandboxes', {})).rows) driver?.crash(sandboxId(id));
     },
   ];
 }

@@ -114,7 +114,7 @@ export const getStatus: Call<'getStatus'> = {
       workers: rows.filter((row) => 'id' in row).map(workerView),
       functions: rows.filter((row) => 'name' in row),
       nextPageToken,
-      queue,
+      queue: queue && { ...queue, fullFunctions: queue.fullFunctions.filter(mayShow).slice(0, MAX_PROBLEMS) },
       earliestCertificate: earliestInCluster(replicas, others),
       ...problems,
       ...upkeep,

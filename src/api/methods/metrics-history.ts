@@ -7,6 +7,7 @@ import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
 import { invalidField } from '../resources/invalid.ts';
+import { historiesOf } from '../resources/metric-views.ts';
 import { reachedName } from '../resources/rights.ts';
 import type { LeaderState } from '../server/backend.ts';
 import type { Call } from './call.ts';
@@ -63,7 +64,7 @@ function leadersSlots(
   const dataPlanes = leader.dataPlanes();
   const isUsable =
     slotMs === limits.metricsSlotMs && dataPlanes.length > 0 && dataPlanes.every(({ live }) => live);
-  const histories = revisions.flatMap(({ id }) => leader.revisionActivity(id)?.history ?? []);
+  const histories = historiesOf(revisions.flatMap(({ id }) => leader.revisionActivity(id) ?? []));
   const series = RequestHistory.series(histories, nowMs);
   // The first slot of a term also has the requests of the election.
   const known = isUsable ? Math.floor(leader.reconstruction().ageMs / slotMs) - 2 : 0;
@@ -76,6 +77,7 @@ function leadersSlots(
       errors: figure('errors'),
       abandoned: figure('abandoned'),
       coldStarts: figure('coldStarts'),
+      rateLimited: figure('rateLimited'),
     };
     return { knownMs: slotMs, p50Ms: figure('p50Ms'), p99Ms: figure('p99Ms'), ...counts };
   });

@@ -1,5 +1,6 @@
 /** API calls for events. */
 import { EVENT_KINDS, eventKindOf, isEventKind, type EventKind } from '../../core/leader/event-kinds.ts';
+import { exitCauseOf } from '../../core/model/exit.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { allPages, bytesOf, pageOf } from '../resources/pages.ts';
@@ -63,7 +64,9 @@ async function eventsAt(member: MemberView, { callReplica }: CallContext): Promi
   const { rows } = await allPages(['rows'], (pageToken) =>
     callReplica(member, 'listEvents', { pageToken, ...all }),
   );
-  return rows.flatMap(({ kind, ...event }) => (isEventKind(kind) ? [{ kind, ...event }] : []));
+  return rows.flatMap(({ kind, exit, ...event }) =>
+    isEventKind(kind) ? [{ kind, exit: exit && { ...exit, cause: exitCauseOf(exit.cause) }, ...event }] : [],
+  );
 }
 
 function parseEventKind(given: string): EventKind {

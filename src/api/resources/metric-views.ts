@@ -1,6 +1,6 @@
 /** Converts the leader's figures about a function and its revisions to API messages. */
 import type { RevisionActivity } from '../../core/leader/views/activity.ts';
-import { RequestHistory } from '../../core/metrics/request-history.ts';
+import { RequestHistory, type RequestFigures } from '../../core/metrics/request-history.ts';
 import { mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
 import { errorRateOf } from '../../core/model/request-counts.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -38,26 +38,48 @@ export function functionMetrics(
     backlog,
     processes: withoutLogs(leader.processes(record.name)),
     ...canaryView(record, leader),
-    metrics: metricsOf(activities, nowMs, withHistory),
+    metrics: metricsOf(activities, historiesOf(activities), nowMs, withHistory),
     revisions: all.filter(isShown).map(({ revision, traffic, activities: own }) => ({
       revision,
       traffic,
-      metrics: metricsOf(own, nowMs, withHistory && isDetailed),
+      metrics: metricsOf(
+        own,
+        own.flatMap(({ history }) => history ?? []),
+        nowMs,
+        withHistory && isDetailed,
+      ),
     })),
   };
 }
 
-function metricsOf(all: readonly RevisionActivity[], nowMs: number, withHistory: boolean): api.Metrics {
-  const histories = all.flatMap(({ history }) => history ?? []);
+/** A function's requests are those of its revisions, and those that baton refused before it chose one. */
+export const historiesOf = (all: readonly RevisionActivity[]): RequestHistory[] =>
+  all.flatMap(({ history, refusals }) => [history ?? [], refusals ?? []].flat());
+
+function figuresOf({ rateLimited, ...figures }: RequestFigures): api.RequestFigures {
+  return { errorRate: errorRateOf(figures), ...figures, ...(rateLimited > 0 && { rateLimited }) };
+}
+
+function seriesOf(histories: readonly RequestHistory[], nowMs: number): api.MetricsHistory | undefined {
+  const all = RequestHistory.series(histories, nowMs);
+  if (all === undefined) return undefined;
+  const { rateLimited: _notInTheApi, ...series } = all;
+  return series;
+}
+
+function metricsOf(
+  all: readonly RevisionActivity[],
+  histories: readonly RequestHistory[],
+  nowMs: number,
+  withHistory: boolean,
+): api.Metrics {
   const sum = (value: (one: RevisionActivity) => number): number =>
     all.reduce((total, one) => total + value(one), 0);
   const stopping = sum((one) => one.stopping);
-  const recent = RequestHistory.window(histories, nowMs);
-  const total = RequestHistory.total(histories);
   return {
-    rate: sum(({ history }) => history?.recent(nowMs).rate ?? 0),
-    recent: { errorRate: errorRateOf(recent), ...recent },
-    total: { errorRate: errorRateOf(total), ...total },
+    rate: histories.reduce((rate, history) => rate + history.recent(nowMs).rate, 0),
+    recent: figuresOf(RequestHistory.window(histories, nowMs)),
+    total: figuresOf(RequestHistory.total(histories)),
     inFlight: sum(({ inFlight }) => inFlight),
     queued: sum(({ queued }) => queued),
     ready: sum(({ ready }) => ready),
@@ -67,6 +89,6 @@ function metricsOf(all: readonly RevisionActivity[], nowMs: number, withHistory:
     ...(stopping > 0 && { stopping }),
     memoryMib: sum(({ memoryMiB }) => memoryMiB),
     waiting: all.findLast(({ waiting }) => waiting !== '')?.waiting ?? '',
-    history: withHistory ? RequestHistory.series(histories, nowMs) : undefined,
+    history: withHistory ? seriesOf(histories, nowMs) : undefined,
   };
 }

@@ -26,6 +26,7 @@ export interface QueueView extends QueueState {
   readonly backlog: number;
   /** Functions whose new calls are refused. */
   readonly fullBacklogs: number;
+  readonly fullFunctions: string[];
   readonly bytes: number;
   /** 0: not known. */
   readonly maxBytes: number;

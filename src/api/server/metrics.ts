@@ -1,32 +1,44 @@
 /** The series of certificates, problems and backups in a replica's `GET /metrics`. */
 import { isBatonError } from '../../lib/errors.ts';
-import { byLabel, family } from '../../lib/exposition.ts';
+import { byLabel, family, type Sample } from '../../lib/exposition.ts';
 import type { ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
 import { clusterExpirySeries } from '../resources/certificate-views.ts';
 import type { ControlPlaneBackend } from './backend.ts';
 import type { ApiService } from './service.ts';
+import type { CountedProblems } from './upkeep-backend.ts';
 
+/** These have a series while there is no such problem. Any other kind has one while it occurs. */
 const KINDS = [
+  'replica',
+  'worker',
+  'data-plane',
+  'unreported',
+  'host',
+  'cordon',
+  'capacity',
+  'reconstruction',
+  'divergence',
+  'versions',
   'disk',
   'clock',
   'connection',
-  'queue',
-  'issuer',
-  'host',
-  'trigger',
-  'replica',
   'port',
+  'expiry',
   'certificate',
+  'queue',
+  'backlog',
+  'receiver',
+  'backup',
+  'function',
   'process',
+  'trigger',
+  'issuer',
   'spread',
   'memory',
   'headroom',
   'volume',
-  'unreported',
   'avoided',
   'held',
-  'receiver',
-  'backup',
 ];
 
 /** The status reads every worker. A large cluster reuses it, so that frequent scrapes do not take the leader's time. */
@@ -46,7 +58,7 @@ export class StatusSeries {
     this.#service = service;
   }
 
-  async text(backend: Pick<ControlPlaneBackend, 'leader' | 'raft' | 'term'>): Promise<string> {
+  async text(backend: Pick<ControlPlaneBackend, 'leader' | 'raft' | 'term' | 'alerts'>): Promise<string> {
     if (backend.leader().kind !== 'self') return '';
     try {
       const [{ term }, { ageMs, knownWorkers, phase }, last] = [backend.raft(), backend.term(), this.#last];
@@ -54,8 +66,10 @@ export class StatusSeries {
       if (mayBeLarge && phase !== 'reconciled' && ageMs < MAX_ABSENCE_MS) return '';
       if (term === last.term && ageMs - last.ageMs < knownWorkers * REUSE_MS_PER_WORKER) return last.text;
       const status = await this.#service.call('getStatus', { brief: true, pageSize: 1 }, true);
+      const problems = backend.alerts().countProblems(status);
       this.#last = {
-        text: clusterExpirySeries(status.earliestCertificate) + problemSeries(status) + backupSeries(status),
+        text:
+          clusterExpirySeries(status.earliestCertificate) + problemSeries(problems) + backupSeries(status),
         ageMs,
         term,
       };
@@ -79,27 +93,30 @@ export function backupSeries({
   return family('baton_backup_age_seconds', 'gauge', 'Age of the last backup, scheduled or manual', seconds);
 }
 
-export function problemSeries({ problems, queue, failingTriggers, replicas, leader }: ClusterStatus): string {
-  const connected = replicas.find(({ id }) => id === leader)?.reachable ?? [];
-  const found = [
-    ...problems.map(({ kind }) => kind),
-    ...(queue?.isProblem === true ? ['queue'] : []),
-    ...failingTriggers.map(() => 'trigger'),
-    ...replicas
-      .filter(({ id, role }) => role === 'unreachable' || !connected.includes(id))
-      .map(() => 'replica'),
-  ];
-  const counts = new Map(KINDS.map((kind) => [kind, found.filter((one) => one === kind).length]));
-  return family(
-    /**
-     * [problems](../operate/monitoring.md#status) of the kinds `disk`, `clock`, `connection`, `queue`, `issuer`, `host`, `receiver`, `backup`,
-     * `trigger`, `replica`, `spread`, `memory`, `headroom`, `volume`, `unreported`, `avoided`, `held`, `port`, `certificate` and `process`;
-     * up to 1 s old per 1,000 workers; may be absent in a term's first 15 s.
-     * @alert above 0
-     */
-    'baton_problems',
-    'gauge',
-    'Problems that baton status reports, by kind',
-    byLabel('kind', counts),
+export function problemSeries(problems: CountedProblems): string {
+  const samplesOf = (some: CountedProblems): Sample[] => {
+    const counts = new Map(KINDS.map((kind) => [kind, 0]));
+    for (const { kind } of some) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    return byLabel('kind', counts);
+  };
+  return (
+    family(
+      /**
+       * The [problems](../operate/monitoring.md#status) that `baton status` names, one for each process, function or other object; up to 1 s
+       * old per 1,000 workers; may be absent in a term's first 15 s.
+       * @alert above 0
+       */
+      'baton_problems',
+      'gauge',
+      'Problems that baton status reports, by kind',
+      samplesOf(problems),
+    ) +
+    family(
+      /** Those problems that the join, removal or upgrade of a host explains, during its first 10 minutes. */
+      'baton_planned_problems',
+      'gauge',
+      'Problems that the join, removal or upgrade of a host explains',
+      samplesOf(problems.filter(({ isPlanned }) => isPlanned)),
+    )
   );
 }

@@ -14,7 +14,12 @@ export interface UpkeepChange {
 export type NewReceiver = Omit<Receiver, 'url' | 'isPaused'> & { readonly url: string };
 export type NewSchedule = Omit<BackupSchedule, 'credentials' | 'isPaused'>;
 
+/** The problems of `baton status`, one for each object. `isPlanned`: the join, removal or upgrade of a host explains it. */
+export type CountedProblems = readonly { readonly kind: string; readonly isPlanned: boolean }[];
+
 export interface AlertsBackend {
+  /** @param brief the leader's status, without its workers and functions */
+  countProblems(brief: api.ClusterStatus): CountedProblems;
   list(): api.AlertReceiver[];
   problems(): api.Problem[];
   /** Replaces a receiver of the same name. */

@@ -21,6 +21,8 @@ const columns: readonly Column<MetricsPeriod>[] = [
   { title: 'COVERAGE', value: ({ coverage }) => coverage },
 ];
 
+const LIMITED: Column<MetricsPeriod> = { title: 'RATE-LIMITED', value: ({ rateLimited }) => rateLimited };
+
 const HELP = `
 The coverage is partial if a data plane started later, has left or does not respond. The counts are then lower bounds. It is \
 unknown if no data plane knows the period, or if one is missing and the others had no requests.
@@ -44,7 +46,7 @@ export function addMetricsCommand(program: UserCommand): void {
       const first = reply.rows.findIndex(({ coverage }) => coverage !== 'unknown');
       context.rows(
         first < 0 ? [] : reply.rows.slice(first),
-        columns,
+        reply.rows.some(({ rateLimited }) => rateLimited !== undefined) ? [...columns, LIMITED] : columns,
         'no data plane has counts of this time',
         reply,
       );

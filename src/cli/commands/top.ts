@@ -130,11 +130,17 @@ function frameOf(
 const tableOf = (rows: readonly FunctionMetrics[], isWide: boolean): string =>
   renderTable(rows, columnsFor(rows).map(escaping), isWide);
 
+const LIMITED: Column<FunctionMetrics> = {
+  title: 'RATE-LIMITED',
+  value: ({ metrics }) => metrics?.recent?.rateLimited,
+};
+
 const columnsFor = (rows: readonly FunctionMetrics[]): readonly Column<FunctionMetrics>[] => [
   { title: 'NAME', value: ({ name }) => name },
   { title: 'RATE', value: ({ metrics }) => `${rateText(metrics?.rate ?? 0)}/s` },
   { title: 'ERRORS', value: ({ metrics }) => errorRateText(metrics?.recent) },
   { title: 'ABANDONED', value: ({ metrics }) => abandonedText(metrics?.recent) },
+  ...(rows.some((row) => LIMITED.value(row) !== undefined) ? [LIMITED] : []),
   { title: 'P50', value: ({ metrics }) => latencyText(metrics?.recent, 'p50Ms') },
   { title: 'P99', value: ({ metrics }) => latencyText(metrics?.recent, 'p99Ms') },
   { title: 'COLD', value: ({ metrics }) => metrics?.recent?.coldStarts, wide: true },

@@ -50,6 +50,8 @@ export interface OwnCall {
 export interface CallFigures {
   /** Only those with open calls. */
   readonly functions: readonly (readonly [name: string, figures: QueueFigures])[];
+  /** Those whose new calls are refused. */
+  readonly full: readonly string[];
   /** The share of the store that is in use; undefined: it does not respond. */
   readonly fill: number | undefined;
 }
@@ -243,9 +245,15 @@ export class LeaderCalls implements LeaderService {
       }),
       backlog: index?.scheduler.size ?? 0,
       fullBacklogs: index?.scheduler.counts.full.length ?? 0,
+      fullFunctions: this.#fullFunctions(),
       bytes,
       maxBytes: Number.isFinite(maxBytes) ? maxBytes : 0,
     };
+  }
+
+  #fullFunctions(): string[] {
+    const scheduler = this.index?.scheduler;
+    return (scheduler?.counts.full ?? []).flatMap((uid) => scheduler?.queues.get(uid)?.name ?? []).sort();
   }
 
   /** For metrics. Undefined while the index is being rebuilt. */
@@ -255,6 +263,7 @@ export class LeaderCalls implements LeaderService {
     const nowMs = this.#host.ports.clock.wall();
     return {
       functions: Array.from(index.scheduler.queues.values(), (queue) => [queue.name, queue.figures(nowMs)]),
+      full: this.#fullFunctions(),
       fill: health === undefined || health instanceof Error ? undefined : health.bytes / health.maxBytes,
     };
   }

@@ -3,8 +3,9 @@
  * earlier ones that it has copied as a leader. A term has one leader, so (term, seq) orders all events.
  */
 import { limits } from '../../lib/limits.ts';
+import { RecentMap } from '../../core/access/recent-map.ts';
 import type { EventKind } from '../../core/leader/event-kinds.ts';
-import type { Exit } from '../../core/model/exit.ts';
+import { isCrash, type HandledExit } from '../../core/model/exit.ts';
 import { reaches, ROOT } from '../../core/model/token.ts';
 import type { EventCursor, EventPage, EventQuery, EventView } from '../../api/server/backend.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
@@ -17,7 +18,7 @@ export interface Happening {
   readonly message: string;
   /** Name of the API token that asked for the change. */
   readonly token?: string | undefined;
-  readonly exit?: Exit | undefined;
+  readonly exit?: HandledExit | undefined;
 }
 
 const NOTHING: EventCursor = { term: 0, seq: 0 };
@@ -26,6 +27,7 @@ export class EventLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #counts = new Map<string, number>();
+  readonly #crashes = new RecentMap<string, number>(limits.idleSeries);
   #events: EventView[] = [];
   /** Events that another replica has numbered. */
   readonly #adopted = new WeakSet<EventView>();
@@ -55,6 +57,7 @@ export class EventLog {
       exit,
     });
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
+    if (exit !== undefined && isCrash(exit)) this.#crashes.set(name, (this.#crashes.get(name) ?? 0) + 1);
     if (this.#events.length >= 2 * limits.events) this.#trim();
     // Events end with the process. Its log keeps who changed what.
     if (isNamed || kind.startsWith('token-')) this.#logger.info({ term, kind, subject, token }, message);
@@ -79,6 +82,11 @@ export class EventLog {
   /** This replica's own events of all terms, by kind. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
+  }
+
+  /** The crashes among those events, by the name of their function. It may have been deleted since. */
+  get crashes(): readonly (readonly [name: string, count: number])[] {
+    return this.#crashes.entries();
   }
 
   list({ after, kinds, function: name, limit, prefix = '' }: EventQuery): EventPage {

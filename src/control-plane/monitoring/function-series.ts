@@ -1,7 +1,7 @@
 /** The leader's series by function and revision. */
 import type { RevisionUsage } from '../../core/leader/views/activity.ts';
 import { reaches } from '../../core/model/token.ts';
-import { family, OTHER_FUNCTIONS, type Labels, type Sample } from '../../lib/exposition.ts';
+import { byLabel, family, OTHER_FUNCTIONS, type Labels, type Sample } from '../../lib/exposition.ts';
 import { limits } from '../../lib/limits.ts';
 import { Slices } from '../../lib/slices.ts';
 import type { Clock } from '../../ports/system.ts';
@@ -27,6 +27,44 @@ export async function functionSeries(
     if (slices.count()) await slices.pause();
   }
   return render(capped(rows));
+}
+
+export interface Faults {
+  /** Of the functions that have had any. */
+  readonly crashes: readonly (readonly [name: string, count: number])[];
+  /** Those whose failures in a row cause an alert. */
+  readonly failing: readonly string[];
+  /** Those with sandboxes first. A name may repeat. */
+  readonly functions: Iterable<string | undefined>;
+}
+
+/** A series that appeared with the first crash would hide that crash from `increase()`, so functions have one in advance. */
+export async function faultSeries(clock: Clock, faults: Faults, prefix: string): Promise<string> {
+  const slices = new Slices(clock);
+  const crashes = new Map(faults.crashes.filter(([name]) => reaches({ prefix }, name)));
+  for (const name of faults.functions) {
+    if (crashes.size >= limits.idleSeries) break;
+    if (name !== undefined && reaches({ prefix }, name) && !crashes.has(name)) crashes.set(name, 0);
+    if (slices.count()) await slices.pause();
+  }
+  const failing = new Set(faults.failing.filter((name) => reaches({ prefix }, name)));
+  const judged = [...new Set([...failing, ...crashes.keys()])].slice(0, limits.revisionSeries);
+  return (
+    family(
+      /** Sandboxes and background processes that [crashed](../operate/monitoring.md#alerts-about-functions), or were killed for memory. @alert it rises by 3 in 10 minutes */
+      'baton_function_crashes_total',
+      'counter',
+      'Sandboxes and background processes that crashed, or were killed for memory',
+      byLabel('function', crashes),
+    ) +
+    family(
+      /** 1 for a function whose [failures in a row](../operate/monitoring.md#alerts-about-functions) cause an alert. @alert 1 */
+      'baton_function_failing',
+      'gauge',
+      '1 for a function whose failures in a row cause an alert',
+      judged.map((name) => [{ function: name }, Number(failing.has(name))]),
+    )
+  );
 }
 
 function render(rows: readonly Row[]): string {

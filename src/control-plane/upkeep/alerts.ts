@@ -1,5 +1,10 @@
 /** The leader's alerts: it manages the receivers, observes the cluster, and steps a channel for each (docs/operate/monitoring.md#alerts). */
-import type { AlertsBackend, NewReceiver, UpkeepChange } from '../../api/server/upkeep-backend.ts';
+import type {
+  AlertsBackend,
+  NewReceiver,
+  CountedProblems,
+  UpkeepChange,
+} from '../../api/server/upkeep-backend.ts';
 import { STEP_MS, type Observation } from '../../core/alerts/tracker.ts';
 import { canonical } from '../../core/metadata/canonical.ts';
 import { EMPTY_LEDGER, type Alert, type Ledger, type Receiver } from '../../core/model/upkeep.ts';
@@ -135,6 +140,10 @@ export class Alerts implements LeaderService, AlertsBackend {
 
   #openOf(name: string): Alert[] {
     return this.#edits.table.ledgerOf(name).alerts.filter(({ phase }) => phase !== 'pending');
+  }
+
+  countProblems(brief: api.ClusterStatus): CountedProblems {
+    return this.observer.countProblems(brief);
   }
 
   problems(): api.Problem[] {

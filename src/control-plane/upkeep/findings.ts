@@ -2,11 +2,13 @@
 import { clipped } from '../../api/resources/audit.ts';
 import { problemsOf, type Problem, type Recent } from '../../api/resources/health.ts';
 import { MAX_PROBLEMS } from '../../api/resources/problems.ts';
+import type { CountedProblems } from '../../api/server/upkeep-backend.ts';
 import { keyOf } from '../../core/alerts/admission.ts';
 import type { Observation } from '../../core/alerts/tracker.ts';
 import type { Finding } from '../../core/model/upkeep.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { RECOUNT_ERRORS_MS } from './function-findings.ts';
 
 const MINUTE_MS = 60_000;
 const MAX_BYTES = { message: 500, hint: 300 } as const;
@@ -57,15 +59,22 @@ const EARLY_KINDS = new Set(['replica', 'reconstruction', 'receiver', 'backup'])
 /** The status reply has all of these, also if its list of problems is cut. */
 const UNCUT_KINDS = new Set([...PROCESS_KINDS, 'cordon', 'capacity', 'reconstruction', 'function']);
 
-export interface ClusterFacts {
+type Host = Pick<api.Host, 'address' | 'state' | 'processes'>;
+
+export interface StatusFacts {
   /** A leader's. */
   readonly status: api.ClusterStatus;
   readonly recent: Recent;
-  readonly hosts: readonly Pick<api.Host, 'address' | 'state' | 'processes'>[];
+  readonly hosts: readonly Host[];
   /** Workers and data planes that should run, and have never reported to this leader. */
   readonly unheard: readonly Pick<Finding, 'kind' | 'subject'>[];
+}
+
+export interface ClusterFacts extends StatusFacts {
   /** Findings that the status lacks. */
   readonly others: readonly Finding[];
+  /** Whether this leader has seen a success of the function, or the function is gone. */
+  readonly hasRecovered: (name: string) => boolean;
 }
 
 export function findingOf({ kind, subject = '', tone, text, hint }: Problem): Finding {
@@ -73,25 +82,58 @@ export function findingOf({ kind, subject = '', tone, text, hint }: Problem): Fi
   return { kind, subject, severity, message: text, hint, relearnMs: RELEARN_MS, ...TIMING[kind] };
 }
 
-export function observationOf({ status, recent, hosts, unheard, others }: ClusterFacts): Observation {
-  const { phase, ageMs = 0 } = status.reconstruction ?? {};
-  const isReconstructed = phase === 'reconciled';
+/** One for each process, function or other object. The alerts and `baton_problems` both begin with this list. */
+function statusFindings({ status, recent, unheard }: StatusFacts): Finding[] {
   // The status lists only the first few of `unheard`.
   const problems = problemsOf(status, undefined, recent)
     .filter(({ kind }) => kind !== 'unreported')
     .flatMap((problem) => problem.each?.() ?? problem);
-  const all = [...[...problems, ...unheard.map(unheardProblem)].map(findingOf), ...others].filter(
+  return [...problems, ...unheard.map(unheardProblem)].map(findingOf);
+}
+
+/** These follow from a process that is down. */
+const followsOutage = ({ queue }: api.ClusterStatus, { kind, subject }: Finding): boolean =>
+  kind === 'spread' ||
+  kind === 'headroom' ||
+  (kind === 'queue' && subject === '' && queue?.state === 'degraded');
+
+export const isPlanned = ({ state }: Host): boolean => state !== 'active' && state !== 'unclaimed';
+
+/** Whether the join, removal or upgrade of one of these hosts explains the finding. */
+function isExpected({ kind, subject }: Finding, planned: readonly Host[]): boolean {
+  if (kind === 'capacity') return planned.length > 0;
+  if (kind !== 'host' && kind !== 'cordon' && !PROCESS_KINDS.has(kind)) return false;
+  return planned.some(({ address, processes }) => address === subject || processes.includes(subject));
+}
+
+/** @param planned the hosts whose problems cause no alert yet */
+export function countedProblems(facts: StatusFacts, planned: readonly Host[]): CountedProblems {
+  const { status } = facts;
+  const unheard = status.reconstruction?.phase === 'reconciled' ? facts.unheard : [];
+  const all = statusFindings({ ...facts, unheard });
+  const down = all.filter(({ kind }) => PROCESS_KINDS.has(kind));
+  const isOutagePlanned = down.length > 0 && down.every((one) => isExpected(one, planned));
+  const unreported = new Set(unheard.map(keyOf));
+  return all.map((finding) => ({
+    kind: unreported.has(keyOf(finding)) ? 'unreported' : finding.kind,
+    isPlanned: followsOutage(status, finding) ? isOutagePlanned : isExpected(finding, planned),
+  }));
+}
+
+export function observationOf(facts: ClusterFacts): Observation {
+  const { status, hosts, others, hasRecovered } = facts;
+  const { phase, ageMs = 0 } = status.reconstruction ?? {};
+  const isReconstructed = phase === 'reconciled';
+  const all = [...statusFindings(facts), ...others].filter(
     ({ kind }) => isReconstructed || EARLY_KINDS.has(kind),
   );
   const down = new Set(all.filter(({ kind }) => PROCESS_KINDS.has(kind)).map(({ subject }) => subject));
-  const isConsequence = ({ kind, subject }: Finding): boolean =>
-    down.size > 0 &&
-    (kind === 'spread' ||
-      kind === 'headroom' ||
-      (kind === 'queue' && subject === '' && status.queue?.state === 'degraded'));
+  const isConsequence = (finding: Finding): boolean => down.size > 0 && followsOutage(status, finding);
   // A process that is down reports neither its disk nor its cordon.
   const isHidden = ({ kind, subject }: Finding): boolean =>
     down.has(subject) || (down.size > 0 && ANY_REPORTER_KINDS.has(kind));
+  const relearnMsOf = ({ kind, subject, relearnMs }: Finding): number =>
+    kind === 'errors' && hasRecovered(subject) ? RECOUNT_ERRORS_MS : relearnMs;
   const isCut = ({ kind }: Finding): boolean =>
     kind === 'trigger'
       ? status.failingTriggers.length >= MAX_FAILING_TRIGGERS
@@ -104,7 +146,7 @@ export function observationOf({ status, recent, hosts, unheard, others }: Cluste
       ),
     ),
     mayMiss: (alert) =>
-      ageMs < alert.relearnMs ||
+      ageMs < relearnMsOf(alert) ||
       !(isReconstructed || EARLY_KINDS.has(alert.kind)) ||
       isConsequence(alert) ||
       isHidden(alert) ||
@@ -119,27 +161,22 @@ export function unheardProblem({ kind, subject }: Pick<Finding, 'kind' | 'subjec
 }
 
 /** The processes and the agent of a host share one finding. */
-function byHost(findings: readonly Finding[], hosts: ClusterFacts['hosts']): Finding[] {
+function byHost(findings: readonly Finding[], hosts: readonly Host[]): Finding[] {
   const hostOf = new Map(hosts.flatMap((host) => [host.address, ...host.processes].map((id) => [id, host])));
-  const isPlanned = ({ state }: ClusterFacts['hosts'][number]): boolean =>
-    state !== 'active' && state !== 'unclaimed';
-  const parts = new Map<ClusterFacts['hosts'][number], Finding[]>();
+  const planned = hosts.filter(isPlanned);
+  const parts = new Map<Host, Finding[]>();
   const rest: Finding[] = [];
   for (const finding of findings) {
     const { kind, subject } = finding;
     const host = hostOf.get(subject);
-    const isExpected =
-      kind === 'capacity'
-        ? hosts.some(isPlanned)
-        : kind === 'cordon' && host !== undefined && isPlanned(host);
     if (host !== undefined && (kind === 'host' || PROCESS_KINDS.has(kind)))
       parts.set(host, [...(parts.get(host) ?? []), finding]);
-    else rest.push(isExpected ? { ...finding, patienceMs: limits.plannedWorkMs } : finding);
+    else rest.push(isExpected(finding, planned) ? { ...finding, patienceMs: limits.plannedWorkMs } : finding);
   }
   return [...[...parts].map(([host, own]) => hostFinding(host.address, own, isPlanned(host))), ...rest];
 }
 
-function hostFinding(address: string, parts: readonly Finding[], isPlanned: boolean): Finding {
+function hostFinding(address: string, parts: readonly Finding[], isInWork: boolean): Finding {
   const level = new Set(parts.map(({ kind }) => kind).filter((kind) => PROCESS_KINDS.has(kind))).size;
   const ofWholeHost = `check that the host runs and is reachable; if it is lost, run baton host remove ${address}`;
   return {
@@ -149,7 +186,7 @@ function hostFinding(address: string, parts: readonly Finding[], isPlanned: bool
     message: `host ${address}: ${parts.map(({ message }) => message).join('; ')}`,
     hint: level > 1 ? ofWholeHost : (parts[0]?.hint ?? ofWholeHost),
     relearnMs: Math.max(...parts.map(({ relearnMs }) => relearnMs)),
-    patienceMs: isPlanned ? limits.plannedWorkMs : HOST_MS,
+    patienceMs: isInWork ? limits.plannedWorkMs : HOST_MS,
     level,
   };
 }

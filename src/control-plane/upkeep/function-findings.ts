@@ -2,9 +2,10 @@
 import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
 import type { RecentRequests } from '../../core/leader/views/activity.ts';
+import { keepsFailing, type FailureRun } from '../../core/metrics/failure-run.ts';
+import { isCrash } from '../../core/model/exit.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import type { Finding } from '../../core/model/upkeep.ts';
-import { TIMEOUT_STATUS } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
 import { ageText, counted } from '../../lib/wording.ts';
 
@@ -13,10 +14,12 @@ const EMPTY_QUEUE_MS = 10_000;
 /** Longer than that gap, so that each success restarts the wait for the alert. */
 const RECENT_SUCCESS_MS = 20_000;
 /** Exits that are closer together than `apartMs` count as one. */
-const LOOP = { crashes: limits.alertCrashes, apartMs: 5_000, withinMs: 600_000 } as const;
-const NEW_LETTER_MS = 86_400_000;
+const LOOP = { crashes: limits.alertCrashes, apartMs: 5_000, withinMs: limits.alertCrashesMs } as const;
 /** A new leader reads the ended calls in the background. */
 const RECOUNT_MS = 300_000;
+
+/** A new leader needs this long to count the errors of a busy function. */
+export const RECOUNT_ERRORS_MS: number = 2 * limits.metricsWindowMs;
 
 /** Callers also abandon long polls. A function with those succeeds now and then, and lacks neither sandboxes nor CPU. */
 function unanswered({ abandoned, isOverloaded, sinceSuccessMs }: RecentRequests): number {
@@ -31,7 +34,7 @@ export function errorsFinding(
   const { errors, requests, isOverloaded } = recent;
   const abandoned = unanswered(recent);
   const failed = errors + abandoned;
-  if (failed < limits.alertErrors || 2 * failed < requests) return undefined;
+  if (failed < limits.alertErrors || 100 * failed < limits.alertErrorPercent * requests) return undefined;
   const detail = abandoned === 0 ? '' : `, of which callers abandoned ${abandoned}`;
   const hosts = [...new Set(failingOn.map(({ host }) => host))].join(', ');
   return {
@@ -42,22 +45,42 @@ export function errorsFinding(
     hint:
       isOverloaded && abandoned > errors
         ? `it gets more requests than it can serve; for the reason: baton describe ${name}`
-        : `baton logs ${name} shows its output, and baton rollback ${name} returns to the previous revision`,
+        : errorsHint(name),
     gapMs: EMPTY_QUEUE_MS,
-    relearnMs: 2 * limits.metricsWindowMs,
-    // One burst of errors stays in the counts for the whole window.
-    patienceMs: 1.25 * limits.metricsWindowMs,
+    relearnMs: RECOUNT_ERRORS_MS,
+    patienceMs: limits.alertErrorsMs,
   };
 }
+
+/**
+ * It has lasted already, so it needs no patience. A new leader may get no request of a quiet function for hours, so it keeps the alert
+ * until it has seen a success.
+ */
+export function failureRunFinding(
+  { name }: Pick<FunctionRecord, 'name'>,
+  run: FailureRun,
+  nowMs: number,
+): Finding | undefined {
+  if (!keepsFailing(run, nowMs)) return undefined;
+  return {
+    kind: 'errors',
+    subject: name,
+    severity: 'warning',
+    message: `function ${name} is failing: its last ${run.failures} requests have all failed, over ${ageText(Math.round(run.spanMs))}`,
+    hint: errorsHint(name),
+    gapMs: EMPTY_QUEUE_MS,
+    relearnMs: limits.alertMemoryMs,
+  };
+}
+
+const errorsHint = (name: string): string =>
+  `baton requests ${name} --failed shows the causes, baton logs ${name} its output, and baton rollback ${name} returns to the previous revision`;
 
 export type ExitEvent = Pick<EventView, 'function' | 'message' | 'wallMs' | 'exit'>;
 
 /** An exit that delays the next start is left out, because the status has a problem for such a loop. */
-function isLateCrash({ exit }: ExitEvent): boolean {
-  if (exit === undefined || exit.backoffMs > 0) return false;
-  const { status = 0, signal } = exit;
-  return signal === undefined ? status !== 0 && status !== TIMEOUT_STATUS : signal !== 'SIGTERM';
-}
+const isLateCrash = ({ exit }: ExitEvent): boolean =>
+  exit !== undefined && exit.backoffMs === 0 && isCrash(exit);
 
 /** @param exits of sandboxes and processes, oldest first @returns by the name of the function */
 export function lastCrashes(exits: readonly ExitEvent[]): Map<string, ExitEvent[]> {
@@ -98,7 +121,7 @@ export function deadLettersFinding(
 ): Finding | undefined {
   const count = usage?.keptOf(uid, 'deadLetters')?.calls ?? 0;
   const lastMs = usage?.lastFailedMs(uid) ?? 0;
-  if (count === 0 || wallMs - lastMs > NEW_LETTER_MS) return undefined;
+  if (count === 0 || wallMs - lastMs > limits.alertMemoryMs) return undefined;
   return {
     kind: 'dead-letters',
     subject: name,

@@ -1,21 +1,24 @@
 /** Collects a leader's facts for findings.ts. */
 import { workerView } from '../../api/resources/cluster-views.ts';
+import type { CountedProblems } from '../../api/server/upkeep-backend.ts';
 import { OTHERS } from '../../core/alerts/admission.ts';
 import type { Observation } from '../../core/alerts/tracker.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { dataPlanesOf, workerOf } from '../../core/model/host.ts';
 import type { Finding } from '../../core/model/upkeep.ts';
 import type { FunctionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { LeaderCalls } from '../calls/leader-calls.ts';
 import { hostView } from '../hosts/views.ts';
 import type { Leadership } from '../leader/leadership.ts';
-import { observationOf, unheardProblem, type ClusterFacts } from './findings.ts';
+import { countedProblems, isPlanned, observationOf, unheardProblem, type StatusFacts } from './findings.ts';
 import {
   canaryFinding,
   crashesFinding,
   deadLettersFinding,
   errorsFinding,
+  failureRunFinding,
   lastCrashes,
 } from './function-findings.ts';
 
@@ -34,6 +37,8 @@ export class Observer {
   readonly #forgotten = new Set<string>();
   /** Of the last observation. A busy cluster overwrites its events before a slow loop has had its third crash. */
   #crashes: ReturnType<typeof lastCrashes> = new Map();
+  /** The hosts that join, leave or are upgraded, since the first scrape that has seen it. */
+  #plannedSinceMs = new Map<string, number>();
 
   constructor(term: Leadership) {
     this.#term = term;
@@ -41,18 +46,47 @@ export class Observer {
 
   /** Undefined: this replica could not act as the leader. It never resolves if the term ends meanwhile. */
   async observe(): Promise<Observation | undefined> {
+    const others = await this.#functionFindings();
+    const status = await this.#term.ports.readStatus?.();
+    if (status?.reconstruction === undefined) return undefined;
+    const { leader, raft } = this.#term;
+    const hasRecovered = (name: string): boolean => {
+      const record = raft.state.get(name as FunctionName);
+      return record === undefined || leader.failureRun(record.uid).isWhole;
+    };
+    return observationOf({ ...this.#factsOf(status), others, hasRecovered });
+  }
+
+  /** For `baton_problems`. Its rules wait for planned work as long as the alerts do. */
+  countProblems(brief: api.ClusterStatus): CountedProblems {
+    const facts = this.#factsOf(brief);
+    const nowMs = this.#term.ports.clock.now();
+    const planned = facts.hosts.filter(isPlanned);
+    const since = new Map(
+      planned.map(({ address }) => [address, this.#plannedSinceMs.get(address) ?? nowMs]),
+    );
+    this.#plannedSinceMs = since;
+    const isInTime = (address: string): boolean => nowMs - (since.get(address) ?? 0) < limits.plannedWorkMs;
+    return countedProblems(
+      facts,
+      planned.filter(({ address }) => isInTime(address)),
+    );
+  }
+
+  /** @param brief this leader's status, without its workers and functions */
+  #factsOf(brief: api.ClusterStatus): StatusFacts {
     const { ports, leader, raft, events } = this.#term;
-    const { functions, others } = await this.#visitFunctions();
-    const brief = await ports.readStatus?.();
-    if (brief?.reconstruction === undefined) return undefined;
     const wallMs = ports.clock.wall();
-    return observationOf({
+    const functions = leader.functionsBelowScale().map((record): api.FunctionScale => {
+      const { ready, desired, starting } = leader.functionTotals(record, ports.clock.now());
+      return { name: record.name, ready, desired, starting, generation: record.generation, processes: [] };
+    });
+    return {
       status: { ...brief, functions, workers: leader.workers().map(workerView) },
       recent: { events: events.list(FAILURES).rows, nowMs: wallMs },
       hosts: raft.state.tables.hosts.list().map((host) => hostView(host, wallMs, undefined)),
       unheard: this.#unheard(),
-      others,
-    });
+    };
   }
 
   /** The operator has declared these processes gone. @returns those that had not reported */
@@ -75,8 +109,7 @@ export class Observer {
       });
   }
 
-  /** @returns in `functions` those below their desired scale */
-  #visitFunctions(): Promise<{ functions: api.FunctionScale[]; others: Finding[] }> {
+  #functionFindings(): Promise<Finding[]> {
     const term = this.#term;
     const { clock } = term.ports;
     const usage = term.service(LeaderCalls).index?.scheduler.usage;
@@ -85,27 +118,30 @@ export class Observer {
     );
     const crashes = lastCrashes([...earlier, ...term.events.list(EXITS).rows]);
     this.#crashes = crashes;
-    const functions: api.FunctionScale[] = [];
     const others: Finding[] = [];
     const visit = (record: FunctionRecord): void => {
-      const { name, generation } = record;
-      const { ready, desired, starting, ...outcomes } = term.leader.functionTotals(record, clock.now());
-      if (ready < desired) functions.push({ name, ready, desired, starting, generation, processes: [] });
+      const { name, uid } = record;
+      const ofMinute = errorsFinding(
+        record,
+        term.leader.functionTotals(record, clock.now()),
+        term.leader.failingOn(record),
+      );
+      const ofRun = failureRunFinding(record, term.leader.failureRun(uid), clock.now());
       const found = [
-        errorsFinding(record, outcomes, term.leader.failingOn(record)),
+        ofMinute && ofRun
+          ? { ...ofRun, message: ofMinute.message, hint: ofMinute.hint }
+          : (ofMinute ?? ofRun),
         crashesFinding(name, crashes.get(name) ?? [], clock.wall()),
         deadLettersFinding(record, usage, clock.wall()),
         canaryFinding(record),
       ];
       others.push(...found.filter((one) => one !== undefined));
     };
-    return new Promise((resolve) =>
-      term.forEach(term.raft.state.records(), visit, () => resolve({ functions, others })),
-    );
+    return new Promise((resolve) => term.forEach(term.raft.state.records(), visit, () => resolve(others)));
   }
 
   /** A new leader does not list a process that died before its term. The replicated tables still name it. */
-  #unheard(): ClusterFacts['unheard'] {
+  #unheard(): StatusFacts['unheard'] {
     const { hosts, processes, upkeep } = this.#term.raft.state.tables;
     const ofHosts = hosts
       .list()
@@ -123,7 +159,7 @@ export class Observer {
       .filter(({ kind, subject }) => (kind === 'worker' || kind === 'data-plane') && subject !== OTHERS)
       .filter(({ subject }) => !gone.has(subject));
     const expected = ofHosts.length > 0 ? ofHosts : named;
-    const unheard = new Map<string, ClusterFacts['unheard'][number]>(
+    const unheard = new Map<string, StatusFacts['unheard'][number]>(
       [...alerted, ...expected].map((one) => [one.subject, one]),
     );
     for (const { id } of this.#term.leader.heardProcesses()) unheard.delete(id);

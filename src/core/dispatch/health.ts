@@ -23,9 +23,9 @@ import type { Ticket } from './ticket.ts';
 
 /**
  * `responded`: it reacted to the check. `busy`: it did not, but has made progress with other requests, as a single-threaded server does.
- * `silent`: neither.
+ * `silent`: neither. `refused`: it accepted no connection, and has made no progress.
  */
-export type CheckResult = 'responded' | 'busy' | 'silent';
+export type CheckResult = 'responded' | 'busy' | 'silent' | 'refused';
 
 /** A sandbox that is older than a working sibling by this much has had its time to load. */
 const HEAD_START_MS = 1_000;
@@ -92,7 +92,10 @@ export class Health {
     if (endpoint.phase !== 'checking') return false;
     if (result === 'busy') endpoint.timeouts = 0;
     const isAlive = result !== 'silent' && !this.#isDeadlocked(endpoint);
-    const isEjected = this.#ejected.endCheck(endpoint, isAlive, nowMs);
+    const isEjected =
+      result === 'refused'
+        ? this.#ejected.eject(endpoint, 'refused', nowMs)
+        : this.#ejected.endCheck(endpoint, isAlive, nowMs);
     this.#owner.refresh(endpoint, nowMs);
     return isEjected;
   }
@@ -114,12 +117,17 @@ export class Health {
 
   /** Endpoints that are reported, so that the leader replaces them. They are tried again if it does not. */
   refused(): SandboxId[] {
-    return [...this.#ejected.ids(['failing']), ...this.#ejected.ids(['refused', 'silent'])];
+    return (['failing', 'silent', 'refused'] as const).flatMap((phase) => this.#ejected.ids([phase]));
   }
 
   /** How many outliers {@link refused} begins with. */
   failing(): number {
     return this.#ejected.ids(['failing']).length;
+  }
+
+  /** How many follow those that accept connections, but do not respond. */
+  silent(): number {
+    return this.#ejected.ids(['silent']).length;
   }
 
   /** Endpoints that are never used again. */

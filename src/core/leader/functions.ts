@@ -38,6 +38,7 @@ import { forgetDiscarded } from './sandboxes/written.ts';
 import { evaluate } from './scaling/evaluate.ts';
 import { dropDecisions } from './scaling/rounds.ts';
 import type { LeaderState } from './state.ts';
+import { forgetFailureRun } from './views/activity.ts';
 
 /** Applies a new function, or a new state of a known one. */
 export function putFunction(s: LeaderState, record: FunctionRecord): void {
@@ -157,6 +158,7 @@ export function deleteFunction(s: LeaderState, uid: FunctionUid, token: string |
   edit(s).revisions.deleteFunction(uid);
   forgetDiscarded(s, record.name);
   forgetHostRecord(s, record.name);
+  forgetFailureRun(s, uid);
   dropRollout(s, uid);
 }
 

@@ -4,7 +4,7 @@
  * plane to do. The rows and views are the results of its queries (leader-views.ts), which the API shows.
  * Times are monotonic milliseconds.
  */
-import type { Exit } from '../model/exit.ts';
+import type { HandledExit } from '../model/exit.ts';
 import type { Cloning, SandboxStatus } from '../model/sandbox.ts';
 import type {
   DataPlaneId,
@@ -125,7 +125,7 @@ export type LeaderEffect =
       readonly message: string;
       /** Name of the API token that asked for the change. */
       readonly token?: string | undefined;
-      readonly exit?: Exit | undefined;
+      readonly exit?: HandledExit | undefined;
     };
 
 /** The leader's connection, and the NATS servers that it knows. */

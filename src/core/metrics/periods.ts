@@ -17,6 +17,7 @@ export interface Period {
   readonly errors?: number;
   readonly abandoned?: number;
   readonly coldStarts?: number;
+  readonly rateLimited?: number;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
 }
@@ -44,8 +45,9 @@ export function periodOf(parts: readonly (HistorySlot | undefined)[], slotMs: nu
   const isComplete =
     known.length === parts.length && known.every(({ knownMs }) => knownMs >= durationMs - TOLERANCE * slotMs);
   const requests = sum((slot) => slot.requests);
+  const rateLimited = sum((slot) => slot.rateLimited);
   // The data plane that is missing may have had all the requests.
-  if (known.length === 0 || (!isComplete && requests === 0)) return { coverage: 'unknown' };
+  if (known.length === 0 || (!isComplete && requests + rateLimited === 0)) return { coverage: 'unknown' };
   return {
     coverage: isComplete ? 'complete' : 'partial',
     durationMs: Math.round(durationMs),
@@ -54,6 +56,7 @@ export function periodOf(parts: readonly (HistorySlot | undefined)[], slotMs: nu
     errors: sum((slot) => slot.errors),
     abandoned: sum((slot) => slot.abandoned),
     coldStarts: sum((slot) => slot.coldStarts),
+    ...(rateLimited > 0 && { rateLimited }),
     ...(requests > 0 && {
       p50Ms: rounded(sum((slot) => slot.p50Ms * slot.requests) / requests),
       p99Ms: rounded(Math.max(...known.map(({ p99Ms }) => p99Ms))),

@@ -1,5 +1,6 @@
 /** Counts of requests, as data planes report them to the leader. */
 import type { RevisionId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 
 export interface Outcomes {
   readonly requests: number;
@@ -28,16 +29,30 @@ export interface VisitorCounts extends Responses {
   readonly rows: readonly VisitorRow[];
 }
 
+/** `counts[i]` requests have a latency in bucket `buckets[i]` (timing/durations.ts). */
+export interface Latencies {
+  readonly buckets: readonly number[];
+  readonly counts: readonly number[];
+}
+
+/** Requests that baton refused before it chose a revision. They count for the function, and for none of its revisions. */
+export interface Refusals extends Latencies {
+  /** Those with a status of 500 or above. Only they have latencies. */
+  readonly errors: number;
+  readonly rateLimited: number;
+}
+
 /** The requests of one revision that have ended since the last report that named it. */
-export interface RequestCounts extends CallerOutcomes {
+export interface RequestCounts extends CallerOutcomes, Latencies {
   readonly revision: RevisionId;
   /** Requests with a redirect or a 4xx status. They are not among the errors. */
   readonly declined: number;
   readonly coldStarts: number;
-  /** Their latencies: `counts[i]` of them are in bucket `buckets[i]` (timing/durations.ts). */
-  readonly buckets: readonly number[];
-  readonly counts: readonly number[];
   readonly visitors?: VisitorCounts;
+  /** Of its function. They are not among the counts above. */
+  readonly refusals?: Refusals;
+  /** The errors, including refusals, that followed the last success. Undefined: none. */
+  readonly lastErrors?: number;
 }
 
 export const NO_RESPONSES: Responses = { requests: 0, errors: 0, declined: 0 };
@@ -57,14 +72,8 @@ export const minus = (a: Responses, b: Responses): Responses => ({
 export const errorRateOf = ({ requests, errors }: Outcomes): number =>
   requests === 0 ? 0 : errors / requests;
 
-/** As in the alert `BatonFunctionErrors`. */
-const FAILING_ERROR_RATE = 0.05;
 /** Some callers always leave, so only a majority of them shows that a function does not respond. */
-const FAILING_ABANDONED_RATE = 0.5;
-const MIN_ABANDONED = 5;
-
-export function isFailing(outcomes: CallerOutcomes): boolean {
-  const { requests, abandoned } = outcomes;
-  if (errorRateOf(outcomes) > FAILING_ERROR_RATE) return true;
-  return abandoned >= MIN_ABANDONED && abandoned > FAILING_ABANDONED_RATE * requests;
+export function isFailing({ requests, errors, abandoned }: CallerOutcomes): boolean {
+  if (100 * errors > limits.failingPercent * requests) return true;
+  return abandoned >= limits.alertErrors && 100 * abandoned > limits.alertErrorPercent * requests;
 }

@@ -12,6 +12,8 @@ export type RequestKind = 'request' | 'submission' | 'status' | 'attempt';
 
 /** nginx's status for a caller that has closed its connection. */
 export const CLIENT_LEFT = 499;
+/** Of baton's own responses, only a rate limit's have this status. */
+export const RATE_LIMITED = 429;
 
 /** The stages of a request follow each other without gaps. `baton requests --help` explains their names. */
 export interface Stage {

@@ -141,7 +141,11 @@ export class SandboxChecks {
     this.#send(endpoint.endpoint.address, Math.min(reactionMs(timeoutMs), MAX_CHECK_MS), (failure) => {
       const hasResponded = failure !== 'timeout' && failure !== 'refused';
       if (hasResponded) this.#noteResponse(endpoint, sentMs);
-      this.#end(endpoint, hasResponded ? 'responded' : endpoint.activeMs > sinceMs ? 'busy' : 'silent');
+      const withoutProgress = failure === 'refused' ? failure : 'silent';
+      this.#end(
+        endpoint,
+        hasResponded ? 'responded' : endpoint.activeMs > sinceMs ? 'busy' : withoutProgress,
+      );
       onEnd();
     });
   }

@@ -1,8 +1,14 @@
 /** Counts requests and cold starts by revision, for metrics and the leader, and by function, for charts. */
+import { ERRORS } from '../../core/dispatch/retry-table.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import type { FunctionHistory } from '../../core/metrics/function-history.ts';
 import type { RequestMeter } from '../../core/metrics/request-meter.ts';
-import { isServerError, type EndedRequest, type EndedVisit } from '../../core/requests/ended-request.ts';
+import {
+  isServerError,
+  RATE_LIMITED,
+  type EndedRequest,
+  type EndedVisit,
+} from '../../core/requests/ended-request.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 
 export interface Counters {
@@ -12,20 +18,34 @@ export interface Counters {
 }
 
 /** An asynchronous call counts with each of its attempts, and not when it is accepted. */
-export function countRequest({ meter, history, specs }: Counters, ended: EndedRequest): void {
-  const { revision, function: name, endMs, visit } = ended;
+export function countRequest(counters: Counters, ended: EndedRequest): void {
+  const { meter, history, specs } = counters;
+  const { revision, endMs, visit } = ended;
+  if (revision === undefined) return countRefusal(counters, ended);
   const status = isServerError(ended) ? 500 : ended.status;
-  if (revision === undefined) {
-    const main = status < 400 || name === undefined ? undefined : specs.find(name)?.routes[0];
-    if (main !== undefined) meter.refused(main.revision, status, endMs);
-    return;
-  }
   const ms = ended.headMs - ended.arrivedMs;
   const lacking = visit && lackingRevision(visit, status);
   if (lacking === undefined) meter.ended(revision.id, status, ms, endMs, visit?.visitor);
   else meter.ended(lacking, 404, ms, endMs, visit?.visitor);
   const uid = specs.uidOf(revision.id);
   if (uid !== undefined) history.ended(uid, status, ms, endMs);
+}
+
+const ATTEMPT_ERRORS: ReadonlySet<string> = new Set(Object.values(ERRORS));
+
+/** The stored result of an asynchronous call is none, whatever its status. Its attempt was counted. */
+const isRefusal = ({ kind, reason }: EndedRequest): boolean =>
+  reason !== undefined && !(kind === 'status' && ATTEMPT_ERRORS.has(reason));
+
+/** Its series are those of the oldest revision with traffic, which during a canary is the baseline. */
+function countRefusal({ meter, history, specs }: Counters, ended: EndedRequest): void {
+  const { function: name, status, endMs } = ended;
+  const fn = name !== undefined && isRefusal(ended) ? specs.find(name) : undefined;
+  if (fn === undefined || fn.routes.length === 0) return;
+  const ms = ended.headMs - ended.arrivedMs;
+  meter.refused(Math.min(...fn.routes.map(({ revision }) => revision)) as RevisionId, status, ms, endMs);
+  if (status >= 500) history.ended(fn.uid, status, ms, endMs);
+  else if (status === RATE_LIMITED) history.rateLimited(fn.uid, endMs);
 }
 
 /**

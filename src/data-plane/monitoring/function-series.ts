@@ -1,7 +1,8 @@
 /** A data plane's series by function and revision. Labels are resolved at each scrape, and never for a request. */
 import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
-import { LATENCY_BOUNDS_MS, type RequestMeter, type Totals } from '../../core/metrics/request-meter.ts';
+import type { RequestMeter } from '../../core/metrics/request-meter.ts';
+import { LATENCY_BOUNDS_MS, type Totals } from '../../core/metrics/revision-totals.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { family, histogramSamples, OTHER_FUNCTIONS, type Labels, type Sample } from '../../lib/exposition.ts';
 import type { RevisionId } from '../../lib/ids.ts';
@@ -22,24 +23,72 @@ export interface SeriesSources {
 interface Row {
   readonly labels: Labels;
   readonly totals: Totals;
-  readonly inFlight: number;
-  readonly queued: number;
+  readonly hasRateLimit: boolean;
+  /** Undefined: it has no recent requests. */
+  readonly load: Load | undefined;
 }
 
-export async function functionSeries(sources: SeriesSources, clock: Clock): Promise<string> {
-  // First, so that a series that ends now continues as an idle one.
-  sources.meter.expire(
-    sources.dispatcher.presentLoads().map(({ revision }) => revision),
-    clock.now(),
-  );
-  const idle = await idleRevisions(sources, new Slices(clock));
-  const rows = rowsOf(sources, clock.now());
-  const each = (value: (row: Row) => number): Sample[] => rows.map((row) => [row.labels, value(row)]);
+type Load = Readonly<Record<'inFlight' | 'queued', number>>;
+
+const NO_LOAD: Load = { inFlight: 0, queued: 0 };
+
+export class FunctionSeries {
+  readonly #sources: SeriesSources;
+  /** The highest index of a function at the last scrape. */
+  #specIndex = Number.POSITIVE_INFINITY;
+
+  constructor(sources: SeriesSources) {
+    this.#sources = sources;
+  }
+
+  async text(clock: Clock): Promise<string> {
+    const { meter, dispatcher } = this.#sources;
+    const slices = new Slices(clock);
+    const functions = await latestFunctions(this.#sources, slices);
+    const reachable = new Set<RevisionId>();
+    for (const fn of functions) {
+      for (const revision of reachableOf(fn)) reachable.add(revision);
+      if (slices.count()) await slices.pause();
+    }
+    const changed = functions.slice(0, limits.revisionSeries).filter((fn) => fn.specIndex > this.#specIndex);
+    this.#specIndex = functions[0]?.specIndex ?? 0;
+    const loads = new Map(dispatcher.presentLoads().map((load) => [load.revision, load]));
+    meter.refresh([...loads.keys()], clock.now());
+    meter.totals.prepare(reachable, changed.flatMap(reachableOf));
+    return render(rowsOf(this.#sources, loads), errorsOfOthers(this.#sources, functions));
+  }
+}
+
+/** The one that changed last comes first. */
+async function latestFunctions(
+  { specs, isPublic }: SeriesSources,
+  slices: Slices,
+): Promise<RoutedFunction[]> {
+  const functions: RoutedFunction[] = [];
+  for (const fn of specs.functions()) {
+    if (!isPublic || !isInternal(fn)) functions.push(fn);
+    if (slices.count()) await slices.pause();
+  }
+  return functions.sort((a, b) => b.specIndex - a.specIndex);
+}
+
+/** The revisions that get traffic or may stand in for those, those with a tag, and the newest, which may be tried by its number. */
+function reachableOf({ routes, settled, tags, revisions }: RoutedFunction): RevisionId[] {
+  const named = [...routes, ...(settled?.routes ?? []), ...tags].map(({ revision }) => revision);
+  return [...named, ...revisions.slice(-1).map(({ id }) => id)];
+}
+
+function render(rows: readonly Row[], ofOthers: readonly Sample[]): string {
+  const each = (value: (row: Row) => number | undefined): Sample[] =>
+    rows.flatMap((row): Sample[] => {
+      const given = value(row);
+      return given === undefined ? [] : [[row.labels, given]];
+    });
   return [
-    /** Requests by status class, from `1xx` (upgrades) to `5xx`. */
+    /** Requests by status class, from `1xx` (upgrades) to `5xx`. Those that baton refuses before it chooses a revision count for the oldest one with traffic. */
     family('baton_function_requests_total', 'counter', 'Requests, by status class', [
       ...rows.flatMap(classesOf),
-      ...idleErrors(sources, idle),
+      ...ofOthers,
     ]),
     family(
       /** From a request's arrival to the response headers, including the queue and cold starts. */
@@ -63,73 +112,71 @@ export async function functionSeries(sources: SeriesSources, clock: Clock): Prom
       each(({ totals }) => totals.coldStarts),
     ),
     family(
+      /** Requests that a function's `rateLimit` refused; absent without one. They are also among the `4xx`. */
+      'baton_function_rate_limited_total',
+      'counter',
+      'Requests that a rate limit refused',
+      each(({ totals, hasRateLimit }) =>
+        hasRateLimit || totals.rateLimited > 0 ? totals.rateLimited : undefined,
+      ),
+    ),
+    family(
       'baton_function_in_flight',
       'gauge',
       'Requests in flight',
-      each(({ inFlight }) => inFlight),
+      each(({ load }) => load?.inFlight),
     ),
     family(
       'baton_function_queued',
       'gauge',
       'Requests waiting for a slot',
-      each(({ queued }) => queued),
+      each(({ load }) => load?.queued),
     ),
   ].join('');
 }
 
-function rowsOf({ meter, dispatcher, specs, isPublic }: SeriesSources, nowMs: number): Row[] {
-  const loads = new Map(dispatcher.presentLoads().map((load) => [load.revision, load]));
-  const { own, shared } = meter.totals([...loads.keys()], nowMs);
+function rowsOf({ meter, specs, isPublic }: SeriesSources, loads: ReadonlyMap<RevisionId, Load>): Row[] {
+  const { recent, idle, shared, isFull } = meter.totals;
   const rows: Row[] = [];
-  for (const [id, totals] of own) {
-    const { inFlight = 0, queued = 0 } = loads.get(id) ?? {};
-    loads.delete(id);
+  for (const [id, totals] of [...recent, ...idle]) {
     const named = specs.revision(id);
-    if (named === undefined) continue;
-    if (isPublic && isInternal(specs.find(named.name))) continue;
+    const fn = named && specs.find(named.name);
+    if (named === undefined || (isPublic && isInternal(fn))) continue;
     const labels = { function: named.name, revision: named.revision.number };
-    rows.push({ labels, totals, inFlight, queued });
+    const load = recent.has(id) ? (loads.get(id) ?? NO_LOAD) : undefined;
+    rows.push({ labels, totals, hasRateLimit: fn?.settings?.rateLimit !== undefined, load });
   }
-  if (shared === undefined) return rows;
-  const sum = (key: 'inFlight' | 'queued'): number =>
-    [...loads.values()].reduce((total, load) => total + load[key], 0);
-  const labels = { function: OTHER_FUNCTIONS, revision: '' };
-  return [...rows, { labels, totals: shared, inFlight: sum('inFlight'), queued: sum('queued') }];
+  if (!isFull) return rows;
+  const others = [...loads].flatMap(([id, load]) => (recent.has(id) ? [] : load));
+  const sum = (key: keyof Load): number => others.reduce((total, load) => total + load[key], 0);
+  const load = { inFlight: sum('inFlight'), queued: sum('queued') };
+  return [
+    ...rows,
+    { labels: { function: OTHER_FUNCTIONS, revision: '' }, totals: shared, hasRateLimit: true, load },
+  ];
 }
 
 const isInternal = (fn: RoutedFunction | undefined): boolean => fn?.settings?.access === 'internal';
 
-/** A series that appeared with its first error would hide that error from `increase()`, so idle revisions with traffic have one too. */
-async function idleRevisions(
-  { meter, specs, isPublic }: SeriesSources,
-  slices: Slices,
-): Promise<RevisionId[]> {
-  const idle: RevisionId[] = [];
-  for (const fn of specs.functions()) {
-    if (idle.length >= limits.idleSeries) break;
-    if (slices.count()) await slices.pause();
-    if (isPublic && isInternal(fn)) continue;
-    for (const { revision } of fn.routes) if (meter.idleErrors(revision) !== undefined) idle.push(revision);
+/** A series that appeared with its first error would hide that error from `increase()`, so revisions without totals have this one. */
+function errorsOfOthers({ meter, specs }: SeriesSources, functions: readonly RoutedFunction[]): Sample[] {
+  const samples: Sample[] = [];
+  for (const { routes } of functions) {
+    if (samples.length >= limits.idleSeries) break;
+    for (const { revision } of routes) {
+      const named = specs.revision(revision);
+      if (named === undefined || meter.hasRecentRequests(revision) || meter.totals.idle.has(revision))
+        continue;
+      const labels = { function: named.name, revision: named.revision.number, status: '5xx' };
+      samples.push([labels, meter.totals.errorsOf(revision)]);
+    }
   }
-  return idle;
+  return samples;
 }
 
-/** Leaves out those that have had a request meanwhile. */
-function idleErrors({ meter, specs }: SeriesSources, idle: readonly RevisionId[]): Sample[] {
-  return idle.flatMap((revision): Sample[] => {
-    const [errors, named] = [meter.idleErrors(revision), specs.revision(revision)];
-    if (errors === undefined || named === undefined) return [];
-    return [[{ function: named.name, revision: named.revision.number, status: '5xx' }, errors]];
-  });
-}
-
-/** Classes at zero are exported, or `rate()` would miss their first request. Only upgrades end with 1xx. */
+/** Classes at zero are exported, or `rate()` would miss their first request. */
 function classesOf({ labels, totals }: Row): Sample[] {
-  const samples = Array.from(totals.byClass, (count, at): Sample => [
-    { ...labels, status: `${at + 1}xx` },
-    count,
-  ]);
-  return totals.byClass[0] === 0 ? samples.slice(1) : samples;
+  return Array.from(totals.byClass, (count, at): Sample => [{ ...labels, status: `${at + 1}xx` }, count]);
 }
 
 function histogramOf({ labels, totals }: Row): Sample[] {

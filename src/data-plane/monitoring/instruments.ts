@@ -1,10 +1,16 @@
 /** Counters and histograms with at most one label. Requests update them, so an update allocates nothing. */
+import { LATENCY_BOUNDS_MS } from '../../core/metrics/revision-totals.ts';
 import { byLabel, family, histogramSamples } from '../../lib/exposition.ts';
 
-const BOUNDS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
+const BOUNDS_SECONDS = [0.5, ...LATENCY_BOUNDS_MS].map((ms) => ms / 1_000);
 
 export class Counter {
-  readonly #counts = new Map<string, number>();
+  readonly #counts: Map<string, number>;
+
+  /** @param labelValues they are exported from the start, or `increase()` would miss their first counts */
+  constructor(labelValues: readonly string[] = []) {
+    this.#counts = new Map(labelValues.map((value) => [value, 0]));
+  }
 
   inc(labelValue = ''): void {
     this.#counts.set(labelValue, (this.#counts.get(labelValue) ?? 0) + 1);
@@ -23,6 +29,11 @@ class Buckets {
 
 export class SecondsHistogram {
   readonly #series = new Map<string, Buckets>();
+
+  /** @param labelValues as for a counter */
+  constructor(labelValues: readonly string[] = []) {
+    for (const value of labelValues) this.#of(value);
+  }
 
   observe(seconds: number, labelValue = ''): void {
     const series = this.#of(labelValue);

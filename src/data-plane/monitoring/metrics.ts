@@ -1,10 +1,16 @@
 /** The metrics of a data plane. docs/reference/metrics.md is generated from them, as lib/exposition.ts describes. */
+import { ERRORS } from '../../core/dispatch/retry-table.ts';
 import type { ColdStart } from '../../core/model/timing.ts';
 import { stagesOf } from '../../core/timing/cold-start.ts';
 import { family } from '../../lib/exposition.ts';
+import { ANSWERS } from '../http/answers.ts';
 import { Counter, SecondsHistogram } from './instruments.ts';
 
 const PREFIX = 'baton_data_plane_';
+/** Besides the platform's errors. */
+const OUTCOMES = ['ok', 'accepted', 'call-status', 'client-left', 'preflight', 'resource-metadata'];
+const STAGES = ['queue', 'placement', 'command', 'start', 'resume', 'travel', 'dispatch'];
+const RETRY_CAUSES = [...Object.keys(ERRORS).filter((cause) => cause !== 'recalled'), 'unreachable'];
 
 type Row = readonly [name: string, help: string, label?: string];
 type Instrument = Exclude<keyof DataPlaneMetrics, 'coldStart' | 'render'>;
@@ -109,24 +115,24 @@ export interface DataPlaneFigures {
 
 export class DataPlaneMetrics {
   /** By outcome: `ok` for every response of a function, otherwise the reason in the platform's own error response. */
-  readonly requests: Counter = new Counter();
+  readonly requests: Counter = new Counter([...OUTCOMES, ...Object.keys(ANSWERS)]);
   readonly queueSeconds: SecondsHistogram = new SecondsHistogram();
   readonly headSeconds: SecondsHistogram = new SecondsHistogram();
-  readonly coldStartSeconds: SecondsHistogram = new SecondsHistogram();
-  readonly retries: Counter = new Counter();
+  readonly coldStartSeconds: SecondsHistogram = new SecondsHistogram(STAGES);
+  readonly retries: Counter = new Counter(RETRY_CAUSES);
   readonly forwarded: Counter = new Counter();
   readonly brokenResponses: Counter = new Counter();
-  readonly compressions: Counter = new Counter();
-  readonly ejections: Counter = new Counter();
+  readonly compressions: Counter = new Counter(['compressed', 'busy']);
+  readonly ejections: Counter = new Counter(['outlier', 'failing', 'silent', 'refused']);
   readonly demands: Counter = new Counter();
-  readonly lookups: Counter = new Counter();
-  readonly pulls: Counter = new Counter();
+  readonly lookups: Counter = new Counter(['found', 'unknown', 'failed']);
+  readonly pulls: Counter = new Counter(['endpoints', 'specs']);
   readonly malformed: Counter = new Counter();
   readonly fenced: Counter = new Counter();
   readonly withdrawals: Counter = new Counter();
-  readonly callAttempts: Counter = new Counter();
+  readonly callAttempts: Counter = new Counter(['succeeded', 'retried', 'failed']);
   readonly jwtVerifications: Counter = new Counter();
-  readonly keySetFetches: Counter = new Counter();
+  readonly keySetFetches: Counter = new Counter(['ok', 'failed']);
 
   coldStart(coldStart: ColdStart): void {
     for (const [stage, micros] of stagesOf(coldStart)) this.coldStartSeconds.observe(micros / 1e6, stage);

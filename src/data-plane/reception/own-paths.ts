@@ -6,7 +6,7 @@ import { METRICS_CONTENT_TYPE } from '../../lib/exposition.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import { respondText } from '../http/answers.ts';
 import type { DataPlaneConfig, DataPlanePorts } from '../config.ts';
-import { functionSeries } from '../monitoring/function-series.ts';
+import type { FunctionSeries } from '../monitoring/function-series.ts';
 import type { InvocationContext } from '../invocation/context.ts';
 import type { FirstPull } from '../https/certificate-copy.ts';
 import type { LeaderLink } from '../leader/leader-link.ts';
@@ -20,6 +20,7 @@ export interface OwnPathSources {
   readonly tables: Tables;
   readonly link: LeaderLink;
   readonly metrics: DataPlaneMetrics;
+  readonly functionSeries: FunctionSeries;
   readonly isReady: () => boolean;
   readonly hasJoined: () => boolean;
   /** Of the certificates for domains. */
@@ -62,12 +63,11 @@ export async function serveOwnPath(
       return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);
     }
     case '/metrics': {
-      const { metrics, context, tables, config } = sources;
-      const ofFunctions = { ...context, specs: tables.specs, isPublic: config.admin === undefined };
+      const { metrics, functionSeries, context } = sources;
       const text =
         ((await sources.processMetrics?.()) ?? '') +
         metrics.render(sources.figures()) +
-        (await functionSeries(ofFunctions, context.clock)) +
+        (await functionSeries.text(context.clock)) +
         expirySeries(sources.facts);
       return respondText(request, callId, 200, METRICS_CONTENT_TYPE, text);
     }

@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants as system } from 'node:os';
-import { FULL_HOST } from '../../core/model/memory.ts';
+import { FULL_HOST, memoryKill, processExit, type DescribedExit } from '../../core/model/exit.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Reopened } from '../../runtime/protocol-clones.ts';
 import type { WrittenFiles } from '../process/written-files.ts';
@@ -131,13 +131,13 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     return this.#parts.group.oomKiller;
   }
 
-  explain(code: number | null, signal: NodeJS.Signals | null): string {
+  explain(code: number | null, signal: NodeJS.Signals | null): DescribedExit {
     const { group, memoryLimitMiB } = this.#parts;
     if (!this.#wasKilled && !Number.isFinite(group.usedMiB()))
       return group.oomKiller.hasKilledForHost()
         ? FULL_HOST
-        : `SIGKILL, probably out of memory: memoryLimitMiB is ${memoryLimitMiB}`;
-    return signal ?? `exit ${code === null || code < 0 ? '?' : code}`;
+        : memoryKill(`SIGKILL, probably out of memory: memoryLimitMiB is ${memoryLimitMiB}`);
+    return processExit(code === null || code < 0 ? undefined : code, signal ?? undefined);
   }
 
   async close(): Promise<void> {

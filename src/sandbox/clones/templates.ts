@@ -173,7 +173,8 @@ export class Templates {
 
   #onEnded(key: string, held: Held, reason: string): void {
     if (this.#byRevision.get(key) === held) this.#byRevision.delete(key);
-    if (held.isAnnounced) this.#options.onExit({ sandbox: held.template.id, reason, log: '' });
+    if (held.isAnnounced)
+      this.#options.onExit({ sandbox: held.template.id, reason, exit: { cause: 'stopped' }, log: '' });
   }
 }
 

@@ -4,6 +4,7 @@ import { rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
+import { processExit, type DescribedExit } from '../../core/model/exit.ts';
 import { leftBelow } from '../../core/worker/shared-limit.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -250,8 +251,8 @@ class PlainPlace implements Place {
     return pid !== undefined && isGroupAlive(pid);
   }
 
-  explain(code: number | null, signal: NodeJS.Signals | null): string {
-    return signal ?? `exit ${code ?? '?'}`;
+  explain(code: number | null, signal: NodeJS.Signals | null): DescribedExit {
+    return processExit(code ?? undefined, signal ?? undefined);
   }
 
   async close(sandbox: SandboxId | undefined): Promise<void> {

@@ -1,6 +1,7 @@
 /** Kills the largest sandbox without a jail before the worker's cgroup is full. Jails have a limit in the kernel for this (jail/cgroups.ts). */
 import { totalmem } from 'node:os';
 import { systemClock } from '../../adapters/system/clock.ts';
+import { memoryKill, type DescribedExit } from '../../core/model/exit.ts';
 import {
   isNearlyFull,
   nextCheckMs,
@@ -19,7 +20,7 @@ const PATIENCE_MS = 1_000;
 
 interface Sandbox {
   readonly over: Promise<unknown>;
-  punish(reason: string): void;
+  punish(why: DescribedExit): void;
 }
 
 /** The limit with the least room. Read the limits each time, because a pod can be resized. */
@@ -67,7 +68,9 @@ export class SharedLimitWatch {
     const sandbox = this.#sandboxes.get(pid);
     if (sandbox === undefined) return 0;
     sandbox.punish(
-      `its worker was near its memory limit of ${Math.round(limit.limitMiB)} MiB, and it used the most: ${Math.ceil(sizes.get(pid) ?? 0)} MiB`,
+      memoryKill(
+        `its worker was near its memory limit of ${Math.round(limit.limitMiB)} MiB, and it used the most: ${Math.ceil(sizes.get(pid) ?? 0)} MiB`,
+      ),
     );
     await within(systemClock, PATIENCE_MS, sandbox.over);
     return 0;

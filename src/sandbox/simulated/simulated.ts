@@ -1,4 +1,5 @@
 /** Sandboxes that take time to start and do nothing: for scale tests and the simulator, many in one process. */
+import { processExit, type DescribedExit } from '../../core/model/exit.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
@@ -100,7 +101,7 @@ export class SimulatedDriver implements SandboxDriver {
     const { takesMs, exitStatus = 0, lines = [] } = command;
     const exit = (): void => {
       for (const text of lines) this.#onLog({ sandbox, wallMs: clock.wall(), stream: 'stdout', text });
-      this.crash(sandbox, `exit ${exitStatus}`, exitStatus);
+      this.crash(sandbox, processExit(exitStatus));
     };
     const exitLater = (): void => {
       const isRunning = this.#sandboxes.has(sandbox) && this.#sandboxes.get(sandbox) === undefined;
@@ -117,7 +118,7 @@ export class SimulatedDriver implements SandboxDriver {
     try {
       return await server.open(request);
     } catch (error) {
-      this.crash(request.sandbox, explain(error));
+      this.#stop(request.sandbox, explain(error));
       throw error;
     }
   }
@@ -134,7 +135,7 @@ export class SimulatedDriver implements SandboxDriver {
     server?.setPaused?.(id, false);
     const end = (): void => {
       if (graceMs > drainMs && server?.isBusy(id) === true) this.drain(sandbox, graceMs - drainMs);
-      else this.crash(sandbox, 'drained');
+      else this.#stop(sandbox, 'drained');
     };
     const stopMs = this.#commands.get(sandbox)?.stopMs ?? drainMs;
     this.#sandboxes.set(sandbox, clock.after(Math.min(graceMs, stopMs), end));
@@ -166,11 +167,15 @@ export class SimulatedDriver implements SandboxDriver {
   }
 
   kill(sandbox: SandboxId): void {
-    this.crash(sandbox, 'killed');
+    this.#stop(sandbox, 'killed');
+  }
+
+  #stop(sandbox: SandboxId, reason: string): void {
+    this.crash(sandbox, { reason, exit: { cause: 'stopped' } });
   }
 
   /** Ends by itself. */
-  crash(sandbox: SandboxId, reason: string, exitStatus?: number): void {
+  crash(sandbox: SandboxId, { reason, exit }: DescribedExit = processExit(1)): void {
     if (!this.#sandboxes.has(sandbox)) return;
     this.#sandboxes.get(sandbox)?.cancel();
     this.#sandboxes.delete(sandbox);
@@ -180,7 +185,7 @@ export class SimulatedDriver implements SandboxDriver {
     this.#commands.delete(sandbox);
     command?.streams?.close();
     command?.onExit?.(reason);
-    this.#onExit({ sandbox, reason, log: '', ...(exitStatus !== undefined && { exitStatus }) });
+    this.#onExit({ sandbox, reason, exit, log: '', exitStatus: exit.status });
   }
 
   onExit(handler: (exit: SandboxExit) => void): void {
@@ -192,7 +197,7 @@ export class SimulatedDriver implements SandboxDriver {
   }
 
   async close(): Promise<void> {
-    for (const sandbox of this.#sandboxes.keys()) this.crash(sandbox, 'the worker stopped');
+    for (const sandbox of this.#sandboxes.keys()) this.#stop(sandbox, 'the worker stopped');
     await this.#options.server?.closeAll();
   }
 }

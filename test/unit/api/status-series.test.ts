@@ -17,6 +17,7 @@ it.for([
       series.text({
         leader: () => ({ kind: 'self' }),
         raft: () => ({ term: inTerm }),
+        alerts: () => ({ countProblems: () => [] }),
         term: () => ({ ageMs, knownWorkers: workers, phase: 'reconciled' }),
       } as never);
     await scrape(1, 100);
@@ -37,6 +38,7 @@ it.for([
     const text = await series.text({
       leader: () => ({ kind: 'self' }),
       raft: () => ({ term: 2 }),
+      alerts: () => ({ countProblems: () => [] }),
       term: () => ({ ageMs, knownWorkers: workers, phase: 'known-workers' }),
     } as never);
     expect(text.includes('baton_problems')).toBe(isShown);

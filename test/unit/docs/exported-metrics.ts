@@ -2,18 +2,18 @@
 import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { clusterExpirySeries } from '../../../src/api/resources/certificate-views.ts';
 import { backupSeries, problemSeries } from '../../../src/api/server/metrics.ts';
-import { functionSeries as usageSeries } from '../../../src/control-plane/monitoring/function-series.ts';
+import { faultSeries, functionSeries } from '../../../src/control-plane/monitoring/function-series.ts';
 import { replicaMetrics, type ReplicaFigures } from '../../../src/control-plane/monitoring/metrics.ts';
 import { RequestMeter } from '../../../src/core/metrics/request-meter.ts';
 import { expirySeries } from '../../../src/core/model/process-info.ts';
 import { foundedBy } from '../../../src/core/raft/membership.ts';
-import { functionSeries } from '../../../src/data-plane/monitoring/function-series.ts';
+import { FunctionSeries } from '../../../src/data-plane/monitoring/function-series.ts';
 import { Counter, SecondsHistogram } from '../../../src/data-plane/monitoring/instruments.ts';
 import { DataPlaneMetrics } from '../../../src/data-plane/monitoring/metrics.ts';
 import { processSeries } from '../../../src/lib/exposition.ts';
 import { functionName, type RevisionId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
-import { BackupState, ClusterStatus } from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { BackupState } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { workerMetrics } from '../../../src/worker/metrics.ts';
 import { docCommentsOf, type DocComment } from './doc-comments.ts';
 
@@ -93,7 +93,7 @@ export const FIGURES: ReplicaFigures = {
         log: '',
       },
     ],
-    calls: { functions: [['some', { waiting: 1, running: 1, oldestAgeMs: 1 }]], fill: 0.5 },
+    calls: { functions: [['some', { waiting: 1, running: 1, oldestAgeMs: 1 }]], full: ['some'], fill: 0.5 },
     quotas: [
       {
         prefix: 'some-',
@@ -124,7 +124,7 @@ export const ofFollower = (): Metric[] =>
 export const ofLeader = (): Metric[] =>
   parse(
     replicaMetrics(FIGURES) +
-      problemSeries(ClusterStatus.decode(new Uint8Array())) +
+      problemSeries([]) +
       backupSeries({ backups: { ...BackupState.decode(new Uint8Array()), lastMs: 1 } }) +
       processSeries(process),
   );
@@ -156,12 +156,15 @@ export async function ofFunctionsInDataPlane(): Promise<Metric[]> {
   for (let i = 0; i <= limits.revisionSeries; i++) meter.ended(i as RevisionId, 200, 1, systemClock.now());
   const specs = { revision: () => undefined, find: () => undefined, functions: () => [].values() };
   const dispatcher = { presentLoads: () => [] };
-  return parse(await functionSeries({ meter, dispatcher, specs, isPublic: false }, systemClock));
+  return parse(await new FunctionSeries({ meter, dispatcher, specs, isPublic: false }).text(systemClock));
 }
 
 export async function ofFunctionsInLeader(): Promise<Metric[]> {
   const usage = { name: functionName('some'), number: 1, ready: 1, starting: 0, memoryMiB: 1 };
-  return parse(await usageSeries(systemClock, [usage], ''));
+  const faults = { crashes: [], failing: ['some'], functions: ['some'] };
+  return parse(
+    (await functionSeries(systemClock, [usage], '')) + (await faultSeries(systemClock, faults, '')),
+  );
 }
 
 export const ofOwnCertificates = (): Metric[] =>

@@ -28,6 +28,7 @@ function valueOf(key: keyof typeof limits): string {
   };
   if (/Bytes($|Per)/.test(key)) return inUnits(BYTES);
   if (key.endsWith('Ms')) return inUnits(TIMES);
+  if (key.endsWith('Percent')) return `${value} %`;
   if (key.endsWith('MiB')) return `${value} MiB`;
   return `${value.toLocaleString('en-US')}${key.endsWith('Chars') ? ' characters' : ''}`;
 }

@@ -1,6 +1,6 @@
 /** A sandbox that refuses connections while its worker says that it is well: nobody knows whose fault it is, and callers wait. */
 import { assert, describe, expect, it } from 'vitest';
-import { FULL_HOST } from '../../../src/core/model/memory.ts';
+import { FULL_HOST } from '../../../src/core/model/exit.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { Stage } from './stage.ts';
 
@@ -78,9 +78,9 @@ it('a kill on a full host is reported even if refusals have already withdrawn th
   stage.refuses = ({ id }) => id === killed;
   stage.run(2_000);
   expect(messagesOf('withdrawn')).toEqual([expect.stringContaining('capacity for a replacement')]);
-  core.onGone(killed, FULL_HOST, '');
+  core.onGone(killed, FULL_HOST.reason, '', FULL_HOST.exit);
   stage.run(100);
-  expect(messagesOf('sandbox-gone')).toEqual([FULL_HOST]);
+  expect(messagesOf('sandbox-gone')).toEqual([FULL_HOST.reason]);
 });
 
 it('a sandbox that nobody can use goes first where nothing has room beside it', () => {

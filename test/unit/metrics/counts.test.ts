@@ -12,17 +12,18 @@ const ONE = revisionId(1);
 const ids = (count: number) => Array.from({ length: count }, (_, i) => revisionId(i + 1));
 
 describe('a data plane', () => {
-  it('ends an idle series behind an older one that is in use', () => {
+  it('notices an idle revision behind an older one that is in use', () => {
     const meter = new RequestMeter();
-    meter.totals(ids(2), 0);
-    expect([...meter.totals([ONE], limits.seriesIdleMs).own.keys()]).toEqual([ONE]);
+    meter.refresh(ids(2), 0);
+    meter.refresh([ONE], limits.seriesIdleMs);
+    expect([...meter.totals.recent.keys()]).toEqual([ONE]);
   });
 
   it('sums the revisions beyond the limit, and still reports each to the leader', () => {
     const meter = new RequestMeter();
     for (const id of ids(limits.revisionSeries + 30)) meter.ended(id, 500, 1, 0);
-    const { own, shared } = meter.totals([], 0);
-    expect([own.size, shared?.byClass[4]]).toEqual([limits.revisionSeries, 30]);
+    const { recent, shared } = meter.totals;
+    expect([recent.size, shared.byClass[4]]).toEqual([limits.revisionSeries, 30]);
     const reports = [meter.take(0), meter.take(0), meter.take(0)].map(({ length }) => length);
     expect(reports).toEqual([
       limits.reportedRevisions,
@@ -34,18 +35,23 @@ describe('a data plane', () => {
   it('gives the series of idle revisions to others, and keeps those with a request in flight', () => {
     const meter = new RequestMeter();
     const late = revisionId(9_999);
-    for (const id of [...ids(limits.revisionSeries), late]) meter.ended(id, 200, 1, 0);
-    meter.totals([ONE], limits.seriesIdleMs);
+    for (const id of [...ids(limits.revisionSeries), late]) meter.ended(id, 500, 1, 0);
+    meter.refresh([ONE], limits.seriesIdleMs);
     meter.ended(late, 200, 1, limits.seriesIdleMs);
-    const { own, shared } = meter.totals([], limits.seriesIdleMs);
-    expect([[...own.keys()], shared]).toEqual([[ONE, late], undefined]);
+    const { recent, idle } = meter.totals;
+    expect([[...recent.keys()], idle.size]).toEqual([[ONE, late], limits.revisionSeries - 2]);
+    expect(meter.totals.errorsOf(revisionId(2))).toBe(1);
   });
 
-  it('keeps refused requests out of the error rate of a revision', () => {
+  it('reports errors and rate limits apart from the results of a revision, and other refusals not at all', () => {
     const meter = new RequestMeter();
-    meter.refused(ONE, 429, 0);
-    expect(meter.totals([], 0).own.get(ONE)?.byClass[3]).toBe(1);
+    meter.refused(ONE, 401, 1, 0);
     expect(meter.take(0)).toEqual([]);
+    for (const status of [429, 429, 503]) meter.refused(ONE, status, 1, 0);
+    expect([...(meter.totals.recent.get(ONE)?.byClass ?? [])]).toEqual([0, 0, 0, 3, 1]);
+    expect(meter.take(0)).toMatchObject([
+      { requests: 0, errors: 0, refusals: { errors: 1, rateLimited: 2 } },
+    ]);
   });
 });
 

@@ -60,6 +60,7 @@ it('marks a period that a data plane lacks, and never shows it as zero', () => {
     coldStarts: 0,
     p50Ms: 0,
     p99Ms: 0,
+    rateLimited: 0,
   };
   const busy = { ...idle, requests: 10, p50Ms: 2, p99Ms: 9 };
   expect(periodOf([busy, idle], 5_000)).toMatchObject({ coverage: 'complete', rate: 2, p50Ms: 2, p99Ms: 9 });

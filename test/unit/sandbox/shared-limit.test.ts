@@ -27,7 +27,7 @@ it('finds the largest process, and gives it the reason', async () => {
     const child = spawn(process.execPath, ['--eval', script]);
     onTestFinished(() => void child.kill());
     await once(child.stdout, 'data');
-    const punish = (reason: string): void => {
+    const punish = ({ reason }: { reason: string }): void => {
       reasons.push(`${sizeMiB}: ${reason}`);
       usedMiB -= sizeMiB;
     };

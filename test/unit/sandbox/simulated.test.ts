@@ -69,7 +69,7 @@ describe('simulated sandboxes', () => {
     const all = setup({ drainMs: 10 });
     const { driver, clock, exits } = all;
     for (const id of ['a', 'b', 'c']) await started(all, id);
-    driver.crash(sandboxId('a'), 'out of memory');
+    driver.crash(sandboxId('a'), { reason: 'out of memory', exit: { cause: 'memory' } });
     driver.kill(sandboxId('a'));
     driver.kill(sandboxId('b'));
     driver.drain(sandboxId('c'), 1_000);
@@ -78,9 +78,9 @@ describe('simulated sandboxes', () => {
     clock.advance(10);
     clock.advance(10_000);
     expect(exits).toEqual([
-      { sandbox: 'a', reason: 'out of memory', log: '' },
-      { sandbox: 'b', reason: 'killed', log: '' },
-      { sandbox: 'c', reason: 'drained', log: '' },
+      { sandbox: 'a', reason: 'out of memory', exit: { cause: 'memory' }, log: '' },
+      { sandbox: 'b', reason: 'killed', exit: { cause: 'stopped' }, log: '' },
+      { sandbox: 'c', reason: 'drained', exit: { cause: 'stopped' }, log: '' },
     ]);
   });
 
@@ -131,7 +131,7 @@ describe('served over HTTP', () => {
     expect(Math.abs((await answer).busyMs - 150)).toBeLessThan(100);
     await vi.waitFor(() => {
       all.clock.advance(10);
-      expect(all.exits).toEqual([{ sandbox: 'a', reason: 'drained', log: '' }]);
+      expect(all.exits).toEqual([{ sandbox: 'a', reason: 'drained', exit: { cause: 'stopped' }, log: '' }]);
     });
     await all.driver.close();
   });

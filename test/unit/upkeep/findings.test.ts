@@ -1,9 +1,13 @@
 import { expect, it } from 'vitest';
-import { observationOf } from '../../../src/control-plane/upkeep/findings.ts';
+import {
+  countedProblems,
+  observationOf,
+  type ClusterFacts,
+} from '../../../src/control-plane/upkeep/findings.ts';
 import { crashesFinding, lastCrashes } from '../../../src/control-plane/upkeep/function-findings.ts';
 import { keyOf } from '../../../src/core/alerts/admission.ts';
 import type { Observation } from '../../../src/core/alerts/tracker.ts';
-import { exitOf, type Exit } from '../../../src/core/model/exit.ts';
+import { exitOf, withBackoff, type HandledExit } from '../../../src/core/model/exit.ts';
 import * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { problem } from '../../property/alerts/timeline.ts';
 
@@ -12,7 +16,7 @@ const replica = { ...api.Replica.decode(NONE), voter: true };
 const reconstruction = { ...api.Reconstruction.decode(NONE), phase: 'reconciled', ageMs: 60_000 };
 
 /** Host b is dead, and this leader has never heard its worker and its data plane. */
-function observe(changes: Partial<api.ClusterStatus> = {}, state = 'active'): Observation {
+function factsOf(changes: Partial<api.ClusterStatus> = {}, state = 'active'): ClusterFacts {
   const status = {
     ...api.ClusterStatus.decode(NONE),
     leader: 'r1',
@@ -27,7 +31,7 @@ function observe(changes: Partial<api.ClusterStatus> = {}, state = 'active'): Ob
     problems: [problem('b', { kind: 'host' }), problem('shop', { kind: 'spread' })],
     ...changes,
   };
-  return observationOf({
+  return {
     status,
     recent: { events: [], nowMs: 0 },
     hosts: [{ address: 'b', state, processes: ['r2', 'dp2', 'w2'] }],
@@ -36,8 +40,44 @@ function observe(changes: Partial<api.ClusterStatus> = {}, state = 'active'): Ob
       { kind: 'data-plane', subject: 'dp2' },
     ],
     others: [],
-  });
+    hasRecovered: (name) => name === 'recovered',
+  };
 }
+
+const observe = (...given: Parameters<typeof factsOf>): Observation => observationOf(factsOf(...given));
+
+it('Prometheus counts each problem of the status, and those that the upgrade of their host explains', () => {
+  const facts = factsOf();
+  const kinds = ['replica', 'queue', 'host', 'spread', 'unreported', 'unreported'];
+  expect(countedProblems(facts, [])).toEqual(kinds.map((kind) => ({ kind, isPlanned: false })));
+  expect(countedProblems(facts, facts.hosts)).toEqual(kinds.map((kind) => ({ kind, isPlanned: true })));
+});
+
+it('planned work explains neither another dead worker nor its consequences', () => {
+  const facts = factsOf({
+    workers: ['w1', 'w3', 'w4'].map((id) => ({
+      ...api.Worker.decode(NONE),
+      id,
+      state: id === 'w1' ? 'alive' : 'dead',
+    })),
+  });
+  const unplanned = countedProblems(facts, facts.hosts).filter(({ isPlanned }) => !isPlanned);
+  expect(unplanned.map(({ kind }) => kind)).toEqual(['worker', 'worker', 'queue', 'spread']);
+});
+
+it('names each function whose backlog is full, and counts those that the token may not see', () => {
+  const queue = { ...api.Queue.decode(NONE), fullBacklogs: 2, fullFunctions: ['mail'] };
+  expect(observe({ queue }).findings.filter(({ kind }) => kind === 'backlog')).toMatchObject([
+    { subject: 'mail', message: 'the backlog of mail is full, and refuses asynchronous calls' },
+    { subject: '', message: 'the backlog of 1 other function is full, and refuses asynchronous calls' },
+  ]);
+});
+
+it('a new leader keeps the alert about failures in a row until it has seen a success', () => {
+  const { mayMiss } = observe({ reconstruction: { ...reconstruction, ageMs: 3_600_000 } });
+  const alertOf = (name: string) => problem(name, { kind: 'errors', relearnMs: 86_400_000 });
+  expect([mayMiss(alertOf('quiet')), mayMiss(alertOf('recovered'))]).toEqual([true, false]);
+});
 
 it('a dead host is one finding, which waits ten minutes during its upgrade', () => {
   expect(observe().findings).toMatchObject([{ kind: 'host', subject: 'b', level: 3, patienceMs: 10_000 }]);
@@ -79,16 +119,18 @@ it.each([
   ['exit 0 on a', [60, 40, 20], false],
   ['SIGTERM', [60, 40, 20], false],
   ['it exited between two worker reports', [60, 40, 20], false],
+  ['it used 121 MiB of memory; memoryLimitMiB is 100', [60, 40, 20], true],
+  ['its worker was near its memory limit of 512 MiB, and it used the most: 300 MiB', [60, 40, 20], true],
   ['exit 124', [60, 40, 20], false],
 ])('%j at %j seconds ago is a slow crash loop: %s', (reason, ages, isLoop) => {
-  expect(isCrashLoop(exitOf(reason, 0), ages)).toBe(isLoop);
+  expect(isCrashLoop(withBackoff(exitOf({ reason }), 0), ages)).toBe(isLoop);
 });
 
 it('exits that delay the next start are no slow crash loop', () => {
-  expect(isCrashLoop(exitOf('exit 1', 16_000), [60, 40, 20])).toBe(false);
+  expect(isCrashLoop(withBackoff({ cause: 'status', status: 1 }, 16_000), [60, 40, 20])).toBe(false);
 });
 
-function isCrashLoop(exit: Exit, ages: readonly number[]): boolean {
+function isCrashLoop(exit: HandledExit, ages: readonly number[]): boolean {
   const events = ages.map((age) => ({
     function: 'f',
     message: 'any text in 5 ms',

@@ -116,7 +116,7 @@ it('says that nobody is to come, lets its sandboxes finish, and ends when they h
   const stopped = worker.stop().then(() => story.push('stopped'));
   await pass(500);
   expect(story).toEqual(['s-1 is draining', 'drain s-1 once it is left']);
-  exit({ sandbox: sandboxId('s-1'), reason: 'drained', log: '' });
+  exit({ sandbox: sandboxId('s-1'), reason: 'drained', exit: { cause: 'stopped' }, log: '' });
   await pass(20);
   await stopped;
   expect(story.slice(2)).toEqual(['s-1 is gone', 'close', 'stopped']);

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { create as pack } from 'tar';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { processExit } from '../../../src/core/model/exit.ts';
 import { ArtifactCache } from '../../../src/sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
@@ -34,7 +35,7 @@ const driver: SandboxDriver = {
     const source = join(artifactDir, 'main.py');
     if (!existsSync(source)) {
       story.push(`${sandbox} failed`);
-      exit({ sandbox, reason: 'exit 2', log: '' });
+      exit({ sandbox, ...processExit(2), log: '' });
       throw new BatonError('trial-failed', 'no main.py');
     }
     rmSync(source);
@@ -126,7 +127,7 @@ it.each([0, 1])(
       command: 'job',
       graceMs: 0,
     });
-    exit({ sandbox: sandboxId('s-1'), reason: `exit ${exitStatus}`, log: '', exitStatus });
+    exit({ sandbox: sandboxId('s-1'), ...processExit(exitStatus), log: '', exitStatus });
     expect(checkForDamage).toHaveBeenCalledTimes(exitStatus);
   },
 );

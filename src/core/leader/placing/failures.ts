@@ -11,6 +11,7 @@
 import { TIMEOUT_STATUS } from '../../../lib/formats.ts';
 import { limits } from '../../../lib/limits.ts';
 import { shortened } from '../../../lib/text.ts';
+import type { DescribedExit } from '../../model/exit.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { placeOf } from '../views/avoided.ts';
@@ -65,11 +66,11 @@ function hasStarted(s: LeaderState, { failures: { lastMs } }: RevisionNode, plac
  * Handles the exit of a ready sandbox that the leader did not stop. It counts as a failure only if it came
  * early.
  */
-export function endedByItself(s: LeaderState, placed: Placed, reason: string): void {
+export function endedByItself(s: LeaderState, placed: Placed, { reason, exit }: DescribedExit): void {
   const node = s.revisions.get(placed.revision);
   if (node === undefined || placed.readySinceMs === undefined) return;
   // A pause would let one slow path of a Lambda handler delay all its other calls.
-  if (reason === `exit ${TIMEOUT_STATUS}` && livedMs(s, placed) >= SHORTEST_TIMEOUT_MS) return;
+  if (exit.status === TIMEOUT_STATUS && livedMs(s, placed) >= SHORTEST_TIMEOUT_MS) return;
   if (livedMs(s, placed) < STILLBORN_MS) return fail(s, node, placed, reason, FIRST_BACKOFF_MS);
   const isProven = [...node.placed].some((one) => livedMs(s, one) >= PROVEN_MS);
   if (!isProven && placed.readySinceMs > node.failures.lastMs) fail(s, node, placed, reason, 0);
@@ -81,10 +82,10 @@ export function endedByItself(s: LeaderState, placed: Placed, reason: string): v
  * may have filled the host. But if its replacement is killed soon too, the revision gets the usual pauses:
  * each start would fill the host again.
  */
-export function killedOnFullHost(s: LeaderState, placed: Placed, reason: string): void {
+export function killedOnFullHost(s: LeaderState, placed: Placed, kill: DescribedExit): void {
   const firstKillMs = s.revisions.get(placed.revision)?.size.noteKill(s.nowMs);
   if (firstKillMs !== undefined && (placed.readySinceMs ?? firstKillMs) > firstKillMs)
-    endedByItself(s, placed, reason);
+    endedByItself(s, placed, kill);
 }
 
 /** Handles a sandbox that ended before it was ready. */

@@ -78,8 +78,9 @@ export function whyMoved(s: LeaderState, placed: Placed): string {
     case 'crowded':
       return 'its replacement runs on another host';
     case 'refusing':
-      return reason.isFailing
-        ? 'its requests fail while those of other sandboxes succeed'
+      if (reason.symptom === 'failing') return 'its requests fail while those of other sandboxes succeed';
+      return reason.symptom === 'silent'
+        ? 'it accepts connections but does not respond, as with a blocked event loop'
         : `it is unreachable on worker ${placed.worker.id}`;
     default:
       return unreachable(reason, 'reason of a move');

@@ -17,6 +17,7 @@ import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { setMoveReason } from './move-reasons.ts';
+import type { Symptom } from './tables.ts';
 
 /** After this time a confirmation expires, and the worker is asked again. */
 const CONFIRMED_MS = 30_000;
@@ -42,14 +43,13 @@ export function confirm(s: LeaderState, placed: Placed): void {
 
 /**
  * Handles one data plane's report of a refusal.
- * @param isFailing the sandbox responds, but with errors
  * @returns the sandbox's revision, if this report has begun its replacement
  */
 export function noteRefused(
   s: LeaderState,
   dataPlane: DataPlaneNode,
   placed: Placed,
-  isFailing: boolean,
+  symptom: Symptom,
 ): RevisionNode | undefined {
   const known = s.sandboxes.moving.get(placed);
   if (known?.kind === 'refusing') {
@@ -64,7 +64,7 @@ export function noteRefused(
   if (compareFence(dataPlane.fence, s.options.fence) !== 0 || dataPlane.endpointSeq < confirmed.seq)
     return undefined;
   if (!isDue(s, node, placed)) return undefined;
-  setMoveReason(s, placed, { kind: 'refusing', reporters: new Set([dataPlane.id]), isFailing });
+  setMoveReason(s, placed, { kind: 'refusing', reporters: new Set([dataPlane.id]), symptom });
   decideNextTick(s, placed.revision);
   return node;
 }

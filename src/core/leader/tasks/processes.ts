@@ -25,7 +25,7 @@
 import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import { shortened } from '../../../lib/text.ts';
-import { exitOf } from '../../model/exit.ts';
+import { exitOf, withBackoff } from '../../model/exit.ts';
 import { mainRevision, type FunctionRecord, type ProcessSpec } from '../../model/function.ts';
 import { argvOf, hasLine, isUncounted, lineKey } from '../../model/procfile.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
@@ -283,12 +283,13 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
     target && spec && whyOutdated(node, placed, planOf(target, task.name, spec)) === undefined;
   const record = recordOf(node, task.name);
   const isEarly = upMs(s, placed) < limits.processProvenMs;
-  if (target && isCurrent === true && (isEarly || reason !== 'exit 0')) noteCrash(s, target, placed, reason);
+  const exit = exitOf(status);
+  if (target && isCurrent === true && (isEarly || exit.status !== 0)) noteCrash(s, target, placed, reason);
   if (isCurrent === true && isEarly) {
     // An instance from an earlier term may have run for days.
     const isAgeKnown = placed.readySinceMs !== s.startedMs;
     if (
-      reason === 'exit 0' &&
+      exit.status === 0 &&
       isAgeKnown &&
       target !== undefined &&
       isUncounted(target.spec.scaling, task.name)
@@ -299,7 +300,7 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
         'process-exited',
         placed,
         finishedReason(node.name, task.name),
-        exitOf(reason, 0),
+        withBackoff(exit, 0),
       );
     }
     Object.assign(edit(record), { reason, log: status?.log ?? '' });
@@ -308,9 +309,9 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
       edit(record).backoffUntilMs = s.nowMs + pauseMs;
     }
   }
-  const exit = exitOf(reason, record.backoffUntilMs - s.nowMs);
-  const next = exit.backoffMs > 0 ? `; restarting in ${exit.backoffMs} ms` : '';
-  s.sandboxEvent('process-exited', placed, `${reason} on ${placeOf(placed.worker)}${next}`, exit);
+  const handled = withBackoff(exit, record.backoffUntilMs - s.nowMs);
+  const next = handled.backoffMs > 0 ? `; restarting in ${handled.backoffMs} ms` : '';
+  s.sandboxEvent('process-exited', placed, `${reason} on ${placeOf(placed.worker)}${next}`, handled);
 }
 
 /**

@@ -11,6 +11,7 @@
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
+import { keepsFailing, NO_RUN, runAfter, type FailureRun } from '../../metrics/failure-run.ts';
 import { RequestHistory } from '../../metrics/request-history.ts';
 import type { FunctionRecord } from '../../model/function.ts';
 import type { CallerOutcomes, RequestCounts } from '../../model/request-counts.ts';
@@ -61,6 +62,8 @@ export interface RevisionUsage {
 export interface RevisionActivity extends RevisionUsage {
   /** The counts of its requests. Undefined: it has had none in this term. */
   readonly history: RequestHistory | undefined;
+  /** They count for its function only. */
+  readonly refusals: RequestHistory | undefined;
   readonly inFlight: number;
   readonly queued: number;
   readonly desired: number;
@@ -84,6 +87,9 @@ export function countRequests(s: LeaderState, reported: readonly RequestCounts[]
     const node = s.revisions.get(counts.revision);
     if (node === undefined) continue;
     (edit(node).history ??= new RequestHistory()).add(counts, s.nowMs);
+    if (counts.refusals) (edit(node).refusals ??= new RequestHistory()).addRefusals(counts.refusals, s.nowMs);
+    const { uid } = node.record;
+    edit(s.views).failureRuns.set(uid, runAfter(failureRun(s, uid), counts, s.nowMs));
     if (counts.abandoned > 0) noteAbandoned(s, node);
     edit(s.views).requested.delete(node);
     edit(s.views).requested.add(node);
@@ -91,9 +97,43 @@ export function countRequests(s: LeaderState, reported: readonly RequestCounts[]
   for (const node of s.views.requested) {
     if (s.nowMs - (node.history?.lastMs ?? 0) < HISTORY_MS) return;
     node.history?.clearSlots();
+    node.refusals?.clearSlots();
     edit(s.views).requested.delete(node);
   }
 }
+
+export const failureRun = (s: LeaderState, uid: FunctionUid): FailureRun =>
+  s.views.failureRuns.get(uid) ?? NO_RUN;
+
+export function forgetFailureRun(s: LeaderState, uid: FunctionUid): void {
+  edit(s.views).failureRuns.delete(uid);
+}
+
+/** Returns the functions whose failures in a row cause an alert. */
+export function failingFunctions(s: LeaderState, nowMs: number): FunctionName[] {
+  const names: FunctionName[] = [];
+  for (const [uid, run] of s.views.failureRuns) {
+    const record = keepsFailing(run, nowMs) ? s.revisions.function(uid) : undefined;
+    if (record !== undefined) names.push(record.name);
+  }
+  return names;
+}
+
+/** Returns the functions of which a revision with traffic has fewer ready sandboxes than it should. */
+export function functionsBelowScale(s: LeaderState): FunctionRecord[] {
+  const found = new Map<FunctionUid, FunctionRecord>();
+  for (const node of s.revisions.touched())
+    if (node.percent > 0 && node.desired > 0 && scaleOf(s, node).ready < node.desired)
+      found.set(node.record.uid, node.record);
+  return [...found.values()];
+}
+
+/** Returns the recent counts that a revision adds to its function's. */
+const recentOf = (
+  { history, refusals }: RevisionNode,
+  nowMs: number,
+): ReturnType<RequestHistory['recent']>[] =>
+  [history?.recent(nowMs) ?? [], refusals?.recent(nowMs) ?? []].flat();
 
 /** Returns the activity of each function that has recent requests or sandboxes, or waits for some. */
 export function functionActivity(s: LeaderState, nowMs: number): Map<FunctionUid, FunctionActivity> {
@@ -105,16 +145,18 @@ export function functionActivity(s: LeaderState, nowMs: number): Map<FunctionUid
   };
   for (const node of s.revisions.touched()) {
     if (isWaiting(node)) of(node).isWaiting = true;
-    const recent = s.views.requested.has(node) ? node.history?.recent(nowMs) : undefined;
-    if (recent === undefined || recent.requests === 0) {
-      if (node.placed.size > 0) of(node);
-      continue;
+    if (node.placed.size > 0) of(node);
+    if (!s.views.requested.has(node)) continue;
+    // A function whose requests are all rate-limited is in use too.
+    if (nowMs - (node.refusals?.lastMs ?? -Infinity) < limits.metricsWindowMs) of(node);
+    for (const recent of recentOf(node, nowMs)) {
+      if (recent.requests === 0) continue;
+      const activity = of(node);
+      activity.requests += recent.requests;
+      activity.errors += recent.errors;
+      activity.abandoned += recent.abandoned;
+      activity.rate += recent.rate;
     }
-    const activity = of(node);
-    activity.requests += recent.requests;
-    activity.errors += recent.errors;
-    activity.abandoned += recent.abandoned;
-    activity.rate += recent.rate;
   }
   return all;
 }
@@ -132,10 +174,11 @@ export function functionTotals(s: LeaderState, record: FunctionRecord, nowMs: nu
     desired: 0,
   };
   for (const node of s.revisions.touchedOf(record)) {
-    const recent = node.history?.recent(nowMs);
-    totals.requests += recent?.requests ?? 0;
-    totals.errors += recent?.errors ?? 0;
-    totals.abandoned += recent?.abandoned ?? 0;
+    for (const recent of recentOf(node, nowMs)) {
+      totals.requests += recent.requests;
+      totals.errors += recent.errors;
+      totals.abandoned += recent.abandoned;
+    }
     totals.sinceSuccessMs = Math.min(totals.sinceSuccessMs, nowMs - (node.history?.succeededMs ?? -Infinity));
     totals.isOverloaded ||= node.requestsSinceMs !== undefined || s.scaling.cpuLimits.has(node.id);
     if (node.percent === 0) continue;
@@ -168,10 +211,20 @@ export function revisionActivity(s: LeaderState, id: RevisionId): RevisionActivi
     queued += load?.queued ?? 0;
   }
   const usage = usageOf(s, node);
-  const { history, desired } = node;
+  const { history, refusals, desired } = node;
   const waiting = waitingText(s, node, usage.starting);
   const paused = s.sandboxes.paused.of(id).size;
-  return { history, inFlight, queued, desired, paused, stopping: countStopping(node), waiting, ...usage };
+  return {
+    history,
+    refusals,
+    inFlight,
+    queued,
+    desired,
+    paused,
+    stopping: countStopping(node),
+    waiting,
+    ...usage,
+  };
 }
 
 /**

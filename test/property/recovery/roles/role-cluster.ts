@@ -305,7 +305,7 @@ export class RoleCluster implements TestCluster<Promise<void>> {
           .map(({ id }) => ({ driver, id })),
       );
     const struck = all[which % all.length];
-    struck?.driver?.crash(struck.id, 'exited with code 1');
+    struck?.driver?.crash(struck.id);
   }
 
   failStarts(id: WorkerId, times: number): void {

@@ -42,6 +42,7 @@ export interface HistorySlot {
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly abandoned: number;
+  readonly rateLimited: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -344,7 +345,17 @@ export const HistoryQuery: MessageFns<HistoryQuery> = {
 };
 
 function createBaseHistorySlot(): HistorySlot {
-  return { knownMs: 0, requests: 0, errors: 0, coldStarts: 0, p50Ms: 0, p99Ms: 0, abandoned: 0, _unknownFields: {} };
+  return {
+    knownMs: 0,
+    requests: 0,
+    errors: 0,
+    coldStarts: 0,
+    p50Ms: 0,
+    p99Ms: 0,
+    abandoned: 0,
+    rateLimited: 0,
+    _unknownFields: {},
+  };
 }
 
 export const HistorySlot: MessageFns<HistorySlot> = {
@@ -369,6 +380,9 @@ export const HistorySlot: MessageFns<HistorySlot> = {
     }
     if (message.abandoned !== 0) {
       writer.uint32(57).double(message.abandoned);
+    }
+    if (message.rateLimited !== 0) {
+      writer.uint32(65).double(message.rateLimited);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -448,6 +462,14 @@ export const HistorySlot: MessageFns<HistorySlot> = {
             }
 
             message.abandoned = reader.double();
+            continue;
+          }
+          case 8: {
+            if (tag !== 65) {
+              break;
+            }
+
+            message.rateLimited = reader.double();
             continue;
           }
         }

@@ -1451,7 +1451,7 @@ export interface FunctionMetrics {
   readonly revision: number;
   /** Asynchronous calls that are waiting or running. */
   readonly backlog: number;
-  /** Sums over all revisions. */
+  /** Sums over all revisions, and the requests that baton refused before it chose one. */
   readonly metrics:
     | Metrics
     | undefined;
@@ -1521,7 +1521,11 @@ export interface RequestFigures {
   readonly p50Ms: number;
   readonly p99Ms: number;
   /** Requests whose callers left before the response. They are not among the errors. */
-  readonly abandoned?: number | undefined;
+  readonly abandoned?:
+    | number
+    | undefined;
+  /** Requests that the function's rate limit refused. They are not among `requests`. Absent if there are none, and for a revision. */
+  readonly rateLimited?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1567,7 +1571,11 @@ export interface MetricsPeriod {
     | number
     | undefined;
   /** Requests whose callers left before the response. */
-  readonly abandoned?: number | undefined;
+  readonly abandoned?:
+    | number
+    | undefined;
+  /** Requests that the function's rate limit refused. They are not among `requests`. Absent if there are none. */
+  readonly rateLimited?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1791,6 +1799,11 @@ export interface Exit {
     | undefined;
   /** The next start is delayed by this much. */
   readonly backoffMs: number;
+  /**
+   * status: it exited by itself; signal; memory: it was killed for the memory that it used; full-host: the kernel killed it below its own
+   * limit; stopped: its worker ended it for another reason; unknown.
+   */
+  readonly cause?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2808,6 +2821,8 @@ export interface Queue {
   readonly maxBytes: number;
   /** Functions whose new calls are refused, because their backlog is at its limit or share. */
   readonly fullBacklogs: number;
+  /** The names of those that the token may see, up to 50. */
+  readonly fullFunctions: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -15123,6 +15138,7 @@ function createBaseRequestFigures(): RequestFigures {
     p50Ms: 0,
     p99Ms: 0,
     abandoned: undefined,
+    rateLimited: undefined,
     _unknownFields: {},
   };
 }
@@ -15149,6 +15165,9 @@ export const RequestFigures: MessageFns<RequestFigures> = {
     }
     if (message.abandoned !== undefined) {
       writer.uint32(56).uint64(message.abandoned);
+    }
+    if (message.rateLimited !== undefined) {
+      writer.uint32(64).uint64(message.rateLimited);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -15228,6 +15247,14 @@ export const RequestFigures: MessageFns<RequestFigures> = {
             }
 
             message.abandoned = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.rateLimited = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -15420,6 +15447,7 @@ function createBaseMetricsPeriod(): MetricsPeriod {
     p50Ms: undefined,
     p99Ms: undefined,
     abandoned: undefined,
+    rateLimited: undefined,
     _unknownFields: {},
   };
 }
@@ -15455,6 +15483,9 @@ export const MetricsPeriod: MessageFns<MetricsPeriod> = {
     }
     if (message.abandoned !== undefined) {
       writer.uint32(81).double(message.abandoned);
+    }
+    if (message.rateLimited !== undefined) {
+      writer.uint32(89).double(message.rateLimited);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -15558,6 +15589,14 @@ export const MetricsPeriod: MessageFns<MetricsPeriod> = {
             }
 
             message.abandoned = reader.double();
+            continue;
+          }
+          case 11: {
+            if (tag !== 89) {
+              break;
+            }
+
+            message.rateLimited = reader.double();
             continue;
           }
         }
@@ -17546,7 +17585,7 @@ export const Event: MessageFns<Event> = {
 };
 
 function createBaseExit(): Exit {
-  return { status: undefined, signal: undefined, backoffMs: 0, _unknownFields: {} };
+  return { status: undefined, signal: undefined, backoffMs: 0, cause: undefined, _unknownFields: {} };
 }
 
 export const Exit: MessageFns<Exit> = {
@@ -17559,6 +17598,9 @@ export const Exit: MessageFns<Exit> = {
     }
     if (message.backoffMs !== 0) {
       writer.uint32(24).uint32(message.backoffMs);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(34).string(message.cause);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -17606,6 +17648,14 @@ export const Exit: MessageFns<Exit> = {
             }
 
             message.backoffMs = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.cause = reader.string();
             continue;
           }
         }
@@ -26769,6 +26819,7 @@ function createBaseQueue(): Queue {
     bytes: 0,
     maxBytes: 0,
     fullBacklogs: 0,
+    fullFunctions: [],
     _unknownFields: {},
   };
 }
@@ -26798,6 +26849,9 @@ export const Queue: MessageFns<Queue> = {
     }
     if (message.fullBacklogs !== 0) {
       writer.uint32(160).uint32(message.fullBacklogs);
+    }
+    for (const v of message.fullFunctions) {
+      writer.uint32(170).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -26885,6 +26939,14 @@ export const Queue: MessageFns<Queue> = {
             }
 
             message.fullBacklogs = reader.uint32();
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.fullFunctions.push(reader.string());
             continue;
           }
         }
