@@ -197,6 +197,27 @@ tests:
           - exp_labels: { severity: warning, function: shop, revision: '2' }
             exp_annotations:
               summary: Most callers of revision 2 of shop leave before the response.
+  - name: Abandoned requests beside successes are long polls, unless requests wait for a sandbox
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="2xx"}',
+          values: '0+1x30',
+        }
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="4xx"}',
+          values: '0+80x30',
+        }
+      - { series: 'baton_function_abandoned_total{function="shop",revision="2"}', values: '0+80x30' }
+      - { series: 'baton_function_queued{function="shop",revision="2"}', values: '0x20 3x9' }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: BatonFunctionAbandoned }
+      - eval_time: 30m
+        alertname: BatonFunctionAbandoned
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop, revision: '2' }
+            exp_annotations:
+              summary: Most callers of revision 2 of shop leave before the response.
   - name: BatonFunctionAbandoned stays quiet
     interval: 1m
     input_series:
@@ -379,7 +400,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, function: shop }
             exp_annotations:
-              summary: The last requests to shop have all failed. Run baton requests shop --failed.
+              summary: Requests to shop keep failing. Run baton requests shop --failed.
   - name: BatonFunctionFailing stays quiet
     interval: 1m
     input_series:

@@ -65,13 +65,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Revision {{ $labels.revision }} of {{ $labels.function }} fails more than 5 % of its requests.
-      # For functions with too few requests for the rule above. A new leader counts the failures from zero.
+      # The conditions of the built-in alert `errors`, which also cover functions with too few requests for the rule above.
       - alert: BatonFunctionFailing
         expr: max by (function) (baton_function_failing) > 0
-        for: 1m
+        for: 75s
         labels: { severity: warning }
         annotations:
-          summary: The last requests to {{ $labels.function }} have all failed. Run baton requests {{ $labels.function }} --failed.
+          summary: Requests to {{ $labels.function }} keep failing. Run baton requests {{ $labels.function }} --failed.
       # Crashes between the same two scrapes count as one, because one request may end several sandboxes.
       - alert: BatonFunctionCrashes
         expr: sum by (function) (changes(baton_function_crashes_total[10m])) >= 3
@@ -79,11 +79,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Function {{ $labels.function }} keeps crashing, or is killed for memory. Run baton logs {{ $labels.function }}.
+      # Callers also abandon long polls. A function with those succeeds now and then, and has no queue.
       - alert: BatonFunctionAbandoned
         expr: |
           sum by (function, revision) (rate(baton_function_abandoned_total[5m]))
             / sum by (function, revision) (rate(baton_function_requests_total[5m])) > 0.5
           and sum by (function, revision) (increase(baton_function_abandoned_total[5m])) >= 5
+          unless (
+            sum by (function, revision) (increase(baton_function_requests_total{status="2xx"}[2m])) > 0
+            unless sum by (function, revision) (baton_function_queued) > 0
+          )
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -95,7 +95,7 @@ it('counts a full backlog as errors of the function, a rate limit apart, and nei
   };
   await cluster.run(async () => {
     await cluster.deploy('mail', { async: { maxBacklog: 2 } });
-    await cluster.deploy('api', { rateLimit: '1/m' });
+    await cluster.deploy('api', { rateLimit: { requests: 1, windowMs: 60_000, per: 'function' } });
     const errors = await refusedOf('/async-function/mail', 503);
     const rateLimited = await refusedOf('/function/api', 429);
     await cluster.sleep(11_000);

@@ -32,7 +32,7 @@ export async function functionSeries(
 export interface Faults {
   /** Of the functions that have had any. */
   readonly crashes: readonly (readonly [name: string, count: number])[];
-  /** Those whose failures in a row cause an alert. */
+  /** Those that meet a condition of the alert `errors`. */
   readonly failing: readonly string[];
   /** Those with sandboxes first. A name may repeat. */
   readonly functions: Iterable<string | undefined>;
@@ -58,10 +58,10 @@ export async function faultSeries(clock: Clock, faults: Faults, prefix: string):
       byLabel('function', crashes),
     ) +
     family(
-      /** 1 for a function whose [failures in a row](../operate/monitoring.md#alerts-about-functions) cause an alert. @alert 1 */
+      /** 1 for a function that meets a condition of [the alert `errors`](../operate/monitoring.md#alerts-about-functions). @alert 1 for over 75 s */
       'baton_function_failing',
       'gauge',
-      '1 for a function whose failures in a row cause an alert',
+      '1 for a function whose requests fail in a row, or mostly',
       judged.map((name) => [{ function: name }, Number(failing.has(name))]),
     )
   );

@@ -1,7 +1,7 @@
 /** Findings about a function that leave the cluster healthy: failed or abandoned requests, repeated crashes, new dead letters and a rolled-back canary. */
 import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
-import type { RecentRequests } from '../../core/leader/views/activity.ts';
+import { mostlyFails, unanswered, type RecentRequests } from '../../core/metrics/failed-share.ts';
 import { keepsFailing, type FailureRun } from '../../core/metrics/failure-run.ts';
 import { isCrash } from '../../core/model/exit.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
@@ -11,8 +11,6 @@ import { ageText, counted } from '../../lib/wording.ts';
 
 /** The queue of an overloaded function may be empty for this long, between two waves of callers. */
 const EMPTY_QUEUE_MS = 10_000;
-/** Longer than that gap, so that each success restarts the wait for the alert. */
-const RECENT_SUCCESS_MS = 20_000;
 /** Exits that are closer together than `apartMs` count as one. */
 const LOOP = { crashes: limits.alertCrashes, apartMs: 5_000, withinMs: limits.alertCrashesMs } as const;
 /** A new leader reads the ended calls in the background. */
@@ -21,20 +19,15 @@ const RECOUNT_MS = 300_000;
 /** A new leader needs this long to count the errors of a busy function. */
 export const RECOUNT_ERRORS_MS: number = 2 * limits.metricsWindowMs;
 
-/** Callers also abandon long polls. A function with those succeeds now and then, and lacks neither sandboxes nor CPU. */
-function unanswered({ abandoned, isOverloaded, sinceSuccessMs }: RecentRequests): number {
-  return isOverloaded || sinceSuccessMs >= RECENT_SUCCESS_MS ? abandoned : 0;
-}
-
 export function errorsFinding(
   { name }: Pick<FunctionRecord, 'name'>,
   recent: RecentRequests,
   failingOn: readonly { readonly host: string }[],
 ): Finding | undefined {
+  if (!mostlyFails(recent)) return undefined;
   const { errors, requests, isOverloaded } = recent;
   const abandoned = unanswered(recent);
   const failed = errors + abandoned;
-  if (failed < limits.alertErrors || 100 * failed < limits.alertErrorPercent * requests) return undefined;
   const detail = abandoned === 0 ? '' : `, of which callers abandoned ${abandoned}`;
   const hosts = [...new Set(failingOn.map(({ host }) => host))].join(', ');
   return {

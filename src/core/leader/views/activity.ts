@@ -11,10 +11,11 @@
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
+import { mostlyFails, type RecentRequests } from '../../metrics/failed-share.ts';
 import { keepsFailing, NO_RUN, runAfter, type FailureRun } from '../../metrics/failure-run.ts';
 import { RequestHistory } from '../../metrics/request-history.ts';
 import type { FunctionRecord } from '../../model/function.ts';
-import type { CallerOutcomes, RequestCounts } from '../../model/request-counts.ts';
+import type { RequestCounts } from '../../model/request-counts.ts';
 import type { RevisionTimes } from '../../model/timing.ts';
 import type { RevisionNode, WorkerNode } from '../nodes.ts';
 import { countStopping, scaleOf } from '../sandboxes/counts.ts';
@@ -38,14 +39,6 @@ export interface FunctionActivity {
   rate: number;
   /** Whether the function has queued requests, or lacks sandboxes because something prevents their start. */
   isWaiting: boolean;
-}
-
-/** A function's requests in the last `limits.metricsWindowMs`. */
-export interface RecentRequests extends CallerOutcomes {
-  /** The time since the last successful request. Infinite: there was none in this term. */
-  readonly sinceSuccessMs: number;
-  /** Whether synchronous requests wait for a sandbox now, or the function's scale is limited by CPU. */
-  readonly isOverloaded: boolean;
 }
 
 /** The recent requests of all revisions of a function, and the sandboxes of those with traffic. */
@@ -109,14 +102,16 @@ export function forgetFailureRun(s: LeaderState, uid: FunctionUid): void {
   edit(s.views).failureRuns.delete(uid);
 }
 
-/** Returns the functions whose failures in a row cause an alert. */
+/** Returns the functions that meet a condition of the alert `errors`. */
 export function failingFunctions(s: LeaderState, nowMs: number): FunctionName[] {
-  const names: FunctionName[] = [];
+  const names = new Set<FunctionName>();
   for (const [uid, run] of s.views.failureRuns) {
     const record = keepsFailing(run, nowMs) ? s.revisions.function(uid) : undefined;
-    if (record !== undefined) names.push(record.name);
+    if (record !== undefined) names.add(record.name);
   }
-  return names;
+  for (const { record } of s.views.requested)
+    if (mostlyFails(functionTotals(s, record, nowMs))) names.add(record.name);
+  return [...names];
 }
 
 /** Returns the functions of which a revision with traffic has fewer ready sandboxes than it should. */
