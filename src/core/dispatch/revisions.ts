@@ -9,12 +9,15 @@ import type { RevisionLoad, SandboxUse } from '../model/data-plane-report.ts';
 import type { RoutingSpec } from '../model/function.ts';
 import type { Distances } from './nearness.ts';
 import { RevisionDispatch } from './revision-dispatch.ts';
-import type { Ticket } from './ticket.ts';
+import { countStreams } from './streams.ts';
 
 /** A shorter wait is not reported, because the leader has probably seen it begin. */
 const LONG_WAIT_MS = 1_000;
 
-function withWait<T>(load: RevisionLoad, oldest: Ticket<T> | undefined, nowMs: number): RevisionLoad {
+function reportedLoad<T>(state: RevisionDispatch<T>, inFlight: number, nowMs: number): RevisionLoad {
+  const streams = countStreams(state.dispatched, nowMs);
+  const load = streams === 0 ? state.loadWith(inFlight) : { streams, ...state.loadWith(inFlight) };
+  const oldest = state.queue.head;
   if (oldest?.calls !== 0 || nowMs - oldest.arrivedMs < LONG_WAIT_MS) return load;
   return { waitedMs: Math.round(nowMs - oldest.arrivedMs), ...load };
 }
@@ -97,7 +100,7 @@ export class Revisions<T> {
       // A mean may round to 0, and a worker that stops must learn of every running call.
       const inFlight = Math.max(mean, Math.min(1, state.callsInFlight));
       const queued = state.queue.length;
-      if (inFlight > 0 || queued > 0) loads.push(withWait(state.loadWith(inFlight), state.queue.head, nowMs));
+      if (inFlight > 0 || queued > 0) loads.push(reportedLoad(state, inFlight, nowMs));
       if (restart && queued === 0 && state.load.idle) {
         this.#active.delete(state);
         this.tidy(state, nowMs);

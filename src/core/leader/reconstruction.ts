@@ -101,7 +101,7 @@ function applyChange(s: LeaderState, node: WorkerNode, change: SandboxChange): v
   const { before, after } = change;
   const id = (after ?? before)?.id;
   if (id === undefined) return;
-  if (before?.state === 'paused') notePauseEnded(s, before, after?.reason ?? '');
+  if (before?.state === 'paused') notePauseEnded(s, node, before, after?.reason ?? '');
   const placed = s.sandboxes.placed.get(id);
   if (placed !== undefined && !isAbout(placed, node, after)) return;
   if (after === undefined || after.state === 'gone') {

@@ -31,13 +31,14 @@ import { scaleOf } from '../sandboxes/counts.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { LATELY_MS } from './idle.ts';
-import { EVICTION_MS, makeRoom } from './make-room.ts';
+import { EVICTION_MS, makeRoom, wantRoom } from './make-room.ts';
 import type { Need, NeedKind } from './needs.ts';
 import { haveExited, promiseRoom, promisesTo } from './promises.ts';
 import { takesOver } from './quotas.ts';
 import { RANKS } from './ranks.ts';
 import { claimOf, shareOf } from './shares.ts';
 import { isRoomToCome } from './successors.ts';
+import { noteLoans } from './turns.ts';
 import { MAX_STARTS, type Victims } from './victims.ts';
 
 /**
@@ -76,9 +77,13 @@ export function claimRoom(s: LeaderState, node: RevisionNode, shortage: Shortage
   while (all.length < MAX_STARTS) {
     const need = nextNeed(s, node, shortage);
     const victims = need && makeRoom(s, need);
-    if (victims === undefined) break;
+    if (victims === undefined) {
+      if (need?.kind === 'requests' && need.has === 0 && need.quota === undefined) wantRoom(s, need);
+      break;
+    }
     all.push(victims);
     const { rank, pool, sandboxes, request, starts } = victims;
+    if (rank === 'turn' && shortage.quota === undefined) noteLoans(s, node, sandboxes);
     if (RANKS[rank].list === 'busy' || rank === 'surplus') {
       promiseRoom(s, node, { atMs: s.nowMs, pool, sandboxes, request });
       claims.preemptedMs = s.nowMs;

@@ -9,9 +9,10 @@
  * later.
  */
 import type { Placed } from '../nodes.ts';
+import { want } from '../sandboxes/wanted.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
-import { recentCandidates, type ListName } from './candidates.ts';
+import { recentCandidates, servingOf, type ListName } from './candidates.ts';
 import { edit } from './edit.ts';
 import { isKept } from './kept.ts';
 import type { Need } from './needs.ts';
@@ -41,6 +42,28 @@ export function makeRoom(s: LeaderState, need: Need): Victims | undefined {
 }
 
 /**
+ * Begins the grace period of the last sandboxes with streams, on the workers that could run the need's start
+ * (turns.ts). Call this while requests wait for a first sandbox, and nothing gives way.
+ */
+export function wantRoom(s: LeaderState, need: Need): void {
+  for (const [pool, candidates] of recentCandidates(s, need, 'busy'))
+    for (const placed of pool.couldTake(need.request) ? candidates : []) {
+      const giver = s.revisions.peek(placed.revision);
+      if (giver === undefined || giver.streams === 0 || s.sandboxes.wanted.has(placed)) continue;
+      if (!isLast(s, placed) || RANKS.turn.mostOf(s, giver, need) <= 0) continue;
+      edit(placed).roomFor = need.taker?.id;
+      want(s, placed);
+    }
+}
+
+/** Whether it is the only sandbox that serves its revision. */
+function isLast(s: LeaderState, placed: Placed): boolean {
+  const node = s.revisions.peek(placed.revision);
+  const serving = node === undefined ? [] : servingOf(s, node);
+  return serving.length === 1 && serving[0] === placed;
+}
+
+/**
  * Withdraws one victim. It may be paused instead of stopped, unless its host needs the memory or its revision
  * is being replaced.
  * @param list the list of candidates that it came from
@@ -51,19 +74,19 @@ export function withdrawVictim(s: LeaderState, need: Need, list: ListName, place
   // The revision's average load still asks for this sandbox, and would start it again.
   if (list === 'idle') s.revisions.get(placed.revision)?.forgetPastLoad(s.nowMs);
   edit(placed).roomFor = need.taker?.id;
-  withdraw(s, placed, whyStopped(need, list, placed), reason);
+  withdraw(s, placed, whyStopped(s, need, list, placed), reason);
 }
 
 /**
  * Returns the text of the victim's event. It does not name the function that gets the room, because the
  * reader's token may be limited to a prefix that excludes it.
  */
-function whyStopped(need: Need, list: ListName, { worker }: Placed): string {
+function whyStopped(s: LeaderState, need: Need, list: ListName, placed: Placed): string {
   const { kind, quota, taker } = need;
   const room = quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`;
   switch (list) {
     case 'held':
-      return `${worker.id} has no free CPU for it`;
+      return `${placed.worker.id} has no free CPU for it`;
     case 'replaced':
     case 'predecessors':
       return `its capacity is needed for revision ${taker?.revision.number}`;
@@ -72,6 +95,7 @@ function whyStopped(need: Need, list: ListName, { worker }: Placed): string {
       return `it is ${list}, and ${kind === 'host' ? 'its host is short of memory' : `${takerText(need)} waits for ${room}`}`;
     case 'busy':
       if (quota !== undefined) return `another function waits for its share of ${room}`;
+      if (isLast(s, placed)) return `it has had its turn, and another function waits for ${room}`;
       return `its function has several, and ${kind === 'requests' ? 'a request to ' : ''}another function waits for ${room}`;
     default:
       return list satisfies never;

@@ -20,7 +20,7 @@
  *   excess        busy, and its revision keeps at least as many sandboxes as the waiting one gets
  *   surplus       scaled away, and still running for long responses or sessions
  *   further       busy, and not its revision's last
- *   turn          in a quota, for a first sandbox: any that has served for five seconds
+ *   turn          for a first sandbox: in a quota, any after five seconds; else one that only streams keep
  *   last          busy, even if it is its revision's only one
  *   predecessor   the function's own, together with idle ones if that is not enough
  */

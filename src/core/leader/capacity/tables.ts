@@ -39,6 +39,8 @@ export class CapacityTables {
    * use the room that they free (promises.ts).
    */
   readonly preemptions: ReadonlyMap<RevisionNode, readonly Preemption[]> = new Map();
+  /** For each revision whose last sandbox only streams had kept: the one that has got its room (turns.ts). */
+  readonly loans: ReadonlyMap<RevisionNode, RevisionNode> = new Map();
   /**
    * By host: the memory that starts in progress will take. Hosts that do not measure their memory are
    * missing.

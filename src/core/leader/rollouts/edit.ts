@@ -10,7 +10,9 @@ import type { RolloutTables, SoleTrial } from './tables.ts';
 
 export function edit(owned: RolloutTables): Editable<RolloutTables>;
 export function edit(owned: RevisionNode): Editable<RevisionNode, 'rollout' | 'restarted' | 'awaitedSinceMs'>;
-export function edit(owned: Trial): Editable<Trial, 'deadlineMs' | 'failure' | 'failedOn' | 'done'>;
+export function edit(
+  owned: Trial,
+): Editable<Trial, 'deadlineMs' | 'failure' | 'failedOn' | 'hadRivals' | 'done'>;
 export function edit(owned: CanaryWatch): Editable<CanaryWatch, 'nextMs' | 'own' | 'baseline' | 'visitors'>;
 export function edit(
   owned: SoleTrial,

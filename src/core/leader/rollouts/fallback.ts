@@ -187,7 +187,7 @@ function isStuck(s: LeaderState, node: RevisionNode): boolean {
 }
 
 /** The obstacle is from the revision's last decision. Room that was freed since must not go to the replaced code (FB2). */
-function stillLacksRoom(s: LeaderState, node: RevisionNode): boolean {
+export function stillLacksRoom(s: LeaderState, node: RevisionNode): boolean {
   const { obstacle } = node;
   if (obstacle?.kind !== 'room' || isRoomToCome(s, node)) return false;
   const least = leastOf(s, node);

@@ -67,10 +67,16 @@ export function notePaused(s: LeaderState, worker: WorkerNode, status: SandboxSt
  * Removes a sandbox that is no longer paused from its index, and writes an event if it was evicted.
  * @param reason why it was evicted. Empty: it was resumed, or the report was lost
  */
-export function notePauseEnded(s: LeaderState, paused: SandboxStatus, reason: string): void {
+export function notePauseEnded(
+  s: LeaderState,
+  worker: WorkerNode,
+  paused: SandboxStatus,
+  reason: string,
+): void {
   indexOf(s, paused).delete(paused);
   if (reason === '' || paused.trial) return;
   s.sandboxEvent('evicted', paused, reason);
+  edit(worker).evictedMs = s.nowMs;
   const node = s.revisions.peek(paused.revision);
   if (node !== undefined) edit(node).evictedMs = s.nowMs;
 }

@@ -23,6 +23,7 @@ export function edit(
   | 'requestsSinceMs'
   | 'waitingRequests'
   | 'calls'
+  | 'streams'
   | 'busyMs'
   | 'change'
   | 'obstacle'

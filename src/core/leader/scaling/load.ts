@@ -44,6 +44,7 @@ export function observe(s: LeaderState, id: RevisionId): void {
   let queued = 0;
   let calls = 0;
   let queuedCalls = 0;
+  let streams = 0;
   let lastServed = 0;
   const owner = node.isLimited ? s.writer.owner(id)?.dataPlane : undefined;
   let isInUse = false;
@@ -55,6 +56,7 @@ export function observe(s: LeaderState, id: RevisionId): void {
       // that do not reach it, so only its load counts.
       if (owner === undefined || owner === dataPlane.id) total += load.inFlight + load.queued;
       queued += load.queued;
+      streams += load.streams ?? 0;
       calls += load.calls ?? 0;
       queuedCalls += load.queuedCalls ?? 0;
     }
@@ -70,6 +72,7 @@ export function observe(s: LeaderState, id: RevisionId): void {
     }
   edit(node).queuedSinceMs = queued === 0 ? undefined : (node.queuedSinceMs ?? s.nowMs);
   edit(node).calls = calls;
+  edit(node).streams = streams;
   edit(node).waitingRequests = Math.max(0, queued - queuedCalls);
   if (queued > queuedCalls && node.requestsSinceMs === undefined) hastenStarts(s, node);
   edit(node).requestsSinceMs = queued <= queuedCalls ? undefined : (node.requestsSinceMs ?? s.nowMs);

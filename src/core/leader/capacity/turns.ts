@@ -1,0 +1,59 @@
+/**
+ * Decides when a revision without any sandbox may have another one's last sandbox, although that is in use.
+ * ranks.ts asks here for the rank `turn`. The revision that waits is the taker, and the other is the giver.
+ *
+ *   TN1  In a full quota, they take turns: a sandbox gives way once it has served for five seconds.
+ *   TN2  On full workers, a last sandbox that gets requests stays, because it may have taken minutes to load.
+ *        Streams alone keep it only for their grace period, which begins when a taker first waits
+ *        (sandboxes/wanted.ts).
+ *   TN3  Room that a giver loses by TN2 is only lent. Its next request gets it back after the taker's turn,
+ *        or a busy taker would keep the giver down for ever. A new leader knows no such loan.
+ */
+import { isEnding, type Placed, type RevisionNode } from '../nodes.ts';
+import type { LeaderState } from '../state.ts';
+import { edit } from './edit.ts';
+import type { Need } from './needs.ts';
+
+/** A sandbox's turn lasts `ms`, plus a step for each revision in its quota that has waited longer than the taker. */
+const TURN = { ms: 5_000, stepMs: 500, steps: 8 } as const;
+
+/**
+ * Returns how long a sandbox must have served before this taker may have its place. Each revision that has
+ * waited longer adds a step, so that it gets the sandbox first. If it cannot use that room, it delays this
+ * taker only by that step.
+ */
+export function turnMs({ taker, quota, share = 1, isRepeated }: Need): number | undefined {
+  if (share > 1 || isRepeated === true) return undefined;
+  let ahead = 0;
+  for (const [other, { has }] of quota?.waiting ?? []) {
+    if (other === taker || ahead === TURN.steps) break;
+    if (has === 0) ahead++;
+  }
+  return TURN.ms + ahead * TURN.stepMs;
+}
+
+/** Whether the sandbox takes turns with the need's taker. victims.ts spares it during its grace period. */
+export function takesTurns(s: LeaderState, placed: Placed, { taker, quota }: Need): boolean {
+  if (quota !== undefined) return true;
+  const giver = s.revisions.peek(placed.revision);
+  if (taker === undefined || giver === undefined) return false;
+  return s.capacity.loans.get(taker) === giver || (s.sandboxes.wanted.has(placed) && hasOnlyStreams(giver));
+}
+
+const hasOnlyStreams = ({ load, streams }: RevisionNode): boolean => load <= streams;
+
+/** Notes the loans for victims of the rank `turn` on a worker (TN3). */
+export function noteLoans(s: LeaderState, taker: RevisionNode, victims: readonly Placed[]): void {
+  for (const { revision } of victims) {
+    const giver = s.revisions.peek(revision);
+    if (giver !== undefined && hasOnlyStreams(giver)) edit(s.capacity).loans.set(giver, taker);
+  }
+}
+
+/** Ends the loans whose giver has a sandbox again, or of which a side is gone. Call this on each tick. */
+export function endLoans(s: LeaderState): void {
+  for (const [giver, taker] of s.capacity.loans) {
+    const isGone = [giver, taker].some((node) => s.revisions.peek(node.id) !== node);
+    if (isGone || ![...giver.placed].every(isEnding)) edit(s.capacity).loans.delete(giver);
+  }
+}
