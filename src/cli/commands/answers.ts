@@ -77,7 +77,7 @@ export function tellTrial(context: Context, { name, trialSkipped, notCloned }: P
 export function warnLaggards(context: Context, name: string, laggards: readonly string[]): void {
   if (laggards.length > 0)
     context.progress(
-      `${name}: ${laggards.join(', ')} did not confirm in time and may still serve the previous version; baton describe ${name} shows whether the new one has started`,
+      `${name}: ${laggards.join(', ')} did not confirm in time and may still serve the previous version, as during a slow start; baton describe ${name} shows whether the new one has started`,
     );
 }
 

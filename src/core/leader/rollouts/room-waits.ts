@@ -115,13 +115,15 @@ function fallbackOf(s: LeaderState, failed: RevisionNode): { serving: number[]; 
 
 /**
  * Returns the revision that serves, or has last served, in place of the stuck one. In a split, it may have
- * traffic too.
+ * traffic too. A leader that has seen none serve takes the routes that have last served.
  */
 function replacedBy(s: LeaderState, stuck: RevisionNode): RevisionNode | undefined {
   const others = s.revisions.touchedOf(stuck.record).filter((node) => node !== stuck);
   const served = others.filter(({ busyMs }) => busyMs > Number.NEGATIVE_INFINITY);
   const lastServed = served.sort((a, b) => b.busyMs - a.busyMs);
-  return [...lastServed, ...others.reverse()].find((node) => scaleOf(s, node).ready > 0) ?? lastServed[0];
+  const settled = stuck.record.settled?.routes.find(({ revision }) => revision !== stuck.id);
+  const running = [...lastServed, ...others.reverse()].find((node) => scaleOf(s, node).ready > 0);
+  return running ?? lastServed[0] ?? (settled && s.revisions.get(settled.revision));
 }
 
 function cordonedFor(s: LeaderState, node: RevisionNode): WorkerId | undefined {
