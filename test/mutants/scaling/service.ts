@@ -14,10 +14,15 @@ export const service: readonly Mutant[] = [
     find: 'return overdue.slice(0, MAX_LISTED);',
     replace: 'return overdue.slice(MAX_LISTED);',
   }),
-  mutant('need-takes-last-sandbox', 'UNCUT: a neighbour’s need withdraws a last sandbox that has a stream', {
+  mutant('need-takes-last-sandbox', 'KEPT: a neighbour’s need withdraws a last sandbox that has a stream', {
     file: 'src/core/leader/sandboxes/wanted.ts',
     find: 'if (!mustServeOn(s, placed)) continue;',
     replace: 'if (!mustServeOn(s, placed) || s.nowMs > 0) continue;',
+  }),
+  mutant('stream-keeps-a-full-worker', 'SERVED: on full workers, a stream puts a neighbour off for ever', {
+    file: 'src/core/leader/capacity/turns.ts',
+    find: 'boolean => load <= streams;',
+    replace: 'boolean => load < streams;',
   }),
   mutant('no-fallback', 'SERVED: the code that served before does not start when the chosen code fails', {
     file: 'src/core/leader/rollouts/fallback.ts',

@@ -38,6 +38,38 @@ const SCENARIOS: Readonly<Record<string, Omit<Scenario, 'seed'>>> = {
       { kind: 'rollback', app: 0, pauseS: 30 },
     ],
   },
+  'a rollback from a split spares the sandbox with a stream, although the other has more requests': {
+    slots: 1,
+    features: ['twoWorkers'],
+    apps: [['kept']],
+    steps: [
+      { kind: 'untried', app: 0, pauseS: 1 },
+      { kind: 'call', app: 0, pauseS: 3 },
+      { kind: 'untried', app: 0, pauseS: 3 },
+      { kind: 'stream', app: 0, pauseS: 1 },
+      { kind: 'split', app: 0, pauseS: 30 },
+      { kind: 'burst', app: 0, pauseS: 3 },
+      { kind: 'rollback', app: 0, pauseS: 30 },
+    ],
+  },
+  'a trial that is killed beside another function’s start does not fail its deployment': {
+    slots: 1,
+    features: ['measured'],
+    apps: [[], []],
+    steps: [
+      { kind: 'deploy', app: 0, flaw: 'slow', pauseS: 1 },
+      { kind: 'call', app: 1, pauseS: 30 },
+    ],
+  },
+  'a trial that is killed beside its evicted predecessor does not fail a new secret': {
+    slots: 1,
+    features: ['measured', 'slowExit'],
+    apps: [['program', 'paused', 'kept']],
+    steps: [
+      { kind: 'call', app: 0, pauseS: 10 },
+      { kind: 'secret', app: 0, pauseS: 30 },
+    ],
+  },
   'a last sandbox with a stream serves on while a neighbour waits for the quota': {
     slots: 1,
     features: ['quota'],

@@ -8,6 +8,7 @@ import {
   type History,
   type Run,
   type Start,
+  type Stream,
 } from '../history.ts';
 import { servingAt } from './code.ts';
 import { SLACK_MS } from './rule.ts';
@@ -15,12 +16,11 @@ import { SLACK_MS } from './rule.ts';
 /** A function that has responded within this time is in use. */
 const IN_USE_MS = 10_000;
 
-/** Exemptions `noRoom` and `killed`. */
-export function slotsAt({ scenario: { features, slots }, faults, killsMs }: History, atMs: number): number {
+/** Exemption `noRoom`. */
+export function slotsAt({ scenario: { features, slots }, faults }: History, atMs: number): number {
   const missing = during(faults, atMs - SLACK_MS, atMs).filter(({ kind }) => kind !== 'failover').length;
   const workers = Math.max(0, (features.includes('twoWorkers') ? 2 : 1) - missing);
-  const fitting = killsMs.some((killMs) => killMs <= atMs) ? Math.max(1, slots - 1) : slots;
-  return fitting * (features.includes('quota') ? Math.min(1, workers) : workers);
+  return slots * (features.includes('quota') ? Math.min(1, workers) : workers);
 }
 
 /** Returns the sandboxes that work on a queued call or a long request. Exemption `running`. */
@@ -59,25 +59,30 @@ export function streamingAt(history: History, app: AppHistory, atMs: number, nee
     .map(({ by }) => by);
 }
 
-/** Returns the number of slots that the function need not give to a neighbour who has waited since `neededMs`. */
+/**
+ * Returns the number of slots that the function need not give to a neighbour who has waited since `neededMs`.
+ * @param yields when its last sandbox gives way although it is in use: if only `streams` use it, or in `turns`
+ */
 function keptBy(
   history: History,
   app: AppHistory,
   atMs: number,
   neededMs: number,
-  takesTurns: boolean,
+  yields: 'never' | 'streams' | 'turns',
 ): number {
   const revisions = Math.max(app.chosenAt(atMs).length, servingAt(app, atMs)?.length ?? 0);
   const streams = during(app.streams, atMs);
-  const responses = during(app.requests, atMs - IN_USE_MS, atMs).flatMap(({ by, toMs }) =>
-    by !== undefined && toMs <= atMs ? by : [],
+  // The head of a stream is no further use.
+  const responses = during(app.requests, atMs - IN_USE_MS, atMs).filter(
+    ({ by, fromMs, toMs }) =>
+      by !== undefined && toMs <= atMs && !app.streams.some(({ sentMs }) => sentMs === fromMs),
   );
   const working = workingAt(app, atMs);
   const held = new Set([...working, ...streamingAt(history, app, atMs, neededMs)]);
+  const isInGrace = ({ by }: Stream): boolean =>
+    yields === 'never' || atMs < Math.max(neededMs, by.fromMs) + TIMES.graceMs;
   // Exemptions `min` and `busy`. In a quota, functions take turns, after the grace period of their streams.
-  const keepsLast = takesTurns
-    ? streams.some(({ by }) => atMs < Math.max(neededMs, by.fromMs) + TIMES.graceMs)
-    : streams.length + responses.length + working.length > 0;
+  const keepsLast = streams.some(isInGrace) || (yields !== 'turns' && responses.length + working.length > 0);
   // Exemption `stays`.
   const isIrreplaceable =
     !app.canStart(app.chosenAt(atMs), span(atMs)) &&
@@ -101,9 +106,9 @@ function renewedMs(app: AppHistory, atMs: number, neededMs: number): number {
 
 /** Returns the slots for a function whose callers have waited since `neededMs`, including those of its own sandboxes. */
 export function roomFor(history: History, app: AppHistory, atMs: number, neededMs: number): number {
-  const takesTurns = history.scenario.features.includes('quota');
+  const yields = history.scenario.features.includes('quota') ? 'turns' : 'streams';
   return neighboursOf(history, app).reduce(
-    (room, other) => room - keptBy(history, other, atMs, renewedMs(other, atMs, neededMs), takesTurns),
+    (room, other) => room - keptBy(history, other, atMs, renewedMs(other, atMs, neededMs), yields),
     slotsAt(history, atMs),
   );
 }
@@ -116,7 +121,7 @@ export function roomForCommand(history: History, app: AppHistory, atMs: number, 
     const waiting = Math.min(1, during(other.requests, atMs).length);
     return (
       startingAt(other, atMs).length +
-      Math.max(running, waiting, keptBy(history, other, atMs, neededMs, false))
+      Math.max(running, waiting, keptBy(history, other, atMs, neededMs, 'never'))
     );
   };
   return neighboursOf(history, app).reduce((room, other) => room - usedBy(other), slotsAt(history, atMs));
