@@ -249,6 +249,14 @@ async function restart(context: Context, given: string): Promise<void> {
       for (const process of await demandRunningProcesses(context, client, name))
         if (process.count === 0 && process.reason !== '')
           context.progress(printable(`${name}: process ${process.name}: ${process.reason}`));
+      // After a failed rollout, the restart has reached only the code that serves in place of the chosen one.
+      const { ready, revision, scale } = await client.call('getFunction', { name });
+      if (ready === 0 && scale !== undefined && scale.waitingFor.length > 0)
+        context.progress(
+          printable(
+            `warning: revision ${revision} of ${name} has no sandbox: ${scale.waitingFor.join('; ')}`,
+          ),
+        );
       return restarted;
     }),
   );

@@ -57,8 +57,8 @@ const SCENARIOS: Readonly<Record<string, Omit<Scenario, 'seed'>>> = {
     features: ['measured'],
     apps: [[], []],
     steps: [
-      { kind: 'deploy', app: 0, flaw: 'slow', pauseS: 1 },
-      { kind: 'call', app: 1, pauseS: 30 },
+      { kind: 'deploy', app: 1, flaw: 'slow', pauseS: 1 },
+      { kind: 'deploy', app: 0, pauseS: 30 },
     ],
   },
   'a trial that is killed beside its evicted predecessor does not fail a new secret': {

@@ -15,6 +15,7 @@ import type { Lack, RevisionNode } from '../nodes.ts';
 import { describeFailures, isSuspect, withNextTry } from '../placing/failures.ts';
 import { heldBy } from '../sandboxes/awaited.ts';
 import { countStopping } from '../sandboxes/counts.ts';
+import { isPending } from '../sandboxes/stalled.ts';
 import type { Bound } from '../scaling/bounds.ts';
 import { decisionOf } from '../scaling/sleep.ts';
 import type { LeaderState } from '../state.ts';
@@ -80,6 +81,11 @@ export function waitedFor(s: LeaderState, node: RevisionNode, starting: number):
   const obstacle = obstacleOf(s, node);
   if (obstacle !== undefined) parts.push(obstacle);
   else if (isSuspect(s, node)) parts.push(withNextTry(s, node, describeFailures(node)));
+  // A failed rollout lasts until somebody acts, also while no start is due.
+  if (node.hasFailed && isPending(s, node)) {
+    const failures = node.failures.count > 0 ? describeFailures(node) : 'its last start failed';
+    if (!parts.some((part) => part.startsWith(failures))) parts.push(failures);
+  }
   return parts;
 }
 

@@ -95,6 +95,7 @@ export const status: Arbitrary<SandboxStatus> = fc.record({
 const load: Arbitrary<RevisionLoad> = fc.oneof(
   fc.record({ revision, inFlight: uint32, queued: uint32 }),
   fc.record({ revision, inFlight: uint32, queued: uint32, calls: uint32, queuedCalls: uint32 }),
+  fc.record({ revision, inFlight: uint32, queued: uint32, waitedMs: uint32, streams: uint32 }),
 );
 
 const times: Arbitrary<RevisionTimes> = fc.record({
