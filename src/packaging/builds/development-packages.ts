@@ -1,66 +1,171 @@
-/** A build installs development dependencies too. The artifact does without them, unless the program uses one. */
-import { realpathSync } from 'node:fs';
-import { basename, dirname, normalize, relative } from 'node:path';
-import { findPackage, manifestOf, packageOf } from '../node/installed-packages.ts';
+/**
+ * Leaves development dependencies out of a program's artifact, with and without a build.
+ *
+ * A package stays if the server imports or names it. All stay if a command runs one of them, since a tool
+ * loads others as its plugins, and also if baton cannot tell which ones the server loads.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { basename, dirname, join, relative } from 'node:path';
+import { listed } from '../files/file-choice.ts';
+import { factOf } from '../files/file-facts.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
-import { codeIn, NamedFiles } from '../files/named-files.ts';
-import { ownFiles } from '../files/own-files.ts';
+import { codeIn } from '../files/named-files.ts';
+import { entriesOf } from '../files/own-files.ts';
 import { membersOf } from '../files/project-root.ts';
-import { statOf } from '../files/source.ts';
-import { commandWords, isRun } from '../node/workspace.ts';
+import { isPython, isScript, referencesIn } from '../files/references.ts';
+import { codeOf, linesOf, statOf } from '../files/source.ts';
+import { isRun, reachOf } from '../node/command-words.ts';
+import { findPackage, manifestOf, packageOf } from '../node/installed-packages.ts';
+import { findModule } from '../node/manifest.ts';
+import { sitePackages } from '../python/editable.ts';
+import { pythonEnvironment } from '../python/python.ts';
 import { withDependencies } from './native-packages.ts';
-import { productionPackages } from './production-packages.ts';
+import { installedPackages, productionPackages } from './production-packages.ts';
 import type { WorkCopy } from './step.ts';
 
 const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;
+const PACKAGE_NAME = /^(?:.*node_modules\/)?((?:@[\w.-]+\/)?\w[\w.-]*)(?:\/|$)/;
+const TYPESCRIPT = /\.[cm]?tsx?$/;
+/** A call that loads a module by a name that is neither a literal nor evidently a path. */
+const COMPUTED =
+  /(?<![\w$.]|function |async )(?:require|import)\((?!\s*(?:\)|\/\*|['"][^'"]*['"]\s*[,)]|`[^`$]*`|['"`][./]|`\$\{[^}]*\}\/|`file:|(?:\w+\.)?(?:join|resolve|pathToFileURL)\(|new URL\(|__dirname|[\w.]*(?:[pP]ath|[fF]ile|[dD]ir|[uU]rl|URL)\w*\b))/;
+/** As in `express.static('node_modules')`. */
+const ALL_PACKAGES = /['"`/]node_modules\/?['"`]\s*(?:\)|,\s*[^'"`\s])/;
+/** Scripts in these directories are for browsers. */
+const FOR_BROWSERS = /(?:^|\/)(?:public|static|assets|client)\//;
+const PYTHON_TOOLS =
+  /^(?:\[dependency-groups\]|\[dev-packages\]|\[tool\.poetry\.(?:dev-|group\.)|dev-dependencies\s*=)/;
 
-/**
- * @param isBundled the build has put the development dependencies that the server imports into its output
- * @returns whether a path in the built directory is left out
- */
+export interface PackageChoice {
+  /** Whether a path in the directory is left out. */
+  readonly isLeftOut?: (path: string) => boolean;
+  readonly notices: readonly string[];
+}
+
+export interface PackageUse {
+  /** The start command, the lines of the release command and the processes, and NODE_OPTIONS. */
+  readonly command: readonly string[];
+  /** The build has put the development dependencies that the server imports into its output. */
+  readonly isBundled: boolean;
+}
+
+/** @param copy set if a build has installed the packages in `directory` */
 export function developmentFiles(
-  copy: WorkCopy,
-  command: readonly string[],
-  isBundled: boolean,
-): (path: string) => boolean {
-  const { directory } = copy;
+  directory: string,
+  copy: WorkCopy | undefined,
+  { command, isBundled }: PackageUse,
+): PackageChoice {
+  const isCache = (path: string): boolean => CACHE.test(path);
+  const members = membersOf(directory);
+  const toolsOf = (at: string): readonly string[] => Object.keys(manifestOf(at).devDependencies ?? {});
+  const tools = [directory, ...members].flatMap((at) =>
+    toolsOf(at).flatMap((name) => findPackage(name, at) ?? []),
+  );
+  if (copy === undefined && (tools.length === 0 || !existsSync(join(directory, 'node_modules'))))
+    return { notices: [] };
   const { homes, words } = reachOf(directory, command);
-  const runsTool = (at: string): boolean =>
-    Object.keys(manifestOf(at).devDependencies ?? {}).some((name) => isRun(name, at, words));
-  if ([...homes, ...membersOf(directory)].some(runsTool)) return (path) => CACHE.test(path);
-  // A server may import a package that package.json lists for development, or not at all.
-  const named = new NamedFiles({ home: directory, isLoaded: false, isOutsideOnly: true });
-  named.scan(codeIn(directory).filter((file) => !/\.config\.\w+$|\.[cm]?tsx?$/.test(file)));
-  const imported = [...named.imports].flatMap(([from, names]) => {
-    const home = homes.findLast((at) => contains(at, from)) ?? directory;
-    return [...names].flatMap((name) => findPackage(name, home) ?? []);
+  const keepAll = (why: string): PackageChoice => ({
+    ...(copy && { isLeftOut: isCache }),
+    notices: [`the development dependencies are packaged, because ${why}`],
   });
+  const run = [...homes, ...members].flatMap((at) => toolsOf(at).filter((name) => isRun(name, at, words)));
+  if (run.length > 0) return keepAll(`a command runs ${listed([...new Set(run)])}`);
+  const code = isBundled ? [] : serverCode(directory, homes, words);
+  const open = code.find((file) => !FOR_BROWSERS.test(relative(directory, file)) && mayLoadAny(file));
+  if (open !== undefined && tools.length > 0)
+    return keepAll(`baton cannot tell which packages ${relative(directory, open)} loads`);
+  const used = code.flatMap((file) => {
+    const home = homes.findLast((at) => contains(at, file)) ?? directory;
+    return usedBy(file, home, toolsOf(home)).flatMap((name) =>
+      [home, dirname(file)].flatMap((from) => findPackage(name, from) ?? []),
+    );
+  });
+  // Without a build, no package manager was asked. A package that no tool needs is then for production.
+  const ofTools = copy === undefined ? withDependencies(tools) : undefined;
+  const production = copy
+    ? productionPackages(copy)
+    : [
+        ...members,
+        ...installedPackages(directory).filter((path) => ofTools?.has(realpathSync(path)) !== true),
+      ];
   // The package manager knows neither the variants for the workers, nor the packages that the build has added.
-  const needed = withDependencies([...productionPackages(copy), ...homes, ...(isBundled ? [] : imported)]);
-  const kept = new Set([...needed].flatMap(ancestorsOf));
-  return (path) => {
-    if (CACHE.test(path)) return true;
+  const kept = new Set([...withDependencies([...production, ...homes, ...used])].flatMap(ancestorsOf));
+  const isLeftOut = (path: string): boolean => {
+    if (isCache(path)) return true;
     const isPackage = packageOf(path)?.directory === path && !/^[.@]/.test(basename(path));
     if (!isPackage) return false;
     const target = statOf(path) === undefined ? path : realpathSync(path);
     const isMember = packageOf(target) === undefined && contains(directory, target);
-    return !isMember && !kept.has(target);
+    return !isMember && !kept.has(target) && (ofTools?.has(target) ?? true);
   };
+  return { isLeftOut, notices: [] };
 }
 
-/** The project and the packages in it that a command names, as in `npm start -w api`, and the words of all scripts that it runs there. */
-function reachOf(
+/** For the packages that only their own tool can tell apart: those of a Python environment, and of Yarn's Plug'n'Play. */
+export function inseparableNotices(directory: string): readonly string[] {
+  const notice = (place: string): string =>
+    `any development dependencies in ${place} are packaged, because baton cannot tell them from the others`;
+  const environment = pythonEnvironment(directory);
+  if (environment !== undefined && sitePackages(join(directory, environment)).length > 0) {
+    const lines = ['pyproject.toml', 'Pipfile'].flatMap((name) => linesOf(join(directory, name)));
+    const hasTools =
+      lines.some((line) => PYTHON_TOOLS.test(line)) ||
+      entriesOf(directory).some(({ name }) => /^requirements[._-](?:dev|test)|^dev-requirements/.test(name));
+    if (hasTools) return [`${notice(environment)}; --build leaves them out`];
+  }
+  const isZipped = existsSync(join(directory, '.pnp.cjs')) && existsSync(join(directory, '.yarn/cache'));
+  return isZipped && manifestOf(directory).devDependencies !== undefined ? [notice('.yarn/cache')] : [];
+}
+
+/** Tests, the configuration of tools and TypeScript count only if a command or another module loads them. */
+function serverCode(
   directory: string,
-  command: readonly string[],
-): { homes: readonly string[]; words: ReadonlySet<string> } {
-  const own = [...commandWords(directory, command)];
-  const inner = ownFiles(directory)
-    .files.filter((file) => basename(file) === 'package.json' && dirname(file) !== directory)
-    .map(dirname)
-    .filter((at) => {
-      const { name } = manifestOf(at);
-      return own.some((word) => word === name || contains(relative(directory, at), normalize(word)));
-    });
-  const words = new Set([...own, ...inner.flatMap((at) => [...commandWords(at, own)])]);
-  return { homes: [directory, ...inner], words };
+  homes: readonly string[],
+  words: ReadonlySet<string>,
+): readonly string[] {
+  const started = homes.flatMap((at) =>
+    [...words]
+      .map((word) => join(at, word))
+      .filter((file) => isScript(file) && statOf(file)?.isFile() === true),
+  );
+  const usual = codeIn(directory).filter((file) => !/\.config\.\w+$/.test(file) && !TYPESCRIPT.test(file));
+  const files = new Set([
+    ...usual,
+    ...started.filter((file) => !relative(directory, file).includes('node_modules/')),
+  ]);
+  for (const file of files)
+    for (const name of isScript(file) ? referencesIn(file).imports : []) {
+      const path = join(dirname(file), name);
+      const found =
+        name.startsWith('.') && !files.has(path) && !name.includes('node_modules/')
+          ? findModule(path)
+          : undefined;
+      if (found !== undefined && (TYPESCRIPT.test(file) || !TYPESCRIPT.test(found) || found === path))
+        files.add(found);
+    }
+  return [...files];
+}
+
+function mayLoadAny(file: string): boolean {
+  return factOf('loads any package', file, () => {
+    const code = codeOf(file);
+    return isPython(file)
+      ? /node_modules|['"]np[mx]\b/.test(code)
+      : COMPUTED.test(code) || ALL_PACKAGES.test(code);
+  });
+}
+
+/** The packages that the module imports, and the tools that it names, as a view engine or a child process. */
+function usedBy(file: string, home: string, tools: readonly string[]): readonly string[] {
+  if (isPython(file)) return [];
+  const { imports, resolved, texts } = referencesIn(file);
+  const nameOf = (text: string): string | readonly string[] => PACKAGE_NAME.exec(text)?.[1] ?? [];
+  const names = new Set(texts.flatMap(nameOf));
+  const spawns = imports.some((name) => /^(?:node:)?child_process$|^execa$/.test(name));
+  const words = new Set(spawns ? texts.flatMap((text) => text.split(/\s+/)) : []);
+  const named = tools.filter((name) => names.has(name) || (spawns && isRun(name, home, words)));
+  return [
+    ...new Set([...[...imports, ...resolved].filter((name) => !isBuiltin(name)).flatMap(nameOf), ...named]),
+  ];
 }

@@ -22,7 +22,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { textOf } from '../../os/kernel-files.ts';
 import { versionText } from '../files/file-facts.ts';
-import { ancestorsOf, contains, ignoreRules, isLeftOut } from '../files/left-out.ts';
+import { ancestorsOf, contains, ignoreRules, isLeftOut, pathFrom } from '../files/left-out.ts';
 import { entriesOf, isDependencies } from '../files/own-files.ts';
 
 /** Other work, such as a progress line, gets a turn after this many files. */
@@ -47,6 +47,15 @@ export class Mirror {
     return join(this.#target, relative(this.#base, source));
   }
 
+  /** The reverse of {@link placeOf}. A path outside the copy is returned as it is. */
+  sourceOf(place: string): string {
+    return contains(this.#target, place) ? join(this.#base, pathFrom(this.#target, place)) : place;
+  }
+
+  hasSource(source: string): boolean {
+    return this.#sources.has(pathFrom(this.#base, source));
+  }
+
   /** The place of a relative path in the copy. */
   at(path: string): string {
     return `${this.#target}/${path}`;
@@ -58,7 +67,7 @@ export class Mirror {
   }
 
   /** Lists the sources, without installed packages and the hidden directories of tools that Git ignores. */
-  async read(paths: readonly string[], isWithheld: (path: string) => boolean): Promise<void> {
+  async read(paths: readonly string[], isWithheld: (path: string) => Promise<boolean>): Promise<void> {
     const parents = paths.flatMap((path) => ancestorsOf(dirname(path)).toReversed());
     for (const at of parents.filter((parent) => contains(this.#base, parent)))
       this.#sources.set(relative(this.#base, at), lstatSync(at));
@@ -67,7 +76,8 @@ export class Mirror {
       if (i % FILES_PER_TURN === 0) await turn();
       const stat = lstatSync(path, { throwIfNoEntry: false });
       const name = basename(path);
-      if (stat === undefined || name === '.git' || TOOL_STATE.test(name) || isWithheld(path)) continue;
+      if (stat === undefined || name === '.git' || TOOL_STATE.test(name) || (await isWithheld(path)))
+        continue;
       if (!stat.isFile() && !paths.includes(path)) {
         const isOfTool = name.startsWith('.') && rules.some((one) => one.of(path, true) === 'ignored');
         if (isOfTool || isDependencies(path) || isLeftOut(path)) continue;

@@ -28,6 +28,52 @@ const VARIABLE = /^(?:export )?[A-Z_][A-Z\d_]*=/;
 const CODE_MARK = /^(?:__init__\.py|index\.[cm]?[jt]sx?|package\.json|pyproject\.toml)$/;
 const CODE = /\.(?:pyc?|so|[cm]?[jt]sx?)$|^package\.json$/;
 
+/** A program needs these to run and to render its pages, whatever their names are. */
+const CODE_OR_PAGE =
+  /\.(?:py[ci]?|so|node|wasm|[cm]?[jt]sx?|map|go|rb|php|vue|svelte|astro|html?|ejs|pug|hbs|njk|jinja2?|mdx?|css)$/i;
+const VARIABLE_FILE = /^\.env|\.env$|^env\.(?:local|dev|prod)|^\.dev\.vars|^\.flaskenv$/;
+const SCRIPT_OF_SECRETS = /(?:env|secret|credential|key|token).*\.sh$/i;
+const TEMPLATE = /[._-](?:example|sample|template|dist)(?:\.|$)/i;
+/** The settings of package managers are secret only with a credential that is no reference to a variable. */
+const MANAGER_FILE = /^\.(?:npmrc|yarnrc.*)$/;
+const CREDENTIAL = /(?:auth|token|ident|password)"?\s*[=: ]\s*["']?[^\s"'$]|:\/\/[^\s/$]+@/i;
+/** `NAME=value` or `"NAME": value`, unless the value is empty or a reference. */
+const ASSIGNMENT =
+  /(?:^|[{,])[ \t]*(?:export[ \t]+)?["']?(\w+)["']?[ \t]*[=:][ \t]*(?!["']?(?:\$\{?\w+\}?)?["']?,?[ \t\r]*(?:[ \t]#.*)?$)\S/gm;
+const MAX_VARIABLES_BYTES = 1_048_576;
+
+export function isCodeOrPage(path: string): boolean {
+  return CODE_OR_PAGE.test(path);
+}
+
+/**
+ * A program's directory is packaged as a whole, so templates and harmless settings stay in it.
+ * @param place where the program has the file, which differs from `file` behind a link
+ */
+export function isSecretOfProgram(file: string, stat: Stats, place: string): boolean {
+  if (TEMPLATE.test(basename(place))) return false;
+  if (MANAGER_FILE.test(basename(place))) return CREDENTIAL.test(headTextOf(file, HEAD_BYTES));
+  const isNamedScript = SCRIPT_OF_SECRETS.test(basename(place)) && isVariableFile(file, stat, place);
+  return hasSecretName(place) || mayHoldSecrets(file, stat, []) || isNamedScript;
+}
+
+/** Whether it has the name of a file of variables, or only lines such as `NAME=value`. */
+export function isVariableFile(file: string, stat: Stats, place: string): boolean {
+  if (isCodeOrPage(place)) return false;
+  if ([place, file].some((path) => VARIABLE_FILE.test(basename(path)))) return true;
+  const read = (): boolean => hasOnlyVariables(headTextOf(file, HEAD_BYTES));
+  return (
+    stat.size <= MAX_VARIABLES_BYTES && !file.endsWith('.properties') && factOf('variables', file, read, stat)
+  );
+}
+
+/** The names that get a value in a file of variables, or in one such as secrets.json. Empty for other files. */
+export function namesSetIn(file: string, stat: Stats, place: string): readonly string[] {
+  if (!isVariableFile(file, stat, place) && (isCodeOrPage(place) || !hasSecretName(place))) return [];
+  const text = headTextOf(file, Math.min(stat.size, MAX_VARIABLES_BYTES)).replaceAll(/^\s*#.*$/gm, '');
+  return [...new Set([...text.matchAll(ASSIGNMENT)].map(([, name = '']) => name))];
+}
+
 export function hasSecretName(path: string): boolean {
   const name = basename(path).toLowerCase();
   return NAMES.some((pattern) => pattern.test(name));
@@ -51,10 +97,10 @@ function hasSecretContent(path: string, name: string, isCode: boolean): boolean 
   if (CONTENT.test(head) || (extname(name) === '.pem' && !PUBLIC_PEM.test(head))) return true;
   if (!isCode && (CLUSTER_TOKEN.test(head) || CALLER_KEY.test(head))) return true;
   // A file for --env-file may have any name.
-  const lines = head.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line));
-  return (
-    !/\.(?:py|[cm]?js|sh|properties)$/.test(name) &&
-    lines.length > 0 &&
-    lines.every((line) => VARIABLE.test(line))
-  );
+  return !/\.(?:py|[cm]?js|sh|properties)$/.test(name) && hasOnlyVariables(head);
+}
+
+function hasOnlyVariables(text: string): boolean {
+  const lines = text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line));
+  return lines.length > 0 && lines.every((line) => VARIABLE.test(line));
 }

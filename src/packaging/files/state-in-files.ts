@@ -49,12 +49,17 @@ export async function signsOfState(
   if (signs.length === 0) return [];
   const { variables = {}, secrets = [] } = (await surroundings()) ?? {};
   const isElsewhere =
-    secrets.some((name) => DATABASE_VARIABLE.test(name)) ||
-    Object.entries(variables).some(
-      ([name, value]) =>
-        (DATABASE_VARIABLE.test(name) && DATABASE_SERVER.test(value)) || databaseInVariable(value).length > 0,
-    );
+    secrets.some((name) => namesDatabase(name, undefined)) ||
+    Object.entries(variables).some(([name, value]) => namesDatabase(name, value));
   return signs.filter((sign) => !isElsewhere || !isOfSqlite(sign));
+}
+
+/** @param value undefined: the variable is a secret */
+export function namesDatabase(name: string, value: string | undefined): boolean {
+  if (value === undefined) return DATABASE_VARIABLE.test(name);
+  return (
+    (DATABASE_VARIABLE.test(name) && DATABASE_SERVER.test(value)) || databaseInVariable(value).length > 0
+  );
 }
 
 /** @param text a path or a URL. @returns nothing if it names no SQLite file */

@@ -16,6 +16,7 @@ import type { Needs } from '../artifact/plan.ts';
 import { workspaceOf } from '../files/project-root.ts';
 import { shellWord } from '../files/source.ts';
 import type { Filter, Tree } from '../artifact/tree.ts';
+import { commandWords, isRun } from './command-words.ts';
 
 /** @returns undefined if the directory has all that it needs, once its links are replaced by their targets */
 export function packagesOutside(
@@ -195,24 +196,4 @@ function linksIn(directory: string): readonly string[] {
     if (entry.isSymbolicLink()) return path;
     return basename(directory) === 'node_modules' && /^(?:@|\.bin$)/.test(entry.name) ? linksIn(path) : [];
   });
-}
-
-/** The words of a command, and of the scripts in package.json that it names. */
-export function commandWords(home: string, command: readonly string[]): ReadonlySet<string> {
-  const { scripts = {} } = manifestOf(home);
-  const split = (text: string): readonly string[] => text.split(/[\s=;&|'"]+/);
-  const words = new Set(command.flatMap(split));
-  for (const word of words)
-    for (const script of [word, `pre${word}`])
-      if (typeof scripts[script] === 'string') for (const next of split(scripts[script])) words.add(next);
-  return words;
-}
-
-/** Whether a word names the package, as in `--import tsx/esm`, or one of its programs. */
-export function isRun(name: string, home: string, words: ReadonlySet<string>): boolean {
-  const path = locatePackage(name, home);
-  if (path === undefined) return false;
-  const { bin } = manifestOf(path);
-  const programs = typeof bin === 'string' ? [basename(name)] : Object.keys(bin ?? {});
-  return [...words].some((word) => contains(name, word) || programs.includes(basename(word)));
 }

@@ -10,8 +10,13 @@ import { planProgram } from '../programs/package-program.ts';
 const MIB = 1_048_576;
 
 /** For a function whose own artifact is only a bundle, a site or the output of a build. */
-export function withProject(shown: string, plan: Plan, project: Code, isInPlace: boolean): Plan {
-  const own = planProgram(shown, project, [], isInPlace);
+export async function withProject(
+  shown: string,
+  plan: Plan,
+  project: Code,
+  isInPlace: boolean,
+): Promise<Plan> {
+  const own = await planProgram(shown, project, [], isInPlace);
   const sources = {
     files: [...plan.sources.files, ...own.sources.files],
     trees: [...new Set([...plan.sources.trees, ...own.sources.trees])],

@@ -239,8 +239,9 @@ it('a short key sets and restores the same setting as the long one', async () =>
 describe('a .env beside a function', () => {
   const NOTE = 'api: variables in .env are not set: SECRET; --env-file .env sets them\n';
 
-  it('is not mentioned to a program that loads it', async () => {
+  it('is not mentioned to a program that gets and loads it', async () => {
     write('shop/.env', 'SECRET=s\n');
+    write('shop/.batonignore', '!/.env');
     write('shop/server.js', '');
     const deployed = async (name: string, flag: string): Promise<string> => {
       write('baton.yaml', `name: ${name}\npath: shop\ncommand: [node, ${flag}, server.js]\n`);

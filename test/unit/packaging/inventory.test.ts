@@ -13,7 +13,7 @@ it('removes the files of hooks and builds from installed directories, and report
   const ofHook = 'copy/made/hooked/file';
   folder.write({ 'app/main.js': '', [installed]: 'one', [ofHook]: '' });
   const mirror = new Mirror(folder.at('app'), folder.at('copy'));
-  await mirror.read([folder.at('app')], () => false);
+  await mirror.read([folder.at('app')], () => Promise.resolve(false));
   await vi.waitUntil(() => Date.now() - statSync(folder.at('copy')).ctimeMs > SETTLED_MS);
   const inventory = takeInventory(mirror, { afterMs: 0, untilMs: 0, packages: ['made/hooked'] });
   const restore = () => inventory && restoreInventory(mirror, inventory, []);

@@ -220,13 +220,13 @@ async function describe(
       ? await projectFunctions(target.file, overrides, true)
       : [overridden(withoutFile(target?.path, image ?? '', given.name), overrides)];
   const ofProduction = all.flatMap(({ envFiles = [] }) => envFiles);
-  const emptiedFiles = ofProduction.filter((file) => !envFile.some((own) => resolve(own) === file));
+  const otherEnvFiles = ofProduction.filter((file) => !envFile.some((own) => resolve(own) === file));
   return {
     functions: functions.map((one) => ({
       ...withLayers(withSettingFiles(one, [...envFile, ...ofProduction]), {
         flags: shared.filter((change) => changes.includes(change) || isPlainIn(one, change)),
       }),
-      emptiedFiles,
+      otherEnvFiles,
     })),
     all,
     values,

@@ -1,0 +1,80 @@
+/** The notice that names the private files of a deployment, and the error for one that its program needs. */
+import { basename, dirname, join, relative } from 'node:path';
+import type { BatonError } from '../../lib/errors.ts';
+import { listed } from './file-choice.ts';
+import { contains, IGNORE_FILE } from './left-out.ts';
+import type { ProjectFile, Reason } from './private-rules.ts';
+import { invalidPath, shellWord } from './source.ts';
+
+/** A private directory with more files is named as a whole. */
+const MAX_FILES_OF_DIRECTORY = 3;
+const REASONS: Readonly<Record<Reason, string>> = {
+  'project file': 'the project file',
+  settings: 'a file of variables',
+  'sets a secret': 'sets a secret of the function',
+  volume: 'ignored by Git, and at a volume’s path',
+  database: 'a database that Git ignores',
+  secret: 'may hold secrets',
+};
+
+export interface LeftFile extends ProjectFile {
+  readonly reason: Reason;
+  /** Set if it is private as a part of this directory. */
+  readonly directory: string | undefined;
+  readonly mayInclude: boolean;
+  readonly isOfVariables: boolean;
+}
+
+export function privateNotice(home: string, files: readonly LeftFile[]): string {
+  const counts = new Map<string | undefined, number>();
+  for (const { directory } of files) counts.set(directory, (counts.get(directory) ?? 0) + 1);
+  const byReason = new Map<Reason, Set<string>>();
+  const lines = new Map<string, Set<string>>();
+  for (const { path, reason, directory, mayInclude } of files.toSorted((one, other) =>
+    one.path < other.path ? -1 : 1,
+  )) {
+    const isWhole = directory !== undefined && (counts.get(directory) ?? 0) > MAX_FILES_OF_DIRECTORY;
+    const [named, end] = isWhole ? [directory, '/'] : [path, ''];
+    byReason.set(reason, (byReason.get(reason) ?? new Set<string>()).add(relative(home, named) + end));
+    const { file, line } = ruleFor(home, named);
+    if (mayInclude) lines.set(file, (lines.get(file) ?? new Set<string>()).add(`"!${line}${end}"`));
+  }
+  const groups = [...byReason].map(([reason, names]) => `${listed([...names])} (${REASONS[reason]})`);
+  const fixes = [...lines].map(([file, all]) =>
+    all.size === 1
+      ? `to include ${files.length === 1 ? 'it' : 'one'}, add the line ${listed([...all])} to ${file}`
+      : `to include one, add its line to ${file}: ${listed([...all])}`,
+  );
+  return `not packaged: ${[...groups, ...fixes].join('; ')}`;
+}
+
+/** @param evidence that the program reads the file */
+export function refusalFor(home: string, left: LeftFile, evidence: string): BatonError {
+  const { path, reason, mayInclude, isOfVariables } = left;
+  const { file, line } = ruleFor(home, path);
+  const given = shellWord(relative('.', path));
+  const choices = [
+    // A file with secrets or with another function's values must not become variables in clear.
+    ...(isOfVariables && reason === 'secret'
+      ? [`to deploy its variables instead, pass --env-file ${given}`]
+      : []),
+    ...(isOfVariables && reason !== 'secret' ? ['set the variables that it needs with --env'] : []),
+    ...(reason === 'database' ? ['to keep production’s own data there, mount a volume at its path'] : []),
+    `to deploy without it, add the line "${line}" to ${file}`,
+    ...(mayInclude ? [`to deploy it as it is, add "!${line}"`] : []),
+  ];
+  return invalidPath(
+    `${relative(home, path)} is not packaged (${REASONS[reason]}), but ${evidence}`,
+    choices.join('; '),
+  );
+}
+
+/** The .batonignore that decides about the path, and the line that matches only it. */
+function ruleFor(home: string, path: string): { readonly file: string; readonly line: string } {
+  const isInside = contains(home, path);
+  const name = isInside ? relative(home, path) : basename(path);
+  return {
+    file: isInside ? IGNORE_FILE : relative(home, join(dirname(path), IGNORE_FILE)),
+    line: `/${name.replaceAll(/[*?[\]\\]/g, '\\$&')}`,
+  };
+}

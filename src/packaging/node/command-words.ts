@@ -1,0 +1,56 @@
+/** Follows a command into the scripts that it runs, and collects their words. */
+import { basename, dirname, join, normalize, relative } from 'node:path';
+import { contains } from '../files/left-out.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { headOf, linesOf, statOf } from '../files/source.ts';
+import { locatePackage, manifestOf } from './installed-packages.ts';
+import { isReadable } from '../files/file-choice.ts';
+
+const SHELL = /^#!.*\b(?:ba|da|z)?sh\b/;
+
+/** The words of a command, and of the scripts in package.json and the shell scripts that it names. */
+export function commandWords(home: string, command: readonly string[]): ReadonlySet<string> {
+  const { scripts = {} } = manifestOf(home);
+  const split = (text: string): readonly string[] => text.split(/[\s=;&|'"()`]+/);
+  const words = new Set(command.flatMap(split));
+  for (const word of words) {
+    // `concurrently npm:web` runs the script web.
+    const name = word.replace(/^(?:npm|pnpm|yarn|bun):/, '');
+    const lines = [name, `pre${name}`, `post${name}`].map((script) => scripts[script]);
+    for (const line of [...lines, ...shellLines(join(home, word))])
+      if (typeof line === 'string') for (const next of split(line)) words.add(next);
+  }
+  return words;
+}
+
+/** Empty for any other file. Files of variables are not followed, since their values are no commands. */
+function shellLines(file: string): readonly string[] {
+  if (statOf(file)?.isFile() !== true || file.includes('/node_modules/.bin/') || !isReadable(file)) return [];
+  return file.endsWith('.sh') || SHELL.test(headOf(file)) ? linesOf(file) : [];
+}
+
+/** The project and the packages in it that a command names, as in `npm start -w api`, and the words of all scripts that it runs there. */
+export function reachOf(
+  directory: string,
+  command: readonly string[],
+): { homes: readonly string[]; words: ReadonlySet<string> } {
+  const own = [...commandWords(directory, command)];
+  const inner = ownFiles(directory)
+    .files.filter((file) => basename(file) === 'package.json' && dirname(file) !== directory)
+    .map(dirname)
+    .filter((at) => {
+      const { name } = manifestOf(at);
+      return own.some((word) => word === name || contains(relative(directory, at), normalize(word)));
+    });
+  const words = new Set([...own, ...inner.flatMap((at) => [...commandWords(at, own)])]);
+  return { homes: [directory, ...inner], words };
+}
+
+/** Whether a word names the package, as in `--import tsx/esm`, or one of its programs. */
+export function isRun(name: string, home: string, words: ReadonlySet<string>): boolean {
+  const path = locatePackage(name, home);
+  if (path === undefined) return false;
+  const { bin } = manifestOf(path);
+  const programs = typeof bin === 'string' ? [basename(name)] : Object.keys(bin ?? {});
+  return [...words].some((word) => contains(name, word) || programs.includes(basename(word)));
+}
