@@ -757,7 +757,7 @@ export const limits = {
   /** Request ids remembered for safe retries. @exceeded An older id is rejected with `request-expired`. */
   requestIds: 100_000,
   /**
-   * Deletions remembered for the order of commands.
+   * Deletions of functions and previews remembered for the order of commands.
    * @exceeded A deployment that began before an older one can create its function again.
    */
   orderedDeletions: 10_000,

@@ -99,17 +99,6 @@ export const getFunction: Call<'getFunction'> = {
   },
 };
 
-export const beginCommand: Call<'beginCommand'> = {
-  role: 'deploy',
-  action: 'change functions',
-  // Its log entry changes no table.
-  isReadOnly: true,
-  http: [],
-  handle: async (_request, { backend, by }) => ({
-    begunAt: await backend.beginCommand(by),
-  }),
-};
-
 export const putFunction: Call<'putFunction'> = {
   role: 'deploy',
   action: 'deploy',
@@ -148,7 +137,7 @@ export const putFunction: Call<'putFunction'> = {
   ],
   async handle(request, context) {
     const { backend, by } = context;
-    const asked = putRequestOf(request, context);
+    const asked = await putRequestOf(request, context);
     const { name, spec, settings = {}, canary } = asked;
     const result = await backend.put(asked, by);
     const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs, stagedSecrets } = result;
@@ -211,7 +200,7 @@ export const startRelease: Call<'startRelease'> = {
   http: [],
   async handle(request, context) {
     const { backend, by } = context;
-    const asked = putRequestOf(request, context);
+    const asked = await putRequestOf(request, context);
     const started = await backend.startRelease(asked, by);
     if (started === undefined || 'waitsFor' in started) return { waitsFor: started?.waitsFor ?? '' };
     const row = backend.leading().run(started.id);

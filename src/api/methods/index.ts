@@ -52,6 +52,7 @@ import * as logs from './logs.ts';
 import * as metrics from './metrics.ts';
 import * as metricsHistory from './metrics-history.ts';
 import * as monitoring from './monitoring.ts';
+import * as order from './order.ts';
 import * as quotas from './quotas.ts';
 import * as replicas from './replicas.ts';
 import * as requests from './requests.ts';
@@ -69,6 +70,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...cluster,
   ...replicas,
   ...functions,
+  ...order,
   ...revisionDiff,
   ...invoke,
   ...runs,
@@ -98,7 +100,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
 /** The sections of the reference page and the tags of OpenAPI, in order. */
 export const RESOURCES: Readonly<Record<string, object>> = {
   Cluster: { ...cluster, ...replicas },
-  Functions: { ...functions, ...revisionDiff, ...invoke },
+  Functions: { ...functions, ...order, ...revisionDiff, ...invoke },
   Runs: runs,
   Routes: routes,
   Certificates: https,

@@ -13,11 +13,12 @@ import { reachedName } from '../resources/rights.ts';
 import { parseFunctionDocument } from '../resources/spec.ts';
 import type { PutRequest } from '../server/backend.ts';
 import type { CallContext } from './call.ts';
+import { withDeployedSecrets } from './secret-inputs.ts';
 
-export function putRequestOf(request: api.PutFunctionRequest, context: CallContext): PutRequest {
+export function putRequestOf(request: api.PutFunctionRequest, context: CallContext): Promise<PutRequest> {
   const parsed = parsePutRequest(request, context);
   const sandbox = context.backend.parts.resolve(parsed.spec.sandbox, context.by);
-  return { ...parsed, spec: { ...parsed.spec, sandbox } };
+  return withDeployedSecrets({ ...parsed, spec: { ...parsed.spec, sandbox } }, request.secrets, context);
 }
 
 /** Does not look at the artifact. */
@@ -52,6 +53,7 @@ export function parsePutRequest(request: api.PutFunctionRequest, context: CallCo
     tag,
     trial: request.trial,
     written: writtenKeysOf(document, request),
+    ...(request.inheritedSettings && { inheritedSettings: request.inheritedSettings.keys }),
     ...(request.function.settings && { settings }),
   };
 }

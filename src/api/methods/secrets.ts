@@ -1,15 +1,6 @@
 /** API calls for the secrets of functions, and for the key that encrypts them. No reply and no error contains a value. */
-import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
-import {
-  differingKeys,
-  findSecret,
-  nextSecrets,
-  secretKeyProblem,
-  type FunctionSecrets,
-  type Secret,
-  type SecretValue,
-} from '../../core/model/secret.ts';
+import { differingKeys, findSecret, nextSecrets, type FunctionSecrets } from '../../core/model/secret.ts';
 import { reaches } from '../../core/model/token.ts';
 import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -18,11 +9,11 @@ import { bytesOf, pageOf } from '../resources/pages.ts';
 import { keysOfReplicas } from '../resources/replica-keys.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { reachedName } from '../resources/rights.ts';
-import { demandSecretSizes } from '../resources/secret-sizes.ts';
 import { secretWarnings } from '../resources/secret-warnings.ts';
 import type { SecretsRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody, type Body } from './http-input.ts';
+import { checkedInputs, copiesOf, demandKey, valueOf } from './secret-inputs.ts';
 
 const query = {
   stage: flag('keeps the change for the next deployment', false),
@@ -121,12 +112,6 @@ export const setSecrets: Call<'setSecrets'> = {
     return change(request, { name, inputs: checkedInputs(inputs), remove: [] }, context);
   },
 };
-
-/** A token that may deploy a function can read its secrets anyway. */
-function copiesOf({ from, keys }: api.SecretsCopy, { backend, by }: CallContext): Promise<SecretValue[]> {
-  for (const key of keys) demandKey(key);
-  return backend.secrets.valuesOf(reachedName(by, from, 'copy.from'), [...new Set(keys)]);
-}
 
 export const deleteSecret: Call<'deleteSecret'> = {
   role: 'deploy',
@@ -266,33 +251,4 @@ function rowsOf(secrets: FunctionSecrets): api.Secret[] {
       hasValue: bytes > 0,
     }))
     .sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key));
-}
-
-/** The error does not quote the key: a mistyped command may have put the value there. */
-function demandKey(key: string): void {
-  const problem = secretKeyProblem(key);
-  if (problem !== undefined) throw invalidField('key', 'not a valid name for a secret', problem);
-}
-
-/** @returns the inputs, sorted by key */
-function checkedInputs(secrets: readonly api.SecretInput[]): api.SecretInput[] {
-  if (secrets.length === 0) throw invalidField('secrets', 'empty', 'send at least one secret');
-  for (const { key } of secrets) demandKey(key);
-  demandSecretSizes(secrets);
-  const sorted = secrets.toSorted((a, b) => (a.key < b.key ? -1 : 1));
-  const twice = sorted.find(({ key }, i) => key === sorted[i - 1]?.key);
-  if (twice !== undefined) throw invalidField(twice.key, 'given twice', 'remove one of them');
-  return sorted;
-}
-
-/** A new value of a file is a file, unless the input says otherwise: the function expects a path. */
-function valueOf(input: api.SecretInput, earlier: Secret | undefined): SecretValue {
-  const { key, value, asFile = earlier?.asFile ?? false } = input;
-  if (!asFile && (value.includes(0) || !isUtf8(value)))
-    throw invalidField(
-      key,
-      'a variable holds only UTF-8 text without NUL',
-      'pass --as-file, or asFile in the API',
-    );
-  return { key, asFile, value };
 }

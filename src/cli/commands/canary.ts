@@ -10,6 +10,7 @@ import { canaryText } from '../summary/figures.ts';
 import { duration } from '../arguments/flags.ts';
 import { NO_LEADER } from '../progress/follow.ts';
 import { warnLaggards } from './answers.ts';
+import { endIdleCanaries, NO_REQUEST, type Followed } from './idle-canaries.ts';
 
 const POLL_MS = 250;
 const CALL_TIMEOUT_MS = 10_000;
@@ -49,23 +50,40 @@ export function followCanaries(
   replies: readonly PutFunctionReply[],
 ): Promise<(Canary | undefined)[]> {
   context.progress('the cluster runs the canary: it continues after Ctrl-C, and baton rollback ends it');
-  return context.withClient((client) =>
-    Promise.all(replies.map(async (reply) => reply.canary && follow(context, client, reply, reply.canary))),
+  const all = replies.map(
+    ({ name, generation, canary }): Followed | undefined =>
+      canary && { name, generation, canary, hasRequests: false },
   );
+  // An unchanged function still has the canary of an earlier deployment.
+  const followed = all.flatMap((one) => (one?.canary.state === 'running' ? one : []));
+  const others = replies.filter(({ canary }) => canary?.state !== 'running').map(({ name }) => name);
+  const failed = new AbortController();
+  return context.withClient(async (client) => {
+    await Promise.all([
+      ...replies.map(async (reply, i) => all[i] && follow(context, client, reply, all[i], failed.signal)),
+      endIdleCanaries(context, client, followed, others, failed.signal),
+    ]).finally(() => failed.abort());
+    return all.map((one) => one && { ...one.canary, ...one.ended });
+  });
 }
 
+/** Keeps `followed` up to date until its canary has ended. */
 function follow(
   context: Context,
   client: ApiClient,
   reply: PutFunctionReply,
-  begun: Canary,
+  followed: Followed,
+  signal: AbortSignal,
 ): Promise<Canary> {
-  let canary: Canary | undefined;
+  let isFirst = true;
   let endedMs: number | undefined;
   let printed = { phase: '', atMs: 0 };
   const attempt = async (): Promise<Attempt<Canary>> => {
-    const next = canary === undefined ? begun : await read(client, reply, canary);
-    canary = next ?? canary ?? begun;
+    const next = isFirst ? {} : await read(client, reply, followed.canary);
+    isFirst = false;
+    const { canary } = Object.assign(followed, next);
+    const { requests = 0, baselineRequests = 0 } = canary.progress ?? {};
+    followed.hasRequests ||= canary.step + requests + baselineRequests > 0;
     if (canary.state === 'canceled') return canary;
     if (canary.state !== 'running') {
       endedMs ??= performance.now();
@@ -80,7 +98,7 @@ function follow(
     }
     return false;
   };
-  return until(systemClock, attempt, { everyMs: POLL_MS });
+  return until(systemClock, attempt, { everyMs: POLL_MS, signal });
 }
 
 /** Undefined: no leader answers at the moment. */
@@ -88,13 +106,15 @@ async function read(
   client: ApiClient,
   { name, uid }: PutFunctionReply,
   last: Canary,
-): Promise<Canary | undefined> {
-  const ended = (state: string, reason: string): Canary =>
-    last.state === 'running' ? { ...last, state, reason, progress: undefined } : { ...last, laggards: [] };
+): Promise<{ readonly canary: Canary; readonly generation?: number } | undefined> {
+  const ended = (state: string, reason: string): { canary: Canary } => ({
+    canary:
+      last.state === 'running' ? { ...last, state, reason, progress: undefined } : { ...last, laggards: [] },
+  });
   try {
     const fn = await client.call('getFunction', { name }, CALL_TIMEOUT_MS);
     if (fn.uid !== uid) return ended('canceled', 'the function was deleted');
-    if (fn.canary?.revision === last.revision) return fn.canary;
+    if (fn.canary?.revision === last.revision) return { canary: fn.canary, generation: fn.generation };
     return ended('canceled', 'a later deployment or change of traffic has replaced it');
   } catch (error) {
     if (isBatonError(error, 'not-found')) return ended('canceled', 'the function was deleted');
@@ -108,7 +128,8 @@ export function demandCompleted(ended: readonly { name: string; canary?: Canary 
   const failed = ended.flatMap(({ name, canary }) =>
     canary === undefined || canary.state === 'completed' ? [] : [{ name, canary }],
   );
-  const [first] = failed;
+  // The hint concerns a function that has had requests.
+  const first = failed.find(({ canary }) => !canary.reason.startsWith(NO_REQUEST)) ?? failed[0];
   if (first === undefined) return;
   const message = failed.map(({ name, canary }) => `${name}: ${canaryText(canary)}`).join('; ');
   if (first.canary.state === 'canceled')

@@ -2,6 +2,7 @@
 import type { ApiClient } from '../../api/client/client.ts';
 import type { Preview } from '../../api/client/preview-document.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { isLabel } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
 import type { Column } from '../terminal/output.ts';
 import type { UserCommand } from '../user-command.ts';
@@ -71,7 +72,10 @@ export function addPreviewCommands(program: UserCommand): void {
     .command('delete')
     .description('delete the functions of a preview, with their secrets and keys')
     .argument('<preview>', 'preview name')
-    .option('--if-exists', 'succeed if there is no such preview, as after its expiry')
+    .option(
+      '--if-exists',
+      'succeed if there is no such preview, as after its expiry or during its first build',
+    )
     .runs(remove);
 }
 
@@ -98,9 +102,17 @@ async function remove(
 ): Promise<void> {
   context.takeOrder({ isDeployment: false });
   const removed = await context.withClient(async (client) => {
-    const members = (await previewsOf(client)).find((row) => row.name === name)?.functions ?? [];
+    const members = async (): Promise<readonly string[]> =>
+      (await previewsOf(client)).find((row) => row.name === name)?.functions ?? [];
+    const deleteSecrets = async (): Promise<number> =>
+      deleteUndeployedSecrets(client, await secretsOf(client, name));
+    if (!ifExists && (await members()).length === 0 && (await deleteSecrets()) === 0)
+      throw new BatonError('not-found', `no preview ${JSON.stringify(name)}`, {
+        hint: 'baton preview list shows the previews; --if-exists also covers one that has expired or is still building',
+      });
+    await close(context, client, name);
     const replies = await oneByOne(
-      members.map((member) => ({ member, where: '' })),
+      (await members()).map((member) => ({ member, where: '' })),
       'deleted',
       async ({ member }) => {
         const reply = await client
@@ -114,18 +126,31 @@ async function remove(
         return { name: member, laggards };
       },
     );
-    const { rows } = await client.call('listSecrets', { name: '' });
-    const left = rows.filter((row) => row.name.endsWith(`--${name}`));
-    const secrets = [...new Map(left.map((row) => [`${row.name} ${row.key}`, row])).values()];
-    const deleted = await deleteUndeployedSecrets(client, secrets);
-    if (members.length > 0 || deleted > 0 || ifExists) return replies;
-    throw new BatonError('not-found', `no preview ${JSON.stringify(name)}`, {
-      hint: 'baton preview list shows the previews; --if-exists ignores one that has expired',
-    });
+    await deleteSecrets();
+    return replies;
   });
   const functions = removed.map((one) => one.name);
   const laggards = [...new Set(removed.flatMap((one) => one.laggards))];
   context.value({ name, functions, ...(laggards.length > 0 && { laggards }) }, () =>
     functions.map((one) => `deleted ${one}\n`).join(''),
   );
+}
+
+/** From now on, a deployment that began earlier creates no function of the preview. */
+async function close({ begunAt }: Context, client: ApiClient, name: string): Promise<void> {
+  // No preview has such a name. Without a place in the order, the token may delete nothing.
+  if (!isLabel(name) || begunAt === undefined) return;
+  await client.mutate('closePreview', { name, begunAt }).catch((error: unknown) => {
+    // UPGRADE(0.11): that release lacks the call.
+    if (!isBatonError(error, 'unsupported')) throw error;
+  });
+}
+
+async function secretsOf(
+  client: ApiClient,
+  preview: string,
+): Promise<readonly { name: string; key: string }[]> {
+  const { rows } = await client.call('listSecrets', { name: '' });
+  const left = rows.filter((row) => row.name.endsWith(`--${preview}`));
+  return [...new Map(left.map((row) => [`${row.name} ${row.key}`, row])).values()];
 }

@@ -19,6 +19,7 @@ import { counted } from '../terminal/quantities.ts';
 import { printable } from '../terminal/terminal.ts';
 import { demandRunningProcesses } from '../commands/processes.ts';
 import { withPulls } from '../commands/pulls.ts';
+import { noteRegistered, whileOpen } from './cancellation.ts';
 import { withObservedPort } from './observed-port.ts';
 import { tellCauses } from '../warnings/hints.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
@@ -49,7 +50,7 @@ export async function putDocument(
   const options = { ...rest, releaseId: deployment.releaseId, begunAt: context.begunAt };
   const reply = await withPulls(context, client, document, async () => {
     if (hasRelease) await release(context, client, document, options, deployment);
-    const put = (sent: Document): Promise<PutFunctionReply> => client.putFunction(sent, options);
+    const put = (sent: Document): Promise<PutFunctionReply> => register(context, client, sent, options);
     return withObservedPort(context, client, document, put, packaged?.imageCommand).catch(
       (error: unknown) => {
         tellCauses(context, String(document['name']), packaged?.hints, error);
@@ -70,6 +71,20 @@ export async function putDocument(
   return reply;
 }
 
+async function register(
+  context: Context,
+  client: ApiClient,
+  document: Document,
+  options: PutOptions,
+): Promise<PutFunctionReply> {
+  const request = { name: String(document['name']), requestId: await client.newRequestId() };
+  return whileOpen(context, { client, request }, async () => {
+    const reply = await client.putFunction(document, { ...options, requestId: request.requestId });
+    noteRegistered(context, reply.name);
+    return reply;
+  });
+}
+
 function stateText({ function: owner, name, count, running, reason }: ProcessState): string {
   if (count > 0) return `${counted(running, 'instance')} running`;
   return reason || `0 instances running; baton run ${owner} ${name} runs it once`;
@@ -88,7 +103,10 @@ async function release(
     const reply = await client.startRelease(document, options);
     return reply.waitsFor === '' ? reply : new Obstacle(`${name}: waiting for ${reply.waitsFor}`);
   };
-  const { run } = await until(systemClock, start, { everyMs: WAIT_EVERY_MS, progress: context.progress });
+  const request = { name, requestId: await client.newRequestId(), releaseId: options.releaseId };
+  const { run } = await whileOpen(context, { client, request }, () =>
+    until(systemClock, start, { everyMs: WAIT_EVERY_MS, progress: context.progress }),
+  );
   if (run === undefined || run.id === deployment.shown) return;
   deployment.shown = run.id;
   context.progress(`${name}: release: ${printable(String(document['release']))}`);
@@ -101,7 +119,7 @@ async function release(
   // Replicas would delete the artifact after an hour without a use.
   const keeping = setInterval(() => void start().catch(() => undefined), limits.unusedArtifactMs / 6);
   try {
-    await readToEnd(client, run, (reply) => show(context, run, reply));
+    await whileOpen(context, 'release', () => readToEnd(client, run, (reply) => show(context, run, reply)));
   } catch (error) {
     if (!isBatonError(error, 'not-found')) throw error;
   } finally {

@@ -1,19 +1,26 @@
 /** Gives commands their places in the order that core/metadata/order-table.ts enforces, and explains its refusals. */
 import { commitText } from '../../api/resources/audit.ts';
-import type { PutRequest } from '../../api/server/backend.ts';
+import type { ClosePreviewRequest, PutRequest, RouteRequest } from '../../api/server/backend.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
-import type { ChoiceKind, LatestChoice, Order } from '../../core/model/order.ts';
+import type { Overtaker } from '../../core/metadata/order-table.ts';
+import type { ChoiceKind, LatestChoice, Order, ValueName } from '../../core/model/order.ts';
+import { isReadBack } from '../../core/model/set-keys.ts';
+import { describedSettings } from '../../core/model/settings.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import type { Clock } from '../../ports/system.ts';
 import { notLeader } from '../leader/leadership.ts';
+import { isTooNew } from '../raft/proposal-errors.ts';
+import { refusal } from '../raft/refusals.ts';
 import type { Replica } from '../replica.ts';
 
 /** The part of a request that decides its place. */
 interface Placed extends Pick<PutRequest, 'begunAt' | 'author'> {
   /** The index of an earlier step of the same change, if it has one. */
   readonly startedAt?: number | undefined;
+  /** As in {@link Order}. Default: the command chooses only the values that it changes. */
+  readonly stated?: readonly ValueName[];
 }
 
 export class CommandOrder {
@@ -41,7 +48,7 @@ export class CommandOrder {
   }
 
   /** Call it when the request arrives: one without `begunAt` begins then, after all commands that have an entry. */
-  of(kind: ChoiceKind, { begunAt, startedAt, author }: Placed, by: ApiToken): Order {
+  of(kind: ChoiceKind, { begunAt, startedAt, author, stated = [] }: Placed, by: ApiToken): Order {
     const arrival = this.#replica.driver().state.appliedIndex + 1;
     return {
       choice: {
@@ -53,18 +60,74 @@ export class CommandOrder {
         wallMs: Math.floor(this.#clock.wall()),
       },
       isRefusable: begunAt !== undefined,
+      stated,
     };
+  }
+
+  async closePreview(request: ClosePreviewRequest, by: ApiToken): Promise<void> {
+    const { requestId, preview } = request;
+    const { choice } = this.of('deletion', request, by);
+    const command = { kind: 'delete-preview', requestId, preview, prefix: by.prefix, choice } as const;
+    try {
+      const outcome = await this.#replica.commit(command, by);
+      if (outcome.kind !== 'done') throw refusal(outcome, preview);
+    } catch (error) {
+      // UPGRADE(0.11): a replica of that release cannot store it, and the preview's functions are deleted all the same.
+      if (!isTooNew(error)) throw error;
+    }
   }
 }
 
+/** A client without a place in the order that sends back what it has read states nothing, so it chooses only its changes. */
+export function statedByDeployment(request: PutRequest): ValueName[] {
+  const { begunAt, ifGeneration, written, percent, secrets, inheritedSettings = [] } = request;
+  if (begunAt === undefined && (ifGeneration !== undefined || isReadBack(written.present))) return [];
+  const stated: ValueName[] = describedSettings(request).filter((name) => !inheritedSettings.includes(name));
+  if (secrets !== undefined) stated.unshift('secrets');
+  return percent > 0 ? ['existence', 'traffic', ...stated] : ['existence', ...stated];
+}
+
+/** The same holds for shares of traffic, which a client reads in the form in which it writes them. */
+export function statedByRoute({ routes, begunAt, isRollback }: RouteRequest): ValueName[] {
+  return routes !== 'keep' && (begunAt !== undefined || isRollback) ? ['traffic'] : [];
+}
+
+/**
+ * After a failover, an earlier command may have replaced routes that did not start, before their own command was repeated.
+ * @param generation the function's, after that command
+ * @throws BatonError `conflict`
+ */
+export function demandStillChosen(
+  state: MetadataState,
+  name: FunctionName,
+  order: Order,
+  generation: number,
+): void {
+  const latest = state.tables.order.of(name, 'traffic');
+  if (!order.isRefusable || latest === undefined) return;
+  if (latest.choice.begunAt >= order.choice.begunAt || latest.generation <= generation) return;
+  throw new BatonError(
+    'conflict',
+    `${name}: its revision did not start, and ${choiceText(latest)} has replaced it`,
+    {
+      hint: `baton logs ${name} shows its output`,
+    },
+  );
+}
+
 /** The error for a command that a later one has overtaken. */
-export function overtakenError(state: MetadataState, name: FunctionName, hasReleased = false): BatonError {
-  const latest = state.tables.order.of(name);
+export function overtakenError(
+  name: FunctionName,
+  overtaker: Overtaker | undefined,
+  hasReleased = false,
+): BatonError {
+  const { row: latest, value = 'traffic' } = overtaker ?? {};
+  const chose = value === 'traffic' || value === 'existence' ? '' : ` and chose its ${value}`;
   const winner = latest === undefined ? 'another command' : choiceText(latest);
   const effect = hasReleased
     ? 'its release command was started, but this deployment was not registered'
     : `this command did not change ${name}`;
-  return new BatonError('conflict', `${name}: overtaken by ${winner}, which began later`, {
+  return new BatonError('conflict', `${name}: overtaken by ${winner}, which began later${chose}`, {
     fields: { overtakenBy: latest?.choice.kind ?? '', generation: latest?.generation ?? 0 },
     hint: `${effect}; run it again only if it should replace that change`,
   });

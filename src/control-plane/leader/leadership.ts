@@ -143,8 +143,13 @@ export class Leadership {
     this.events.add(this.fence.term, { kind, subject, function: about, message, token });
   }
 
-  trial(plan: TrialPlan): Promise<TrialResult> {
+  /** @param signal stops the trial, which then fails */
+  trial(plan: TrialPlan, signal?: AbortSignal): Promise<TrialResult> {
     return this.trials.begin((id) => {
+      signal?.addEventListener('abort', () => {
+        if (!this.#isOver) this.loop.bulk(() => this.leader.abortTrial(id, this.ports.clock.now()));
+        this.trials.settle(id, { ok: false, reason: 'failed', message: 'its trial was stopped', log: '' });
+      });
       if (this.loop.bulk(() => this.leader.startTrial(id, plan, this.ports.clock.now()))) return;
       const message = 'the leader is overloaded';
       this.trials.settle(id, { ok: false, reason: 'no-capacity', message, log: '' });

@@ -54,9 +54,9 @@ export class SecretDelivery implements LeaderService {
     this.#term.event('secrets-changed', name, message, name, token);
   }
 
-  async whileTried(secrets: readonly Secret[], trials: () => Promise<void>): Promise<void> {
+  whileTried<Result>(secrets: readonly Secret[], trials: () => Promise<Result>): Promise<Result> {
     this.#tried.add(secrets);
-    await trials().finally(() => this.#tried.delete(secrets));
+    return trials().finally(() => this.#tried.delete(secrets));
   }
 
   seal(envelope: CommandEnvelope, worker: WorkerId): CommandEnvelope {

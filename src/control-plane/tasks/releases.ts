@@ -1,4 +1,4 @@
-/** Runs the release command of a deployment: once, and not before the function's previous one and its deployment have ended. */
+/** Runs the release command of a deployment: once, after the function's previous one, and after the results of later commands. */
 import type { PutRequest } from '../../api/server/backend.ts';
 import type { ReleaseStart, StartedRun } from '../../api/server/runs-backend.ts';
 import type { TrialPlan } from '../../core/leader/nodes.ts';
@@ -14,6 +14,7 @@ import { limits } from '../../lib/limits.ts';
 import { shortened } from '../../lib/text.ts';
 import { until } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
+import { spend } from '../raft/spend.ts';
 import { startOnce, untilReconstructed, type Claimer } from './claims.ts';
 import { exchange } from './exchange.ts';
 import { argvOf } from '../../core/model/procfile.ts';
@@ -30,6 +31,10 @@ export interface Release {
   readonly releaseId: RequestId;
   readonly command: string;
   readonly plan: TrialPlan;
+  /** The place of its deployment in the order of commands. */
+  readonly begunAt: number;
+  /** Whether a later command that is still under way may overtake the deployment. */
+  readonly isUndecided: () => boolean;
   /** @throws BatonError if the deployment would be refused now */
   readonly demandApplicable: () => void;
   /** Why the deployment is refused after the command has succeeded, and has written these data files. */
@@ -44,15 +49,21 @@ export class Releases {
   /** The functions with a release command between its check and its claim. Others wait, instead of being refused by the state machine. */
   readonly #claiming = new Set<FunctionName>();
   /** The deployments that this replica is working on. */
-  readonly #deployments = new Set<Deployment>();
+  readonly #deployments = new Set<Deployment & Pick<Release, 'begunAt'>>();
+  /** By function: the place in the order of the release command that this replica has started, until its end is stored. */
+  readonly #started = new Map<FunctionName, { readonly sandbox: SandboxId; readonly begunAt: number }>();
 
   constructor(replica: Claimer) {
     this.#replica = replica;
   }
 
-  /** Runs a deployment. From the start of its release command until it is decided, no other release command of the function starts. */
-  async during<Result>(deployment: Deployment, work: () => Promise<Result>): Promise<Result> {
-    const attempt = { ...deployment };
+  /** Runs a deployment. From the start of its release command until it is decided, none of an earlier deployment starts. */
+  async during<Result>(
+    deployment: Deployment,
+    begunAt: number,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    const attempt = { ...deployment, begunAt };
     this.#deployments.add(attempt);
     try {
       return await work();
@@ -66,8 +77,17 @@ export class Releases {
     return this.#replica.driver().state.indexOf(idFor(releaseId, 'release'));
   }
 
+  /** Keeps the release command from beginning. @returns its sandbox if it has begun */
+  async cancel(name: FunctionName, releaseId: RequestId, by: ApiToken): Promise<SandboxId | undefined> {
+    const requestId = idFor(releaseId, 'release');
+    await spend(this.#replica, { name, requestId }, by);
+    const outcome = this.#replica.driver().state.outcomeOf(requestId);
+    return outcome?.kind === 'claimed' ? outcome.sandbox : undefined;
+  }
+
   /** Call this after a linearizable read. @throws BatonError if it cannot start */
-  async start({ releaseId, command, plan, demandApplicable }: Release, by: ApiToken): Promise<ReleaseStart> {
+  async start(given: Release, by: ApiToken): Promise<ReleaseStart> {
+    const { releaseId, command, plan, begunAt, demandApplicable } = given;
     const { name, spec } = plan;
     const term = this.#replica.term();
     const requestId = idFor(releaseId, 'release');
@@ -75,7 +95,7 @@ export class Releases {
     const isNew = !term.raft.state.hasDecided(requestId);
     if (isNew) demandApplicable();
     const open = term.raft.state.tables.releases.of(name);
-    const waitsFor = isNew ? this.#obstacle(term, name, open) || this.#undecided(term, name, open) : '';
+    const waitsFor = isNew ? this.#obstacle(term, name, open) || this.#undecided(term, given, open) : '';
     if (waitsFor !== '') return { waitsFor };
     const timeoutMs = spec.scaling.releaseTimeoutMs ?? limits.releaseMs;
     const release = (): { follows: string; atMs: number; untilMs: number } => {
@@ -107,7 +127,9 @@ export class Releases {
     });
     if (isNew) this.#claiming.add(name);
     try {
-      return await startOnce(this.#replica, wanted, by);
+      const started = await startOnce(this.#replica, wanted, by);
+      if (isNew) this.#started.set(name, { sandbox: started.id, begunAt });
+      return started;
     } finally {
       if (isNew) this.#claiming.delete(name);
       audited.end();
@@ -143,13 +165,21 @@ export class Releases {
     );
   }
 
-  /** The outcome of the previous deployment decides whether the next is refused, which should happen before its release command. */
-  #undecided({ leader, ports, raft }: Leadership, name: FunctionName, open: OpenRelease | undefined): string {
+  /** The result of a later command decides whether the deployment is refused, which should happen before its release command. */
+  #undecided({ leader, ports, raft }: Leadership, release: Release, open: OpenRelease | undefined): string {
+    const { begunAt, plan } = release;
+    if (release.isUndecided()) return 'the result of a command that began later';
+    const started = this.#started.get(plan.name);
+    const isOfEarlier =
+      started !== undefined && started.sandbox === open?.sandbox && started.begunAt <= begunAt;
     const { reason, endedMs = 0 } = (open && leader.run(open.sandbox)) ?? {};
-    const isExpected = reason === 'exit 0' && ports.clock.now() - endedMs < HANDOVER_MS;
+    const isExpected = !isOfEarlier && reason === 'exit 0' && ports.clock.now() - endedMs < HANDOVER_MS;
     const isUnderWay = [...this.#deployments].some(
       (one) =>
-        one.name === name && this.startedAt(one) !== undefined && !raft.state.hasDecided(one.requestId),
+        one.name === plan.name &&
+        one.begunAt > begunAt &&
+        this.startedAt(one) !== undefined &&
+        !raft.state.hasDecided(one.requestId),
     );
     return isExpected || isUnderWay ? 'another deployment, whose release command has ended' : '';
   }
@@ -208,6 +238,7 @@ export class Releases {
   /** The next release command of the function may start, even if the worker of this one is lost. */
   async end(requestId: RequestId, name: FunctionName, sandbox: SandboxId, by: ApiToken): Promise<void> {
     await this.#replica.commit({ kind: 'end-release', requestId, name, sandbox }, by);
+    if (this.#started.get(name)?.sandbox === sandbox) this.#started.delete(name);
   }
 }
 

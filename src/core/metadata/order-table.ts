@@ -1,24 +1,38 @@
 /**
  * Keeps a command from undoing one that began later (docs/internals/adr/0090-the-latest-command-wins.md). A command begins with a log
- * entry, whose index is its place in the order. For each function, the table stores the latest command that has chosen the serving code.
+ * entry, whose index is its place in the order. For each value of a function, the table stores the latest command that has chosen it.
+ * The values of one command share a row.
  *
- *   OR1  a command counts only once it has succeeded, even if it changed nothing;
- *   OR2  an earlier command is refused if it would change the traffic or the settings, or create or delete the function;
- *   OR3  a row outlives its function, until `limits.orderedDeletions` further functions are deleted.
+ *   OR1  a command chooses values only if it is applied, but then even if it changes nothing (order-values.ts);
+ *   OR2  an earlier command is refused if it would change a value that a later one has chosen;
+ *   OR3  rows outlive their function, until `limits.orderedDeletions` further functions or previews are deleted;
+ *   OR4  a choice of traffic is tentative until its routes have served, and its canary has ended. A tentative row replaces no firm one.
+ *        It does not count while its routes do not start, and is dropped if they are then replaced, or its canary is rolled back;
+ *   OR5  the deletion of a preview chooses the existence of all functions that it may get.
  */
 import type { FunctionName } from '../../lib/ids.ts';
-import { addLanes, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
+import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import { mainRevision, type FunctionRecord } from '../model/function.ts';
-import type { BackupEntry, BeginCommand, FunctionCommand, MetadataOutcome } from '../model/metadata.ts';
-import type { LatestChoice, Order } from '../model/order.ts';
-import { asDeployed, isSticky, SETTING_NAMES, type SettingName } from '../model/settings.ts';
+import { runningCanary } from '../model/canary.ts';
+import { isSettled, mainRevision, type FunctionRecord } from '../model/function.ts';
+import type {
+  BackupEntry,
+  BeginCommand,
+  DeletePreview,
+  FunctionCommand,
+  MetadataOutcome,
+} from '../model/metadata.ts';
+import type { LatestChoice, Order, ValueName } from '../model/order.ts';
+import { reaches } from '../model/token.ts';
 import { canonical } from './canonical.ts';
-import { deploy, reroute } from './changes.ts';
+import { changedValues, choosesAll, chosenValues, valuesToChange } from './order-values.ts';
 import type { Executed, Mutation, ReplicatedTable } from './table.ts';
 
+type Command = BeginCommand | DeletePreview;
+type Rows = readonly LatestChoice[];
+
 interface Snapshot {
-  readonly choices?: readonly LatestChoice[];
+  readonly choices?: Rows;
 }
 
 interface Functions {
@@ -27,50 +41,84 @@ interface Functions {
 
 type Changing = Extract<Mutation, { readonly kind: FunctionCommand['kind'] | 'restore-revision' }>;
 
+/** A later command, and a value of its choice that an earlier one would change. */
+export interface Overtaker {
+  readonly row: LatestChoice;
+  readonly value: ValueName;
+}
+
+/** A function before and after a command. Undefined: it does not exist. */
+interface Step {
+  readonly before: FunctionRecord | undefined;
+  readonly after: FunctionRecord | undefined;
+}
+
 export function changesFunction(command: Mutation): command is Changing {
   return ['put-function', 'route-function', 'delete-function', 'restore-revision'].includes(command.kind);
 }
 
-export class OrderTable implements ReplicatedTable<BeginCommand, Snapshot> {
-  readonly kinds = ['begin-command'] as const;
+export class OrderTable implements ReplicatedTable<Command, Snapshot> {
+  readonly kinds = ['begin-command', 'delete-preview'] as const;
   readonly #functions: Functions;
   /** In the order of their last change. */
-  readonly #rows = new Map<FunctionName, LatestChoice>();
+  readonly #rows = new Map<string, Rows>();
   /** Oldest first. */
-  readonly #deleted = new Set<FunctionName>();
+  readonly #deleted = new Set<string>();
   #lanes: Lanes = [0, 0, 0, 0];
 
   constructor(functions: Functions) {
     this.#functions = functions;
   }
 
-  of(name: FunctionName): LatestChoice | undefined {
-    return this.#rows.get(name);
-  }
-
-  /** Whether the command must be refused, because it would undo a command that began later (OR2). */
-  isOvertaken(command: Changing, { choice, isRefusable }: Order): boolean {
-    const latest = this.of(command.name);
-    if (!isRefusable || latest === undefined || latest.choice.begunAt <= choice.begunAt) return false;
-    if (command.kind === 'restore-revision') return false;
-    const current = this.#functions.get(command.name);
-    // Its client may read the function again, and then find its result in effect.
-    if (command.ifGeneration !== undefined && command.ifGeneration !== (current?.generation ?? 0))
-      return false;
-    if (current === undefined) return command.kind !== 'delete-function';
-    if (command.kind === 'delete-function') return true;
-    const index = current.specIndex + 1;
-    const next =
-      command.kind === 'put-function'
-        ? deploy(current, command, index).record
-        : reroute(current, command, index);
-    // The later command may have taken the target of a rollback away.
-    if (typeof next === 'number') return true;
-    return !hasSameTraffic(current, next) || changedSettings(current, next).length > 0;
+  /** The latest command that has chosen this value of the function, or any value. */
+  of(name: FunctionName, value?: ValueName): LatestChoice | undefined {
+    return this.#rowsOf(name)
+      .filter((row) => value === undefined || holds(row, value))
+      .sort((a, b) => a.choice.begunAt - b.choice.begunAt)
+      .at(-1);
   }
 
   /**
-   * OR1.
+   * OR2. A firm choice comes before a tentative one.
+   * @param further values that the command changes by other entries
+   * @returns undefined if the command may be applied
+   */
+  overtakerOf(command: Changing, order: Order, further: readonly ValueName[] = []): Overtaker | undefined {
+    if (!order.isRefusable || command.kind === 'restore-revision') return undefined;
+    const current = this.#functions.get(command.name);
+    const later = this.#laterRows(command, order);
+    if (later.length === 0) return undefined;
+    // Its client may read the function again, and then find its result in effect.
+    if (command.ifGeneration !== undefined && command.ifGeneration !== (current?.generation ?? 0))
+      return undefined;
+    const conflicts = [...valuesToChange(current, command, order), ...further].flatMap((value) =>
+      later.filter((row) => holds(row, value)).map((row) => ({ row, value })),
+    );
+    return conflicts.find(({ row }) => !row.isTentative) ?? conflicts[0];
+  }
+
+  /** An earlier deployment of a preview that is not overtaken keeps the expiry that a later one has chosen. */
+  withLaterExpiry(command: Changing, order: Order): Changing {
+    if (command.kind !== 'put-function' || !order.isRefusable || order.stated === undefined) return command;
+    const preview = this.#functions.get(command.name)?.settings?.preview;
+    if (preview === undefined || command.settings === undefined) return command;
+    const isChosen = this.#laterRows(command, order).some((row) => holds(row, 'preview'));
+    return isChosen ? { ...command, settings: { ...command.settings, preview } } : command;
+  }
+
+  /** The rows that count against the command (OR4, OR5). */
+  #laterRows(command: FunctionCommand, order: Order): Rows {
+    const current = this.#functions.get(command.name);
+    const preview = command.kind === 'put-function' ? command.settings?.preview : undefined;
+    const patterns = current === undefined && preview ? patternsOf(command.name, preview.name) : [];
+    return [command.name, ...patterns]
+      .flatMap((name) => this.#rowsOf(name))
+      .filter((row) => row.choice.begunAt > order.choice.begunAt)
+      .filter((row) => !(row.isTentative && isUnstarted(current, order)));
+  }
+
+  /**
+   * OR1, OR4.
    * @param order undefined: the command is the leader's own, such as a canary's step or the expiry of a preview
    * @param before the function before the command
    */
@@ -80,36 +128,48 @@ export class OrderTable implements ReplicatedTable<BeginCommand, Snapshot> {
     before: FunctionRecord | undefined,
     outcome: MetadataOutcome,
   ): void {
-    if (outcome.kind !== 'put' && outcome.kind !== 'deleted') return;
     const { name } = command;
     const after = this.#functions.get(name);
+    const step = { before, after };
     const isDeleted = after === undefined;
-    const latest = this.of(name);
-    const isLatest = order !== undefined && order.choice.begunAt >= (latest?.choice.begunAt ?? 0);
-    if (isLatest && choosesCode(command, before, after)) {
-      const deployed = outcome.kind === 'put' ? outcome.revision : undefined;
-      const revision = deployed ?? (isDeleted ? 0 : mainRevision(after).number);
-      this.#set({ name, choice: order.choice, generation: after?.generation ?? 0, revision, isDeleted });
-    } else if (latest !== undefined && latest.isDeleted !== isDeleted) {
-      this.#set({ ...latest, isDeleted });
+    const stored = this.#rowsOf(name);
+    let rows = stored;
+    if (outcome.kind === 'put' || outcome.kind === 'deleted') {
+      if (withdrawsCanary(rows, order, step)) rows = rows.filter((row) => !row.isTentative);
+      else if (order !== undefined) {
+        const deployed = outcome.kind === 'put' ? outcome.revision : undefined;
+        const revision = deployed ?? (isDeleted ? 0 : mainRevision(after).number);
+        const row = { name, choice: order.choice, generation: after?.generation ?? 0, revision, isDeleted };
+        rows = rowsFor(command, order, row, step).reduce(withRow, afterReplacement(rows, order, step));
+      }
     }
+    if (!isOpen(after)) rows = madeFirm(rows);
+    rows = rows.map((row) => (row.isDeleted === isDeleted ? row : { ...row, isDeleted }));
+    // Unchanged rows keep their place among the deleted ones.
+    if (rows.length !== stored.length || rows.some((row, i) => row !== stored[i])) this.#set(name, rows);
   }
 
-  /** The entry only takes a place in the log. */
-  apply(): Executed {
+  /** The entry of `begin-command` only takes a place in the log. */
+  apply(command: Command): Executed {
+    if (command.kind === 'delete-preview') {
+      const { prefix, preview, choice } = command;
+      const name = patternOf(prefix, preview);
+      const row = { name, choice, generation: 0, revision: 0, isDeleted: true };
+      this.#set(name, withRow(this.#rowsOf(name), { ...row, values: ['existence'] }));
+    }
     return { outcome: { kind: 'done' } };
   }
 
-  fingerprint(): number {
-    return 0;
+  fingerprint(command: Command): number {
+    return command.kind === 'begin-command' ? 0 : hashLane(patternOf(command.prefix, command.preview));
   }
 
   snapshot(): Snapshot {
-    return this.#rows.size === 0 ? {} : { choices: [...this.#rows.values()] };
+    return this.#rows.size === 0 ? {} : { choices: [...this.#rows.values()].flat() };
   }
 
   restore({ choices = [] }: Snapshot): void {
-    for (const row of choices) this.#set(row);
+    for (const row of choices) this.#set(row.name, [...this.#rowsOf(row.name), row]);
   }
 
   hash(): Lanes {
@@ -121,49 +181,101 @@ export class OrderTable implements ReplicatedTable<BeginCommand, Snapshot> {
     return [];
   }
 
-  #set(row: LatestChoice): void {
-    this.#remove(row.name);
-    this.#rows.set(row.name, row);
-    this.#lanes = addLanes(this.#lanes, hashText(canonical(row)));
-    if (!row.isDeleted) return;
-    this.#deleted.add(row.name);
-    // The rows of deleted functions are kept up to a limit (OR3).
-    const [oldest] = this.#deleted;
-    if (oldest !== undefined && this.#deleted.size > limits.orderedDeletions) this.#remove(oldest);
+  #rowsOf(name: string): Rows {
+    return this.#rows.get(name) ?? [];
   }
 
-  #remove(name: FunctionName): void {
-    const row = this.of(name);
-    if (row === undefined) return;
+  #set(name: string, rows: Rows): void {
+    for (const row of this.#rowsOf(name)) this.#lanes = subtractLanes(this.#lanes, hashText(canonical(row)));
+    for (const row of rows) this.#lanes = addLanes(this.#lanes, hashText(canonical(row)));
     this.#rows.delete(name);
     this.#deleted.delete(name);
-    this.#lanes = subtractLanes(this.#lanes, hashText(canonical(row)));
+    if (rows.length > 0) this.#rows.set(name, rows);
+    if (rows[0]?.isDeleted !== true) return;
+    this.#deleted.add(name);
+    // The rows of deleted functions are kept up to a limit (OR3).
+    const [oldest] = this.#deleted;
+    if (oldest !== undefined && this.#deleted.size > limits.orderedDeletions) this.#set(oldest, []);
   }
 }
 
-/** False for a change of tags, a revision without traffic, and a deployment that only changes who may call the function. */
-function choosesCode(
-  command: Changing,
-  before: FunctionRecord | undefined,
-  after: FunctionRecord | undefined,
-): boolean {
-  if (before === undefined || after === undefined || !hasSameTraffic(before, after)) return true;
-  if (command.kind !== 'put-function') return command.kind === 'route-function' && command.routes !== 'keep';
-  const changed = changedSettings(before, after);
-  // An earlier deployment that omits these settings keeps them.
-  const isAccessEdit = changed.length > 0 && changed.every(isSticky);
-  return command.percent > 0 && !isAccessEdit;
+const holds = ({ values }: LatestChoice, value: ValueName): boolean => values?.includes(value) ?? true;
+
+const patternOf = (prefix: string, preview: string): string => `${prefix}*--${preview}`;
+
+/** A token deletes only the functions that its prefix reaches. */
+function patternsOf(name: FunctionName, preview: string): string[] {
+  return Array.from({ length: name.length + 1 }, (_, length) => name.slice(0, length))
+    .filter((prefix) => reaches({ prefix }, name))
+    .map((prefix) => patternOf(prefix, preview));
 }
 
-function hasSameTraffic(a: FunctionRecord, b: FunctionRecord): boolean {
-  return canonical([a.routes, a.canary]) === canonical([b.routes, b.canary]);
+/** Whether the function's choice of traffic may still fail. */
+function isOpen(record: FunctionRecord | undefined): boolean {
+  return record !== undefined && (!isSettled(record) || runningCanary(record) !== undefined);
 }
 
-/** Without `preview`, whose time of expiry differs in each deployment. */
-function changedSettings(a: FunctionRecord, b: FunctionRecord): SettingName[] {
-  const before = asDeployed(a.settings ?? {});
-  const after = asDeployed(b.settings ?? {});
-  return SETTING_NAMES.filter(
-    (name) => name !== 'preview' && canonical(before[name]) !== canonical(after[name]),
-  );
+function isUnstarted(record: FunctionRecord | undefined, { unstartedAt }: Order): boolean {
+  return record !== undefined && record.specIndex === unstartedAt;
+}
+
+/** Whether the leader has rolled a canary back, or the command that began it has. */
+function withdrawsCanary(rows: Rows, order: Order | undefined, { before, after }: Step): boolean {
+  if (runningCanary(before) === undefined) return false;
+  if (order?.choice.kind !== 'rollback') return after?.canary?.state === 'rolled-back';
+  return rows.some(({ isTentative, choice }) => isTentative && choice.begunAt === order.choice.begunAt);
+}
+
+/** Tentative rows concern the present routes, so a command that replaces those decides them. */
+function afterReplacement(rows: Rows, order: Order, { before, after }: Step): Rows {
+  if (!rows.some((row) => row.isTentative) || !changedValues(before, after).includes('traffic')) return rows;
+  if (isUnstarted(before, order)) return rows.filter((row) => !row.isTentative);
+  // The command of such a choice has not succeeded, and now succeeds only if the new routes serve.
+  if (before?.settled?.isChoice !== true) return madeFirm(rows);
+  return madeFirm(rows.flatMap((row) => (row.isTentative ? without(row, ['traffic']) : [row])));
+}
+
+/** The rows of an applied command. The settings that it has changed are in effect, whether or not its routes start. */
+function rowsFor(command: Changing, { stated }: Order, row: LatestChoice, { before, after }: Step): Rows {
+  if (stated === undefined)
+    return command.kind === 'restore-revision' || choosesAll(command, before, after) ? [row] : [];
+  const values = chosenValues(before, after, stated);
+  if (!values.includes('traffic') || !isOpen(after)) return values.length > 0 ? [{ ...row, values }] : [];
+  const firm = changedValues(before, after).filter((value) => value !== 'traffic');
+  const tentative = { ...row, values, isTentative: true } as const;
+  return firm.length > 0 ? [{ ...row, values: firm }, tentative] : [tentative];
+}
+
+function madeFirm(rows: Rows): Rows {
+  return rows
+    .filter((row) => row.isTentative)
+    .map(({ isTentative: _was, ...row }) => row)
+    .reduce(
+      withRow,
+      rows.filter((row) => !row.isTentative),
+    );
+}
+
+/** Among the firm rows, and among the tentative ones, each value stays only with the command that began last. */
+function withRow(rows: Rows, added: LatestChoice): Rows {
+  const isPeer = (row: LatestChoice): boolean => row.isTentative === added.isTentative;
+  const isLater = (row: LatestChoice): boolean => row.choice.begunAt > added.choice.begunAt;
+  const own = rows
+    .filter((row) => isPeer(row) && isLater(row))
+    .reduce<Rows>((left, { values }) => left.flatMap((row) => without(row, values)), [added]);
+  const others = rows.flatMap((row) => (isPeer(row) && !isLater(row) ? without(row, added.values) : [row]));
+  return [...others, ...own];
+}
+
+/**
+ * A row of 0.11 stays whole until it loses the traffic.
+ * @param taken undefined: all values
+ * @returns no row if no value is left
+ */
+function without(row: LatestChoice, taken: readonly ValueName[] | undefined): Rows {
+  if (taken === undefined) return [];
+  if (row.values === undefined) return taken.includes('traffic') ? [] : [row];
+  const values = row.values.filter((value) => !taken.includes(value));
+  if (values.length === row.values.length) return [row];
+  return values.length === 0 ? [] : [{ ...row, values }];
 }

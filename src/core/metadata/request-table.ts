@@ -53,6 +53,10 @@ export class RequestTable {
     return this.#requests.get(keyOf(id))?.index;
   }
 
+  outcomeOf(id: RequestId): MetadataOutcome | undefined {
+    return this.#requests.get(keyOf(id))?.outcome;
+  }
+
   judge(id: RequestId, fingerprint: number): RequestVerdict {
     const known = this.#requests.get(keyOf(id));
     if (known !== undefined) {

@@ -230,20 +230,34 @@ export function keptSettings(inForce: FunctionSettings | undefined, given: Funct
   return Object.keys(kept ?? {}) as SettingName[];
 }
 
+interface Deployed {
+  readonly settings?: FunctionSettings;
+  readonly percent: number;
+}
+
 /**
  * The settings after a deployment. One that leaves traffic to other revisions does not describe the whole function, and keeps all that it
  * omits. So does a client that knows no settings.
  */
 export function settingsAfter(
   current: FunctionSettings | undefined,
-  { settings, percent }: { readonly settings?: FunctionSettings; readonly percent: number },
+  deployment: Deployed,
 ): FunctionSettings | undefined {
+  const { settings } = deployment;
   if (settings === undefined) return current;
-  const stays = (name: SettingName): boolean => {
-    // These are part of the access that they came with.
-    if (name === 'jwt') return settings.access === undefined;
-    if (name === 'callers') return (settings.access ?? 'internal') === 'internal';
-    return percent < 100 || isSticky(name);
-  };
-  return withoutDefaults({ ...filtered(current, stays), ...settings });
+  return withoutDefaults({ ...filtered(current, (name) => staysIfOmitted(name, deployment)), ...settings });
+}
+
+/** The settings that a deployment states or resets. */
+export function describedSettings(deployment: Deployed): SettingName[] {
+  const { settings } = deployment;
+  if (settings === undefined) return [];
+  return SETTING_NAMES.filter((name) => settings[name] !== undefined || !staysIfOmitted(name, deployment));
+}
+
+function staysIfOmitted(name: SettingName, { settings, percent }: Deployed): boolean {
+  // These are part of the access that they came with.
+  if (name === 'jwt') return settings?.access === undefined;
+  if (name === 'callers') return (settings?.access ?? 'internal') === 'internal';
+  return percent < 100 || isSticky(name);
 }

@@ -24,14 +24,14 @@ export const order: readonly Mutant[] = [
     'a revert that changes nothing is undone by the deployment that it reverts',
     {
       file: TABLE,
-      find: 'if (isLatest && choosesCode(',
-      replace: 'if (isLatest && before !== after && choosesCode(',
+      find: 'else if (order !== undefined) {',
+      replace: 'else if (order !== undefined && before !== after) {',
     },
   ),
   {
     ...mutant('order-checked-late', 'an overtaken deployment runs its release command', {
       file: 'src/control-plane/functions/preparation.ts',
-      find: '      if (this.isOvertaken(request)) throw this.overtaken(request);\n    };',
+      find: '      if (!isUndecided()) this.#demandApplicable(request, attempt);\n    };',
       replace: '    };',
     }),
     // The few seeds of the short run do not draw this overlap.

@@ -1,9 +1,11 @@
 /** A command never undoes one that began later and has succeeded. */
 import { describe, expect, it } from 'vitest';
+import { planProposal } from '../../../src/core/metadata/cluster-version.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import type { Ordered, ProposedCommand } from '../../../src/core/model/metadata.ts';
-import type { LatestChoice } from '../../../src/core/model/order.ts';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import { CURRENT_VERSION, OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
+import type { Ordered, VersionRecord, ProposedCommand } from '../../../src/core/model/metadata.ts';
+import type { LatestChoice, Order, ValueName } from '../../../src/core/model/order.ts';
+import { describedSettings, SETTINGS, type FunctionSettings } from '../../../src/core/model/settings.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import {
@@ -14,7 +16,7 @@ import {
 } from '../../../src/wire/metadata-codec.ts';
 import { put, remove, route } from './commands.ts';
 
-type Command = ProposedCommand & Ordered;
+type Command = ProposedCommand & Ordered & VersionRecord;
 
 const SHOP = functionName('shop');
 const EARLIER = 10;
@@ -23,9 +25,24 @@ const CANARY = { percent: 10, canary: { steps: [10, 50], stepMs: 1_000 } };
 const version = (number: number) => put(SHOP, { version: number });
 const withSettings = (settings: FunctionSettings) => ({ ...version(2), settings });
 
-function at(begunAt: number, command: ProposedCommand, isRefusable = true): Command {
-  const choice = { begunAt, kind: 'deployment', token: 'ci', commit: '', wallMs: 0 } as const;
-  return { ...command, order: { choice, isRefusable } };
+const choiceAt = (begunAt: number) =>
+  ({ begunAt, kind: 'deployment', token: 'ci', commit: '', wallMs: 0 }) as const;
+
+/** As a project file, or `baton rollback` and `baton traffic`. */
+function statedBy(command: ProposedCommand): ValueName[] {
+  if (command.kind === 'route-function') return command.routes === 'keep' ? [] : ['traffic'];
+  if (command.kind !== 'put-function') return [];
+  return ['existence', ...(command.percent > 0 ? (['traffic'] as const) : []), ...describedSettings(command)];
+}
+
+function at(
+  begunAt: number,
+  command: ProposedCommand,
+  isRefusable = true,
+  more: Partial<Order> = {},
+): Command {
+  const order = { choice: choiceAt(begunAt), isRefusable, stated: statedBy(command), ...more };
+  return { ...command, order, clusterVersion: CURRENT_VERSION };
 }
 
 /** @returns the outcome of the last command */
@@ -99,7 +116,7 @@ describe('an overtaken command', () => {
     ['a deployment of another generation', 'generation-mismatch', put(SHOP, { version: 3, ifGeneration: 1 })],
   ])('that is %s ends as %s', (_title, outcome, earlier) => {
     const state = deployed();
-    expect(apply(state, at(LATER, version(2)), at(EARLIER, earlier))).toBe(outcome);
+    expect(apply(state, at(LATER, withSettings({})), at(EARLIER, earlier))).toBe(outcome);
     expect(state.tables.order.of(SHOP)?.choice.begunAt).toBe(LATER);
   });
 
@@ -149,4 +166,170 @@ it('forgets the oldest deletion beyond the limit, whoever has deleted the functi
   apply(state, remove(SHOP));
   const isKept = (name: string): boolean => state.tables.order.of(functionName(name)) !== undefined;
   expect(['f0', 'f1', SHOP].map(isKept)).toEqual([false, true, true]);
+});
+
+describe('each value has its own latest command', () => {
+  const CORS = SETTINGS.cors.sample;
+  const untrafficked = (settings: FunctionSettings) => ({
+    ...put(SHOP, { version: 3, percent: 0 }),
+    settings,
+  });
+  const sentBack = (command: ProposedCommand): Command => at(LATER, command, false, { stated: [] });
+
+  it.each<[string, string, Command, ProposedCommand]>([
+    [
+      'a setting after a change of traffic',
+      'put',
+      at(LATER, route(SHOP, { routes: 'back' })),
+      untrafficked(CORS),
+    ],
+    ['a setting that a later file resets', 'overtaken', at(LATER, withSettings({})), untrafficked(CORS)],
+    ['a setting beside a later one', 'put', at(LATER, untrafficked({ compress: false })), untrafficked(CORS)],
+    [
+      'access after its edit',
+      'overtaken',
+      at(LATER, withSettings({ access: 'key' })),
+      withSettings({ access: 'public' }),
+    ],
+    [
+      'access that a later file states',
+      'overtaken',
+      at(LATER, withSettings({ access: 'public' })),
+      withSettings({ access: 'key' }),
+    ],
+    ['access that a later file omits', 'put', at(LATER, withSettings({})), withSettings({ access: 'key' })],
+    [
+      'a setting after an edit of access',
+      'put',
+      at(LATER, withSettings({ access: 'key' })),
+      withSettings(CORS),
+    ],
+    [
+      'a deletion after an edit of access',
+      'overtaken',
+      at(LATER, withSettings({ access: 'key' })),
+      remove(SHOP),
+    ],
+    ['code after an unchanged write', 'put', sentBack(withSettings({})), version(3)],
+    [
+      'code after a write of a setting',
+      'put',
+      sentBack(withSettings(CORS)),
+      { ...version(3), settings: CORS },
+    ],
+    ['the setting of that write', 'overtaken', sentBack(withSettings(CORS)), { ...version(3), settings: {} }],
+  ])('%s ends as %s', (_title, outcome, later, earlier) => {
+    expect(apply(deployed(), later, at(EARLIER, earlier))).toBe(outcome);
+  });
+
+  it('keeps one row while each deployment states the same values', () => {
+    const state = deployed();
+    for (let number = 3; number < 9; number++) apply(state, at(number, version(number)), served(state));
+    expect(state.snapshot().choices).toHaveLength(1);
+  });
+});
+
+/** Evaluated when it is applied, so it concerns the routes of the command before it. */
+function served(state: MetadataState): Command {
+  return {
+    ...route(SHOP, {}),
+    get settled() {
+      const { specIndex = 0, routes = [] } = state.get(SHOP) ?? {};
+      return { specIndex, routes };
+    },
+  };
+}
+
+describe('a choice of traffic that does not start', () => {
+  const seen = (state: MetadataState, begunAt: number, command: ProposedCommand): Command =>
+    at(begunAt, command, true, { unstartedAt: state.get(SHOP)?.specIndex ?? 0 });
+  const afterBroken = (): MetadataState => {
+    const state = deployed();
+    apply(
+      state,
+      at(EARLIER, version(2)),
+      served(state),
+      at(LATER, { ...version(9), settings: { access: 'key' } }),
+    );
+    return restored(state);
+  };
+
+  it('overtakes nothing, also once it is replaced', () => {
+    const state = afterBroken();
+    expect(apply(state, seen(state, EARLIER + 1, version(3)))).toBe('put');
+    expect(apply(state, at(EARLIER + 2, version(4)))).toBe('put');
+  });
+
+  it('leaves the choice before it in force, and the settings that it has changed', () => {
+    const state = afterBroken();
+    expect(apply(state, seen(state, EARLIER - 1, version(3)))).toBe('overtaken');
+    expect(apply(state, seen(state, EARLIER + 1, { ...version(3), settings: { access: 'public' } }))).toBe(
+      'overtaken',
+    );
+  });
+
+  it('overtakes once it has served after all', () => {
+    const state = afterBroken();
+    expect(apply(state, served(state), seen(state, EARLIER + 1, version(3)))).toBe('overtaken');
+  });
+
+  it.each<[string, Command]>([
+    ['the leader', { ...route(SHOP, {}), verdict: { revision: 3, hasPassed: false, reason: '' } }],
+    [
+      'its own command',
+      at(LATER, route(SHOP, { routes: 'back' }), true, { choice: { ...choiceAt(LATER), kind: 'rollback' } }),
+    ],
+  ])('includes a canary that %s rolls back', (_title, rollback) => {
+    const state = deployed();
+    apply(state, at(LATER, { ...version(3), ...CANARY }), served(state), rollback);
+    expect(apply(state, at(EARLIER, version(4)))).toBe('put');
+  });
+});
+
+describe('a preview', () => {
+  const preview = (name: string, expiresMs = 1_000) => ({
+    ...put(name),
+    settings: { preview: { name: 'pr', expiresMs } },
+  });
+  const deletion = (prefix: string): Command => ({
+    kind: 'delete-preview',
+    requestId: { base: 0, nonce: 'close' },
+    preview: 'pr',
+    prefix,
+    choice: choiceAt(LATER),
+  });
+
+  it.each([
+    ['', EARLIER, 'overtaken'],
+    ['sh', EARLIER, 'overtaken'],
+    ['blog', EARLIER, 'put'],
+    ['shop-', EARLIER, 'put'],
+    ['', LATER + 1, 'put'],
+  ])(
+    'that the prefix "%s" has deleted, and whose first build began at %i, ends as %s',
+    (prefix, begunAt, outcome) => {
+      const state = deployed();
+      apply(state, deletion(prefix));
+      expect(apply(restored(state), at(begunAt, preview('shop--pr')))).toBe(outcome);
+    },
+  );
+
+  it('keeps the expiry of the later of two equal deployments', () => {
+    const later = at(LATER, preview('shop--pr', 9_000));
+    expect(apply(deployed(), later, at(EARLIER, preview('shop--pr')))).toBe('unchanged');
+  });
+});
+
+it('orders by the rules of 0.11 until all replicas are upgraded, and then honors its rows', () => {
+  const state = new MetadataState();
+  const members = (oldest: number) => [{ id: 'r1', version: oldest, isReachable: true }] as never;
+  const planned = ({ clusterVersion: _own, ...command }: Command, oldest: number): Command =>
+    planProposal(command, state, members(oldest)).entry;
+  const old = planned(at(LATER, version(1)), OLDEST_PEER_VERSION);
+  expect(old.order).toEqual({ choice: choiceAt(LATER), isRefusable: true });
+  const upgraded = planned(at(EARLIER, version(2)), CURRENT_VERSION);
+  expect([upgraded.order?.stated, apply(state, old, upgraded)]).toEqual([
+    ['existence', 'traffic'],
+    'overtaken',
+  ]);
 });

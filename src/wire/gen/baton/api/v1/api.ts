@@ -554,7 +554,52 @@ export interface PutFunctionRequest {
     | SetKeys
     | undefined;
   /** From BeginCommand. The request is refused if it would undo a command that began later. Absent: it begins on arrival, and is not refused. */
+  readonly begunAt?:
+    | number
+    | undefined;
+  /** The settings that the client has only passed on from the function, present or absent. The command does not choose them. */
+  readonly inheritedSettings?:
+    | SetKeys
+    | undefined;
+  /** They take effect with the deployment, and are not stored if it is refused. */
+  readonly secrets?: DeployedSecrets | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface DeployedSecrets {
+  readonly values: readonly SecretInput[];
+  /** Further ones, with the values that another function has. */
+  readonly copy?: SecretsCopy | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CancelDeploymentRequest {
+  readonly name: string;
+  /** That of the PutFunctionRequest. */
+  readonly requestId: string;
+  /** As in that request. Its release command then does not begin. */
+  readonly releaseId?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CancelDeploymentReply {
+  /** The cancellation came too late: the deployment has taken effect. */
+  readonly isRegistered: boolean;
+  /** The id of the release command, if it has begun. */
+  readonly run?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ClosePreviewRequest {
+  /** Of the preview, such as `pr-12`. */
+  readonly name: string;
+  /** As in PutFunctionRequest. */
+  readonly requestId: string;
   readonly begunAt?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ClosePreviewReply {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -7122,6 +7167,8 @@ function createBasePutFunctionRequest(): PutFunctionRequest {
     addedKeys: undefined,
     copiedKeys: undefined,
     begunAt: undefined,
+    inheritedSettings: undefined,
+    secrets: undefined,
     _unknownFields: {},
   };
 }
@@ -7172,6 +7219,12 @@ export const PutFunctionRequest: MessageFns<PutFunctionRequest> = {
     }
     if (message.begunAt !== undefined) {
       writer.uint32(12000).uint64(message.begunAt);
+    }
+    if (message.inheritedSettings !== undefined) {
+      SetKeys.encode(message.inheritedSettings, writer.uint32(12802).fork()).join();
+    }
+    if (message.secrets !== undefined) {
+      DeployedSecrets.encode(message.secrets, writer.uint32(12810).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -7317,6 +7370,387 @@ export const PutFunctionRequest: MessageFns<PutFunctionRequest> = {
             message.begunAt = longToNumber(reader.uint64());
             continue;
           }
+          case 1600: {
+            if (tag !== 12802) {
+              break;
+            }
+
+            message.inheritedSettings = SetKeys.decode(reader, reader.uint32());
+            continue;
+          }
+          case 1601: {
+            if (tag !== 12810) {
+              break;
+            }
+
+            message.secrets = DeployedSecrets.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDeployedSecrets(): DeployedSecrets {
+  return { values: [], copy: undefined, _unknownFields: {} };
+}
+
+export const DeployedSecrets: MessageFns<DeployedSecrets> = {
+  encode(message: DeployedSecrets, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.values) {
+      SecretInput.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.copy !== undefined) {
+      SecretsCopy.encode(message.copy, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeployedSecrets {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeployedSecrets() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.values.push(SecretInput.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.copy = SecretsCopy.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCancelDeploymentRequest(): CancelDeploymentRequest {
+  return { name: "", requestId: "", releaseId: undefined, _unknownFields: {} };
+}
+
+export const CancelDeploymentRequest: MessageFns<CancelDeploymentRequest> = {
+  encode(message: CancelDeploymentRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(18).string(message.requestId);
+    }
+    if (message.releaseId !== undefined) {
+      writer.uint32(26).string(message.releaseId);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CancelDeploymentRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCancelDeploymentRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.releaseId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCancelDeploymentReply(): CancelDeploymentReply {
+  return { isRegistered: false, run: undefined, _unknownFields: {} };
+}
+
+export const CancelDeploymentReply: MessageFns<CancelDeploymentReply> = {
+  encode(message: CancelDeploymentReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.isRegistered !== false) {
+      writer.uint32(8).bool(message.isRegistered);
+    }
+    if (message.run !== undefined) {
+      writer.uint32(18).string(message.run);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CancelDeploymentReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCancelDeploymentReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isRegistered = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.run = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClosePreviewRequest(): ClosePreviewRequest {
+  return { name: "", requestId: "", begunAt: undefined, _unknownFields: {} };
+}
+
+export const ClosePreviewRequest: MessageFns<ClosePreviewRequest> = {
+  encode(message: ClosePreviewRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(18).string(message.requestId);
+    }
+    if (message.begunAt !== undefined) {
+      writer.uint32(24).uint64(message.begunAt);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClosePreviewRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClosePreviewRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.begunAt = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClosePreviewReply(): ClosePreviewReply {
+  return { _unknownFields: {} };
+}
+
+export const ClosePreviewReply: MessageFns<ClosePreviewReply> = {
+  encode(message: ClosePreviewReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClosePreviewReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClosePreviewReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -32877,6 +33311,28 @@ export const BatonService = {
     responseSerialize: (value: StartReleaseReply): Buffer => Buffer.from(StartReleaseReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartReleaseReply => StartReleaseReply.decode(value),
   },
+  /** Keeps a PutFunction that is under way, or still to come, from taking effect. A release command that has begun goes on. */
+  cancelDeployment: {
+    path: "/baton.api.v1.Baton/CancelDeployment" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CancelDeploymentRequest): Buffer =>
+      Buffer.from(CancelDeploymentRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CancelDeploymentRequest => CancelDeploymentRequest.decode(value),
+    responseSerialize: (value: CancelDeploymentReply): Buffer =>
+      Buffer.from(CancelDeploymentReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CancelDeploymentReply => CancelDeploymentReply.decode(value),
+  },
+  /** Keeps deployments that began earlier from creating functions of a preview. DeleteFunction deletes those that exist. */
+  closePreview: {
+    path: "/baton.api.v1.Baton/ClosePreview" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ClosePreviewRequest): Buffer => Buffer.from(ClosePreviewRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ClosePreviewRequest => ClosePreviewRequest.decode(value),
+    responseSerialize: (value: ClosePreviewReply): Buffer => Buffer.from(ClosePreviewReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ClosePreviewReply => ClosePreviewReply.decode(value),
+  },
   /** Replaces a function's sandboxes and processes, each sandbox after its replacement is ready. */
   restartFunction: {
     path: "/baton.api.v1.Baton/RestartFunction" as const,
@@ -33872,6 +34328,10 @@ export interface BatonServer extends UntypedServiceImplementation {
   checkFunction: handleUnaryCall<CheckFunctionRequest, CheckFunctionReply>;
   /** Optional, before PutFunction: starts the release command of that deployment, so that ReadRun can follow its output. */
   startRelease: handleUnaryCall<PutFunctionRequest, StartReleaseReply>;
+  /** Keeps a PutFunction that is under way, or still to come, from taking effect. A release command that has begun goes on. */
+  cancelDeployment: handleUnaryCall<CancelDeploymentRequest, CancelDeploymentReply>;
+  /** Keeps deployments that began earlier from creating functions of a preview. DeleteFunction deletes those that exist. */
+  closePreview: handleUnaryCall<ClosePreviewRequest, ClosePreviewReply>;
   /** Replaces a function's sandboxes and processes, each sandbox after its replacement is ready. */
   restartFunction: handleUnaryCall<RestartFunctionRequest, RestartFunctionReply>;
   /** Starts a one-off command in a new sandbox: docs/functions/jobs.md#one-off-commands. */
@@ -34147,6 +34607,38 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartReleaseReply) => void,
+  ): ClientUnaryCall;
+  /** Keeps a PutFunction that is under way, or still to come, from taking effect. A release command that has begun goes on. */
+  cancelDeployment(
+    request: CancelDeploymentRequest,
+    callback: (error: ServiceError | null, response: CancelDeploymentReply) => void,
+  ): ClientUnaryCall;
+  cancelDeployment(
+    request: CancelDeploymentRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CancelDeploymentReply) => void,
+  ): ClientUnaryCall;
+  cancelDeployment(
+    request: CancelDeploymentRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CancelDeploymentReply) => void,
+  ): ClientUnaryCall;
+  /** Keeps deployments that began earlier from creating functions of a preview. DeleteFunction deletes those that exist. */
+  closePreview(
+    request: ClosePreviewRequest,
+    callback: (error: ServiceError | null, response: ClosePreviewReply) => void,
+  ): ClientUnaryCall;
+  closePreview(
+    request: ClosePreviewRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ClosePreviewReply) => void,
+  ): ClientUnaryCall;
+  closePreview(
+    request: ClosePreviewRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ClosePreviewReply) => void,
   ): ClientUnaryCall;
   /** Replaces a function's sandboxes and processes, each sandbox after its replacement is ready. */
   restartFunction(

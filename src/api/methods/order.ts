@@ -1,0 +1,49 @@
+/** API calls with which the command line orders and cancels its commands (docs/functions/deploy.md#two-commands-at-once). */
+import { isLabel } from '../../lib/ids.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { parseRequestId } from '../resources/request-id.ts';
+import { reachedName } from '../resources/rights.ts';
+import type { Call } from './call.ts';
+
+export const beginCommand: Call<'beginCommand'> = {
+  role: 'deploy',
+  action: 'change functions',
+  // Its log entry changes no table.
+  isReadOnly: true,
+  http: [],
+  handle: async (_request, { backend, by }) => ({
+    begunAt: await backend.beginCommand(by),
+  }),
+};
+
+export const cancelDeployment: Call<'cancelDeployment'> = {
+  role: 'deploy',
+  action: 'deploy',
+  mutates: true,
+  // It changes no function.
+  audit: false,
+  http: [],
+  handle: ({ name, requestId, releaseId }, { backend, by }) =>
+    backend.cancel(
+      {
+        name: reachedName(by, name),
+        requestId: parseRequestId(requestId, by),
+        ...(releaseId !== undefined && { releaseId: parseRequestId(releaseId, by) }),
+      },
+      by,
+    ),
+};
+
+export const closePreview: Call<'closePreview'> = {
+  role: 'deploy',
+  action: 'delete functions',
+  mutates: true,
+  // The deletion of each function has its own row.
+  audit: false,
+  http: [],
+  async handle({ name, requestId, begunAt }, { backend, by }) {
+    if (!isLabel(name)) throw invalidField('name', 'not the name of a preview', 'use a-z, 0-9 and "-"');
+    await backend.closePreview({ preview: name, requestId: parseRequestId(requestId, by), begunAt }, by);
+    return {};
+  },
+};

@@ -1,0 +1,101 @@
+/** Ctrl-C or SIGTERM during a deployment: it is canceled unless it is registered, and the command reports which it was. */
+import { constants } from 'node:os';
+import type { ApiClient, CancelDeploymentRequest } from '../../api/client/client.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
+import type { Context } from '../context.ts';
+import { onInterrupt } from '../terminal/interrupt.ts';
+import { renderError } from '../terminal/terminal.ts';
+
+/** CI systems kill a job about ten seconds after they have signaled it. */
+const CANCEL_MS = 7_000;
+
+interface Sent {
+  readonly client: ApiClient;
+  readonly request: CancelDeploymentRequest;
+}
+
+interface Progress {
+  readonly registered: Set<string>;
+  /** The request that the cluster is working on. `release`: the output of a release command is printed, which has its own listener. */
+  open: Sent | 'release' | undefined;
+  /** It never resolves, because it ends the program. */
+  canceling?: Promise<void>;
+}
+
+const progresses = new WeakMap<Context, Progress>();
+
+/** Runs the builds and the registrations of a command. */
+export async function cancelable<T>(context: Context, work: () => Promise<T>): Promise<T> {
+  const progress: Progress = { registered: new Set(), open: undefined };
+  progresses.set(context, progress);
+  const removeListeners = onInterrupt((signal) => {
+    const { open, registered } = progress;
+    if (open === 'release') return;
+    const exit = (error: BatonError): void => {
+      context.terminal.ticker?.show(undefined);
+      context.terminal.err(renderError(error));
+      removeListeners();
+      // The listeners of a build end its processes first. The first process of a container ignores the signal.
+      process.kill(process.pid, signal);
+      setImmediate(() => process.exit(128 + constants.signals[signal]));
+    };
+    progress.canceling = new Promise(() => undefined);
+    if (open === undefined) exit(canceled(registered));
+    else void cancel(open, registered).then(exit);
+  });
+  try {
+    return await work();
+  } finally {
+    await progress.canceling;
+    removeListeners();
+  }
+}
+
+/** Runs one step of a deployment in the cluster. After a signal, no further step begins. */
+export async function whileOpen<T>(
+  context: Context,
+  open: Progress['open'],
+  step: () => Promise<T>,
+): Promise<T> {
+  const progress = progresses.get(context);
+  if (progress === undefined) return step();
+  await progress.canceling;
+  progress.open = open;
+  try {
+    return await step();
+  } finally {
+    await progress.canceling;
+    progress.open = undefined;
+  }
+}
+
+export function noteRegistered(context: Context, name: string): void {
+  progresses.get(context)?.registered.add(name);
+}
+
+async function cancel({ client, request }: Sent, registered: Set<string>): Promise<BatonError> {
+  const { name } = request;
+  try {
+    const { isRegistered, run } = await client.mutate('cancelDeployment', request, CANCEL_MS);
+    if (isRegistered) registered.add(name);
+    if (run === undefined) return canceled(registered);
+    await client.call('stopRun', { id: run, force: false }, CANCEL_MS).catch(() => undefined);
+    return canceled(registered, `; the release command of ${name} had begun, and is being stopped`);
+  } catch (error) {
+    const before = registered.size === 0 ? '' : ` (applied before: ${[...registered].join(', ')})`;
+    const message = `interrupted, but the deployment of ${name} may still take effect${before}: ${explain(error)}`;
+    return new BatonError('outcome-unknown', message, {
+      hint: `baton revisions ${name} shows whether it did`,
+    });
+  }
+}
+
+function canceled(registered: ReadonlySet<string>, release = ''): BatonError {
+  const names = [...registered];
+  if (names.length === 0) return new BatonError('canceled', `canceled: nothing was deployed${release}`);
+  return new BatonError(
+    'canceled',
+    `interrupted: the deployment of ${names.join(', ')} was registered, and takes effect; nothing else was deployed${release}`,
+    { hint: `baton revisions ${names[0]} shows which revision serves` },
+  );
+}
