@@ -5,9 +5,13 @@ import { assertLatestWins } from './play.ts';
 it('callers get the code of the latest-begun command that succeeded', { timeout: 600_000 }, async () => {
   expect(await assertLatestWins('ample', 100, 80)).toEqual(
     expect.arrayContaining([
-      ...['succeeded', 'overtaken', 'failed', 'canceled', 'open'].map((outcome) => `deploy ${outcome}`),
+      ...['succeeded', 'overtaken', 'failed', 'canceled', 'unstarted', 'open'].map(
+        (outcome) => `deploy ${outcome}`,
+      ),
       'rollback succeeded',
       'delete succeeded',
+      'access succeeded',
+      'write succeeded',
     ]),
   );
 });

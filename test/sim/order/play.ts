@@ -1,8 +1,10 @@
 /**
- * Rounds of overlapping deployments, reverts, rollbacks, deletions and cancellations of one function, while leaders are killed.
+ * Rounds of overlapping commands for one function, while leaders are killed: deployments, reverts, rollbacks, deletions, edits of access
+ * and writes through the API. Some fail, some choose code that does not start, and some are interrupted. Some rounds concern a preview.
  *
- *   LATEST  after each round, callers get the code of the latest-begun command that succeeded, or of a later one whose outcome is open;
- *   FAIR    a command is refused as overtaken only if one that began later has succeeded, or is open;
+ *   LATEST  after each round, the code and each setting are those of the latest-begun command that has chosen them, or of a later one whose
+ *           outcome is open. Callers get that code, and a preview has the secret that came with it;
+ *   FAIR    a command is refused as overtaken only if a later one has chosen a value that it would change, and has succeeded or is open;
  *   EARLY   a release command does not run if its deployment was overtaken before it asked for it;
  *   ROOM    a rollback never fails for lack of room: each revision fits in place of any other.
  */
@@ -12,19 +14,18 @@ import { CallCluster } from '../calls/cluster.ts';
 import { drawOptions } from '../options.ts';
 import type { SimAnswer } from '../sim-http.ts';
 import type { SimReply } from '../sim-sandboxes.ts';
-import { Command, NAME, type Code, type Intent } from './commands.ts';
+import { Command, NAME, PREVIEW_NAME, type Code, type Intent } from './commands.ts';
+import { ABSENT, isJustified, missedCommands, VALUES, winnersOver, type State } from './values.ts';
 
 /** `tight`: the application fits only once on its one worker, and is under load while the commands run. */
 export type Room = 'ample' | 'tight';
 
-const ROUNDS = 4;
+const ROUNDS = 5;
 /** For a rollout, also after a failover. */
 const SERVES_WITHIN_MS = 60_000;
 const HOST_MIB = 1_500;
 const LARGE = { stableWindowMs: 2_000, scaleToZeroGraceMs: 0, keepPausedMs: 0 };
 const LARGE_MIB = '900';
-
-const mayHaveSucceeded = ({ outcome }: Command): boolean => outcome === 'succeeded' || outcome === 'open';
 
 class Play extends CallCluster {
   readonly commands: Command[] = [];
@@ -51,12 +52,13 @@ class Play extends CallCluster {
     await this.sleep(4_000);
     await this.#deployAlone();
     for (let round = 0; round < ROUNDS && this.world.violations.length === 0; round++) {
-      await this.#deployAlone();
+      const name = this.#room === 'ample' && this.#random.below(4) === 0 ? PREVIEW_NAME : NAME;
+      if (name === NAME) await this.#deployAlone();
       this.#isLoaded = this.#room === 'tight';
       const load = this.#load();
       const count = 2 + this.#random.below(4);
-      await Promise.all([this.#killLeader(), ...Array.from({ length: count }, () => this.#overlap())]);
-      await this.#judgeServing();
+      await Promise.all([this.#killLeader(), ...Array.from({ length: count }, () => this.#overlap(name))]);
+      await this.#judgeState(name);
       this.#isLoaded = false;
       await load;
     }
@@ -67,7 +69,7 @@ class Play extends CallCluster {
   async #deployAlone(): Promise<void> {
     const { served } = this.world.sandboxes;
     if (this.#room === 'tight') await this.until('scale zero', () => served.size === 0, 120_000);
-    await this.#add({ kind: 'deploy', code: this.#newCode(false), buildMs: 0 }).run();
+    await this.#add(NAME, { kind: 'deploy', code: this.#newCode(false), buildMs: 0 }).run();
   }
 
   async #load(): Promise<void> {
@@ -86,9 +88,9 @@ class Play extends CallCluster {
     this.startAll();
   }
 
-  async #overlap(): Promise<void> {
+  async #overlap(name: string): Promise<void> {
     await this.sleep(this.#random.below(3_000));
-    const command = this.#add(this.#drawIntent());
+    const command = this.#add(name, name === NAME ? this.#drawIntent() : this.#drawPreviewIntent());
     if (this.#random.below(5) === 0) {
       const isKilled = this.#random.below(2) === 0;
       void this.sleep(3_000 * this.#random.float() ** 2).then(() => command.cancel(isKilled));
@@ -96,22 +98,37 @@ class Play extends CallCluster {
     await command.run();
   }
 
-  #add(intent: Intent): Command {
-    const command = new Command(this, `c${this.commands.length + 1}`, intent);
+  #add(name: string, intent: Intent): Command {
+    const command = new Command(this, `c${this.commands.length + 1}`, name, intent);
     this.commands.push(command);
     return command;
   }
 
   #drawIntent(): Intent {
     const random = this.#random;
-    const roll = random.below(this.#room === 'tight' ? 10 : 16);
+    const roll = random.below(this.#room === 'tight' ? 10 : 24);
     if (roll < 2) return { kind: 'rollback', to: undefined };
     if (roll < 4) return { kind: 'rollback', to: 1 + random.below(this.#codes.length) };
     if (roll === 15) return { kind: 'delete' };
+    if (roll > 21) return { kind: 'deploy', code: { env: { VERSION: 'exits' } }, buildMs: 0, trial: false };
+    if (roll > 19) return { kind: 'access' };
+    if (roll > 15) return { kind: 'write', maxBody: roll === 16 ? 3_000 : undefined };
     const buildMs = random.below(2) * random.below(3_000);
     // A revert deploys earlier code, which may still serve.
     const earlier = roll < 8 ? this.#codes.at(-1 - random.below(3)) : undefined;
     return { kind: 'deploy', code: earlier ?? this.#newCode(true), buildMs };
+  }
+
+  #drawPreviewIntent(): Intent {
+    if (this.#random.below(3) === 0) return { kind: 'delete' };
+    return { kind: 'deploy', code: this.#newCode(true), buildMs: this.#random.below(3_000) };
+  }
+
+  /** Most commits of a project file have the same settings. */
+  #drawSettings(): Partial<Code> {
+    const roll = this.#random.below(8);
+    if (roll < 3) return { access: roll === 0 ? 'key' : 'public' };
+    return roll === 3 ? { maxBody: 2_000 } : {};
   }
 
   #newCode(mayFail: boolean): Code {
@@ -122,42 +139,58 @@ class Play extends CallCluster {
     const code =
       this.#room === 'tight'
         ? { ...LARGE, env: { VERSION, MIB: LARGE_MIB } }
-        : { env: { VERSION }, ...(random.below(4) > 0 && { release }) };
+        : { ...this.#drawSettings(), env: { VERSION }, ...(random.below(4) > 0 && { release }) };
     this.#codes.push(code);
     return code;
   }
 
-  /** The commands that certainly began after this one, and have succeeded. */
-  #winnersOver({ begunMs }: Command): Command[] {
-    return this.commands.filter(({ outcome, sentMs }) => outcome === 'succeeded' && sentMs > begunMs);
+  #commandsOf(name: string): Command[] {
+    return this.commands.filter((one) => one.name === name);
   }
 
-  /** LATEST. */
-  async #judgeServing(): Promise<void> {
-    const candidates = this.commands.filter(
-      (one) => mayHaveSucceeded(one) && this.#winnersOver(one).length === 0,
-    );
+  /** LATEST. A command whose client has gone may still take effect. */
+  async #judgeState(name: string): Promise<void> {
     const endMs = this.world.nowMs + SERVES_WITHIN_MS;
     for (let inARow = 0; inARow < 3;) {
       await this.sleep(500);
-      const { status, body } = await new Promise<SimAnswer>((resolve) =>
-        this.world.planes[0]?.front.send(`/function/${NAME}`, [], resolve),
-      );
-      const reply = status === 200 ? (JSON.parse(body) as SimReply) : undefined;
-      const isRight = (status === 200 || status === 404) && candidates.some((one) => one.isServed(reply));
-      inARow = isRight ? inARow + 1 : 0;
-      if (!isRight && this.world.nowMs > endMs)
-        return this.world.violation(
-          `LATEST: callers get ${status} ${body}, after ${candidates.join(' or ')}`,
-        );
+      const fault = await this.#faultOf(name);
+      inARow = fault === undefined ? inARow + 1 : 0;
+      if (fault !== undefined && this.world.nowMs > endMs) return this.world.violation(`LATEST: ${fault}`);
     }
+  }
+
+  async #faultOf(name: string): Promise<string | undefined> {
+    const state = await this.#stateOf(name);
+    for (const value of VALUES) {
+      const missed = missedCommands(this.#commandsOf(name), state, value);
+      if (missed) return `${name} has the ${value} ${String(state[value])}, after ${missed.join(' or ')}`;
+    }
+    const { rows } = await this.api('listSecrets', { name });
+    if (rows.some((row) => row.state !== 'live')) return `${name} has a staged secret`;
+    if (state.code.includes('exits')) return undefined;
+    const { status, body } = await new Promise<SimAnswer>((resolve) =>
+      this.world.planes[0]?.front.send(`/function/${name}`, [], resolve),
+    );
+    const expected = state.code.includes(ABSENT) ? 404 : state.access === 'key' ? 401 : 200;
+    const reply = status === 200 ? (JSON.parse(body) as SimReply) : undefined;
+    const hasOwnSecret = name === NAME || reply?.secrets?.['DB'] === reply?.version;
+    const isRight = status === expected && (!reply || (state.code.includes(reply.version) && hasOwnSecret));
+    return isRight
+      ? undefined
+      : `callers of ${name} get ${status} ${body}, and it has ${JSON.stringify(state)}`;
+  }
+
+  async #stateOf(name: string): Promise<State> {
+    const fn = await this.api('getFunction', { name }).catch(() => undefined);
+    const { access = 'public', maxBody = 0 } = (fn?.spec?.settings ?? {}) as Partial<State>;
+    return { code: fn ? [fn.spec?.env['VERSION'] ?? '', fn.revision] : [ABSENT], access, maxBody };
   }
 
   /** FAIR. */
   #judgeRefusals(): void {
     for (const command of this.commands.filter(({ outcome }) => outcome === 'overtaken'))
-      if (!this.commands.some((other) => mayHaveSucceeded(other) && other.begunMs >= command.sentMs))
-        this.world.violation(`FAIR: no command has overtaken ${command.toString()}`);
+      if (!isJustified(this.#commandsOf(command.name), command))
+        this.world.violation(`FAIR: no later choice conflicts with ${command.toString()}`);
   }
 
   /** EARLY. Several commands may deploy this version. */
@@ -167,7 +200,9 @@ class Play extends CallCluster {
         intent.kind === 'deploy' && intent.code.env.VERSION === version && releaseAskedMs <= this.world.nowMs,
     );
     const wasOvertaken = (one: Command): boolean =>
-      this.#winnersOver(one).some(({ endedMs }) => endedMs < one.releaseAskedMs);
+      winnersOver(this.#commandsOf(one.name), one, 'code').some(
+        ({ endedMs }) => endedMs < one.releaseAskedMs,
+      );
     if (askers.every(wasOvertaken))
       this.world.violation(`EARLY: the release command of the overtaken ${askers.join(' or ')} runs`);
   }
