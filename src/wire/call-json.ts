@@ -11,11 +11,22 @@ interface ShownContent {
   readonly encoding: 'utf8' | 'base64';
 }
 
-/** @param isBinary chooses base64 for text too */
-export function shownContent({ headers, body }: CallRequest | CallResponse, isBinary = false): ShownContent {
-  const encoding = isBinary || !isUtf8(body) ? 'base64' : 'utf8';
-  const shown = headers
+const shownHeaders = ({ headers }: CallRequest | CallResponse): (readonly [name: string, value: string])[] =>
+  headers
     .filter(([name]) => name !== SINCE_HEADER)
     .map(([name, value]) => [name, CREDENTIALS.has(name) ? '(hidden)' : value] as const);
-  return { headers: Object.fromEntries(shown), body: Buffer.from(body).toString(encoding), encoding };
+
+/** @param isBinary chooses base64 for text too */
+export function shownContent(part: CallRequest | CallResponse, isBinary = false): ShownContent {
+  const encoding = isBinary || !isUtf8(part.body) ? 'base64' : 'utf8';
+  const headers = Object.fromEntries(shownHeaders(part));
+  return { headers, body: Buffer.from(part.body).toString(encoding), encoding };
+}
+
+/** Adds all headers as lines if a name is repeated, because `headers` has only its last value. */
+export function wholeContent(part: CallRequest | CallResponse): ShownContent & { rawHeaders?: string } {
+  const content = shownContent(part);
+  const lines = shownHeaders(part).map(([name, value]) => `${name}: ${value}`);
+  const isRepeated = lines.length > Object.keys(content.headers).length;
+  return isRepeated ? { ...content, rawHeaders: lines.join('\n') } : content;
 }

@@ -4,7 +4,7 @@ import type { FunctionRecord } from '../../core/model/function.ts';
 import { hasRole, reaches } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
-import { shownContent } from '../../wire/call-json.ts';
+import { wholeContent } from '../../wire/call-json.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
 import { invalidField } from '../resources/invalid.ts';
@@ -67,8 +67,8 @@ export const getCall: Call<'getCall'> = {
     return {
       ...view,
       request: request && `${request.method} ${request.target}`,
-      requestContent: request && shownContent(request),
-      result: response === undefined || head.isTruncated ? undefined : shownContent(response),
+      requestContent: request && wholeContent(request),
+      result: response === undefined || head.isTruncated ? undefined : wholeContent(response),
     };
   },
 };

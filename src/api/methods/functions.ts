@@ -16,6 +16,7 @@ import {
   callersOf,
   changesOf,
   differencesToServed,
+  fallbackView,
   revisionViews,
   scaleReportOf,
   tagsOf,
@@ -95,6 +96,7 @@ export const getFunction: Call<'getFunction'> = {
       calls: backend.calls.backlog(record.uid),
       times: main?.times && timesOf(main.times),
       ...canaryView(record, leader),
+      ...fallbackView(record, leader),
     };
   },
 };

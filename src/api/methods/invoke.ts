@@ -7,7 +7,7 @@ import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { reachedName } from '../resources/rights.ts';
-import type { Call } from './call.ts';
+import type { Call, Header } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
@@ -28,6 +28,10 @@ export const invokeFunction: Call<'invokeFunction'> = {
         method: z.string().default('').describe('empty: GET, or POST with a body'),
         path: z.string().default('').describe('path and query; empty: /'),
         headers: z.record(z.string(), z.string()).default({}),
+        rawHeaders: z
+          .string()
+          .optional()
+          .describe('lines of NAME: VALUE, which may repeat a name; replaces `headers`'),
         body: z.string().default(''),
       })),
     },
@@ -37,7 +41,7 @@ export const invokeFunction: Call<'invokeFunction'> = {
     const sent = {
       method: methodOf(request),
       target: `/function/${name}${targetOf(request.path)}`,
-      headers: headersOf(request.headers),
+      headers: headersOf(request),
       body: request.body,
     };
     const urls = (await call('listDataPlanes', {}, secret)).rows.flatMap(({ live, url, internalUrl }) =>
@@ -51,12 +55,13 @@ export const invokeFunction: Call<'invokeFunction'> = {
     let response = await options.sendTestCall(urls, sent);
     // As in `baton invoke`, only an internal function gets the voucher.
     if (response.headers['x-baton-error'] === 'unknown-function') {
-      const headers = { ...sent.headers, [VOUCHER_HEADER]: backend.keys.vouch(by) };
+      const headers = [...sent.headers, [VOUCHER_HEADER, backend.keys.vouch(by)] as const];
       response = await options.sendTestCall(urls, { ...sent, headers });
     }
     const encoding = isUtf8(response.body) ? 'utf8' : 'base64';
     return {
       ...response,
+      rawHeaders: response.rawHeaders.map(lineOf).join('\n'),
       encoding,
       body: response.body.toString(encoding),
       durationMs: clock.now() - startMs,
@@ -80,8 +85,23 @@ function targetOf(path: string): string {
   return url.pathname + url.search;
 }
 
-function headersOf(headers: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-  for (const [name, value] of Object.entries(headers)) {
+/** Like curl, this sends UTF-8. */
+function parseHeader(line: string): Header {
+  const at = line.indexOf(':');
+  if (at > 0) return [line.slice(0, at).trim(), Buffer.from(line.slice(at + 1).trim()).toString('latin1')];
+  const shown = JSON.stringify(line.slice(0, 80));
+  throw invalidField('headers', `${shown} is not NAME: VALUE`, 'write one header in each line');
+}
+
+function lineOf([name, value]: Header): string {
+  const bytes = Buffer.from(value, 'latin1');
+  return `${name}: ${isUtf8(bytes) ? bytes.toString() : value}`;
+}
+
+function headersOf({ headers: byName, rawHeaders }: api.InvokeFunctionRequest): readonly Header[] {
+  const lines = rawHeaders?.split('\n').filter((line) => line.trim() !== '');
+  const headers = lines?.map(parseHeader) ?? Object.entries(byName);
+  for (const [name, value] of headers) {
     const shown = JSON.stringify(name.slice(0, 80));
     if (!TOKEN.test(name) || RESERVED.test(name))
       throw invalidField('headers', `${shown} cannot be set`, 'remove it');

@@ -13,7 +13,7 @@ import type { Call, CallContext } from './call.ts';
 import { flag, text } from './http-input.ts';
 
 /** Upper bounds for an encoded `Metrics` without its `waiting`, and for a history. */
-const METRICS_BYTES = 320;
+const METRICS_BYTES = 340;
 const HISTORY_BYTES = 37 * limits.metricsSlots;
 
 export const listMetrics: Call<'listMetrics'> = {
@@ -75,6 +75,7 @@ export const listMetrics: Call<'listMetrics'> = {
       for (const { metrics } of [row, ...row.revisions])
         bytes += METRICS_BYTES + (metrics?.waiting.length ?? 0) + (metrics?.history ? HISTORY_BYTES : 0);
       for (const process of row.processes) bytes += bytesOf(api.ProcessState, process);
+      if (row.fallback !== undefined) bytes += bytesOf(api.Fallback, row.fallback);
       last = tokenOf(rank);
     }
     return reply;

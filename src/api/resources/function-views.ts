@@ -103,6 +103,14 @@ export function trafficOf({ routes, revisions }: FunctionRecord): Record<number,
   return Object.fromEntries(routes.map(({ revision, percent }) => [numbers.get(revision) ?? 0, percent]));
 }
 
+export function fallbackView(
+  record: FunctionRecord,
+  leader: LeaderState,
+): Pick<api.FunctionMessage, 'fallback'> {
+  const fallback = leader.fallback(record);
+  return fallback === undefined ? {} : { fallback };
+}
+
 export function tagsOf({ tags, revisions }: FunctionRecord): Record<string, number> {
   const numbers = new Map(revisions.map(({ id, number }) => [id, number]));
   return Object.fromEntries(tags.map(({ name, revision }) => [name, numbers.get(revision) ?? 0]));

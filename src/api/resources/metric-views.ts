@@ -2,10 +2,12 @@
 import type { RevisionActivity } from '../../core/leader/views/activity.ts';
 import { RequestHistory, type RequestFigures } from '../../core/metrics/request-history.ts';
 import { mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
+import { memoryLimitOf } from '../../core/model/memory.ts';
 import { errorRateOf } from '../../core/model/request-counts.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { LeaderState } from '../server/backend.ts';
 import { canaryView } from './canary.ts';
+import { fallbackView } from './function-views.ts';
 import { withoutLogs } from './runs.ts';
 
 export interface ViewOptions {
@@ -21,13 +23,15 @@ export function functionMetrics(
   { state, backlog }: Pick<api.FunctionMetrics, 'state' | 'backlog'>,
   { leader, nowMs, withHistory, isDetailed }: ViewOptions,
 ): api.FunctionMetrics {
-  const all = record.revisions.map(({ id, number }) => {
+  const all = record.revisions.map(({ id, number, spec }) => {
     const activity = leader.revisionActivity(id);
-    return { revision: number, traffic: percentOf(record, id), activities: activity ? [activity] : [] };
+    return { revision: number, spec, traffic: percentOf(record, id), activities: activity ? [activity] : [] };
   });
-  const isShown = ({ traffic, activities: [one] }: (typeof all)[number]): boolean =>
+  const { fallback } = fallbackView(record, leader);
+  const isShown = ({ revision, traffic, activities: [one] }: (typeof all)[number]): boolean =>
     isDetailed ||
     traffic > 0 ||
+    fallback?.traffic[revision] !== undefined ||
     (one !== undefined &&
       one.ready + one.starting + one.stopping + (one.history?.recent(nowMs).requests ?? 0) > 0);
   const activities = all.flatMap((one) => one.activities);
@@ -38,10 +42,12 @@ export function functionMetrics(
     backlog,
     processes: withoutLogs(leader.processes(record.name)),
     ...canaryView(record, leader),
+    ...(fallback && { fallback }),
     metrics: metricsOf(activities, historiesOf(activities), nowMs, withHistory),
-    revisions: all.filter(isShown).map(({ revision, traffic, activities: own }) => ({
+    revisions: all.filter(isShown).map(({ revision, spec, traffic, activities: own }) => ({
       revision,
       traffic,
+      ...(own[0]?.largestMiB !== undefined && { memoryLimitMib: memoryLimitOf(spec.sandbox) }),
       metrics: metricsOf(
         own,
         own.flatMap(({ history }) => history ?? []),
@@ -76,6 +82,8 @@ function metricsOf(
   const sum = (value: (one: RevisionActivity) => number): number =>
     all.reduce((total, one) => total + value(one), 0);
   const stopping = sum((one) => one.stopping);
+  const largest = all.flatMap(({ largestMiB }) => largestMiB ?? []);
+  const hasCpu = all.some(({ cores }) => cores !== undefined);
   return {
     rate: histories.reduce((rate, history) => rate + history.recent(nowMs).rate, 0),
     recent: figuresOf(RequestHistory.window(histories, nowMs)),
@@ -88,6 +96,8 @@ function metricsOf(
     paused: sum(({ paused }) => paused),
     ...(stopping > 0 && { stopping }),
     memoryMib: sum(({ memoryMiB }) => memoryMiB),
+    ...(largest.length > 0 && { largestMemoryMib: Math.max(...largest) }),
+    ...(hasCpu && { cpuMillis: Math.round(1_000 * sum(({ cores = 0 }) => cores)) }),
     waiting: all.findLast(({ waiting }) => waiting !== '')?.waiting ?? '',
     history: withHistory ? seriesOf(histories, nowMs) : undefined,
   };

@@ -7,6 +7,9 @@ import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import type { SendTestCall, TestRequest, TestResponse } from '../methods/call.ts';
 
+/** Without a body, these get no `Content-Length`. */
+const BODILESS_METHODS = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']);
+
 /** Tries the next data plane only if the connection was refused: then the request was not seen. */
 export function testCallSender(identity: Identity | undefined): SendTestCall {
   return async function send([url = '', ...others], request) {
@@ -30,11 +33,14 @@ function responseOf(
   identity: Identity | undefined,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
+  const bytes = Buffer.from(body);
+  const length = body === '' && BODILESS_METHODS.has(method) ? [] : ['content-length', `${bytes.length}`];
   const options = {
     method,
     signal,
     path: target,
-    headers: { ...headers, ...(body !== '' && { 'content-length': Buffer.byteLength(body) }) },
+    // Node sends a list as it is, and adds no `Host` to it.
+    headers: ['host', new URL(url).host, ...headers.flat(), ...length],
     agent: false,
     maxHeaderSize: limits.requestHeaderBytes,
     // Data planes may show callers a public certificate.
@@ -43,7 +49,7 @@ function responseOf(
   return new Promise((resolve, reject) => {
     (url.startsWith('https:') ? httpsRequest : httpRequest)(url, options, resolve)
       .on('error', reject)
-      .end(body);
+      .end(bytes);
   });
 }
 
@@ -68,6 +74,9 @@ async function read(response: IncomingMessage): Promise<TestResponse> {
   return {
     status: response.statusCode ?? 0,
     headers: Object.fromEntries(headers),
+    rawHeaders: response.rawHeaders.flatMap((name, at, raw) =>
+      at % 2 ? [] : [[name, raw[at + 1] ?? ''] as const],
+    ),
     body: all.subarray(0, end),
     truncated: isCut || !response.complete,
   };

@@ -7,12 +7,19 @@ export interface Readings extends Pick<WorkerReadings, 'room' | 'begunStarts'> {
   readonly memoryMiB: ReadonlyMap<RevisionId, number>;
   /** The same for one sandbox. */
   readonly sandboxMiB: ReadonlyMap<RevisionId, number>;
+  /** The same for the largest sandbox. */
+  readonly largestMiB: ReadonlyMap<RevisionId, number>;
   /** Its cores, and those that each revision uses. Undefined: it has reported none. */
   readonly cores?: number | undefined;
   readonly usedCores: ReadonlyMap<RevisionId, number>;
 }
 
-export const NO_READINGS: Readings = { memoryMiB: new Map(), sandboxMiB: new Map(), usedCores: new Map() };
+export const NO_READINGS: Readings = {
+  memoryMiB: new Map(),
+  sandboxMiB: new Map(),
+  largestMiB: new Map(),
+  usedCores: new Map(),
+};
 
 export function mergeReadings(last: Readings, { room, begunStarts, memory, cpu }: WorkerReadings): Readings {
   return {
@@ -22,6 +29,9 @@ export function mergeReadings(last: Readings, { room, begunStarts, memory, cpu }
       ? new Map(memory.revisions.map((id, i) => [id, memory.mebibytes[i] ?? 0]))
       : last.memoryMiB,
     sandboxMiB: memory && memory.sandboxes.length > 0 ? meansOf(memory) : last.sandboxMiB,
+    largestMiB: memory
+      ? new Map(memory.revisions.map((id, i) => [id, memory.largest[i] ?? 0]))
+      : last.largestMiB,
     cores: cpu?.cores ?? last.cores,
     usedCores: cpu
       ? new Map(cpu.revisions.map((id, i) => [id, (cpu.millis[i] ?? 0) / 1_000]))

@@ -28,6 +28,8 @@ export interface LogFilter {
   readonly revision: number;
   readonly contains: string;
   readonly containsAny: readonly string[];
+  /** In lower case. It occurs in the line's call id, or in its text without escape sequences. */
+  readonly search?: string | undefined;
 }
 
 export const NO_FILTER: LogFilter = {

@@ -14,16 +14,34 @@ const LAST_OUTPUT_MS = 1_000;
 const SLOW_START_MS = 500;
 /** A program may print its `X-Call-Id` itself. A shorter id would also occur by chance. */
 const MIN_QUOTED_CHARS = 8;
+/** A terminal's colours, cursor movements and links. dashboard/src/lib/log-text.ts hides the same. */
+// oxlint-disable-next-line no-control-regex
+const ESCAPES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|\([0-~])/g;
+
+/**
+ * @param search in lower case
+ * @param minIdChars a shorter search matches only a whole call id
+ */
+export function matchesSearch(
+  { text, callId = '' }: Pick<LogRecord, 'text' | 'callId'>,
+  search: string,
+  minIdChars: number = MIN_QUOTED_CHARS,
+): boolean {
+  if (search === '' || text.replace(ESCAPES, '').toLowerCase().includes(search)) return true;
+  return search.length < minIdChars ? callId.toLowerCase() === search : callId.toLowerCase().includes(search);
+}
 
 /** @param from the sandbox that wrote the line */
 export function matchesFilter(
   from: string,
   line: Pick<LogRecord, 'wallMs' | 'text' | 'callId' | 'revision'>,
-  { callId, windows, sinceMs, untilMs, revision, contains, containsAny }: LogFilter,
+  { callId, windows, sinceMs, untilMs, revision, contains, containsAny, search = '' }: LogFilter,
 ): boolean {
   if (line.wallMs < sinceMs || (untilMs !== 0 && line.wallMs > untilMs)) return false;
   if ((revision !== 0 && line.revision !== revision) || !line.text.includes(contains)) return false;
   if (containsAny.length > 0 && !containsAny.some((text) => line.text.includes(text))) return false;
+  // For a `view` token, the API passes on only a part of the search, which may be short.
+  if (!matchesSearch(line, search, 0)) return false;
   if (callId === '') return true;
   if (line.callId !== undefined) return belongsToCall(line.callId, callId);
   return (

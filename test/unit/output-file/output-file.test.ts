@@ -227,6 +227,7 @@ it('pages in either direction have each matching line once, also when every sear
     untilMs: sometimes(0, 1_100),
     revision: sometimes(0, 2),
     contains: sometimes('', 'word3'),
+    search: sometimes('', 'word2', 'order-3'),
     containsAny: sometimes<string[]>([], ['word1', 'quotes']),
   });
   const paging = { limit: fc.constantFrom(7, 1_000), isBack: fc.boolean(), isLate: fc.boolean() };

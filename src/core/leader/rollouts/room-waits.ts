@@ -16,8 +16,9 @@ import { isRoomToCome } from '../capacity/successors.ts';
 import { fitRequestOf, type RevisionNode } from '../nodes.ts';
 import { describeFailures } from '../placing/failures.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
-import { isPublished, pendingOf } from '../sandboxes/stalled.ts';
+import { pendingOf } from '../sandboxes/stalled.ts';
 import type { LeaderState } from '../state.ts';
+import { servingFor } from '../views/serving.ts';
 import { stopFirstHint } from './stop-first.ts';
 
 interface Stuck {
@@ -66,8 +67,7 @@ export function roomWaitOf(s: LeaderState, record: FunctionRecord): RoomWait | u
 function waitOf(s: LeaderState, node: RevisionNode): RoomWait | undefined {
   const { obstacle, failures, spec } = node;
   const numbers = { number: node.revision.number, replaced: replacedBy(s, node)?.revision.number };
-  if (node.hasFailed)
-    return { kind: 'down', ...numbers, why: describeFailures(node), ...fallbackOf(s, node) };
+  if (node.hasFailed) return { kind: 'down', ...numbers, why: describeFailures(node), ...serviceOf(s, node) };
   const isServed = s.revisions.touchedOf(node.record).some((one) => scaleOf(s, one).ready > 0);
   const isStarting = scaleOf(s, node).starting > 0;
   const isInGap = !isServed && (node.requestsSinceMs !== undefined || isRoomToCome(s, node));
@@ -98,13 +98,10 @@ function isSlow(s: LeaderState, { claims, lastPacedMs, placed, spec }: RevisionN
   return s.nowMs - beganMs >= (endsSoon ? startTimeoutMs + REPORT_MS : SLOW_MS);
 }
 
-/** Describes the service in place of a failed revision. A last good revision counts unless it fails too. */
-function fallbackOf(s: LeaderState, failed: RevisionNode): { serving: number[]; nextTry: NextTry } {
-  const { record, rolloutFloor, min } = failed;
-  const settled = record.settled?.routes.flatMap(({ revision }) => s.revisions.get(revision) ?? []) ?? [];
-  const good = settled.filter((one) => one !== failed && (isPublished(s, one) || !one.failures.isLasting));
-  const others = s.revisions.touchedOf(record).filter((one) => one !== failed);
-  const serving = good.length > 0 ? good : others.filter((one) => isPublished(s, one));
+/** Describes the service in place of a failed revision. */
+function serviceOf(s: LeaderState, failed: RevisionNode): { serving: number[]; nextTry: NextTry } {
+  const { rolloutFloor, min } = failed;
+  const serving = servingFor(s, failed);
   const numbers = serving.map(({ revision }) => revision.number).sort((a, b) => a - b);
   const isRunning = serving.some(({ placed, desired }) => placed.size + desired > 0);
   if (!isRunning) return { serving: numbers, nextTry: rolloutFloor + min > 0 ? 'backoff' : 'request' };

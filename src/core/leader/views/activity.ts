@@ -62,6 +62,10 @@ export interface RevisionActivity extends RevisionUsage {
   readonly desired: number;
   readonly paused: number;
   readonly stopping: number;
+  /** The memory of its largest sandbox. Undefined: none is measured. */
+  readonly largestMiB: number | undefined;
+  /** The cores that its sandboxes use together. Undefined: none is measured. */
+  readonly cores: number | undefined;
   /** The reason, if it waits for sandboxes; otherwise empty. */
   readonly waiting: string;
 }
@@ -219,7 +223,20 @@ export function revisionActivity(s: LeaderState, id: RevisionId): RevisionActivi
     stopping: countStopping(node),
     waiting,
     ...usage,
+    ...measuredUse(node),
   };
+}
+
+function measuredUse({ id, placed }: RevisionNode): Pick<RevisionActivity, 'largestMiB' | 'cores'> {
+  let largestMiB: number | undefined;
+  let cores: number | undefined;
+  for (const { readings } of new Set(Array.from(placed, ({ worker }) => worker.view))) {
+    const usedMiB = readings.largestMiB.get(id);
+    if (usedMiB === undefined) continue;
+    largestMiB = Math.max(largestMiB ?? 0, usedMiB);
+    if (readings.cores !== undefined) cores = (cores ?? 0) + (readings.usedCores.get(id) ?? 0);
+  }
+  return { largestMiB, cores };
 }
 
 /**

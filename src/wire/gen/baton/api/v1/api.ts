@@ -984,6 +984,10 @@ export interface FunctionMessage {
   readonly oneInstance?:
     | string
     | undefined;
+  /** Present while callers do not get `traffic`. Absent in lists. */
+  readonly fallback?:
+    | Fallback
+    | undefined;
   /** The running canary, or the last one if the traffic has not changed since it ended. Absent in lists. */
   readonly canary?:
     | Canary
@@ -1041,7 +1045,28 @@ export interface ColdStart_StagesMsEntry {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** An immutable version of a function. */
+/**
+ * An immutable version of a function.
+ * A revision has gained traffic but has no sandbox, so earlier code serves in its place.
+ */
+export interface Fallback {
+  /** The number of that revision. */
+  readonly revision: number;
+  /** Why it does not start. Absent if it has not failed. */
+  readonly failure?:
+    | string
+    | undefined;
+  /** Percentages of the requests by the number of the revision that serves them. Empty if none does. */
+  readonly traffic: { [key: number]: number };
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Fallback_TrafficEntry {
+  readonly key: number;
+  readonly value: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface Revision {
   readonly number: number;
   /** The function's generation when the revision was deployed. */
@@ -1174,6 +1199,8 @@ export interface InvokeFunctionRequest {
   readonly path: string;
   readonly headers: { [key: string]: string };
   readonly body: string;
+  /** Lines of NAME: VALUE, which are sent in this order and may repeat a name. If present, `headers` is ignored. */
+  readonly rawHeaders?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1192,6 +1219,8 @@ export interface InvokeFunctionReply {
   /** The body is incomplete: it was too long, too slow or broken. */
   readonly truncated: boolean;
   readonly durationMs: number;
+  /** Lines of NAME: VALUE, as they were received. `headers` joins the values of a repeated name. */
+  readonly rawHeaders?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1510,6 +1539,10 @@ export interface FunctionMetrics {
   readonly deadLetters?:
     | number
     | undefined;
+  /** As in Function. */
+  readonly fallback?:
+    | Fallback
+    | undefined;
   /** As in Function, without `log`. */
   readonly processes: readonly ProcessState[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -1519,7 +1552,11 @@ export interface RevisionMetrics {
   readonly revision: number;
   /** Percentage of the function's requests. */
   readonly traffic: number;
-  readonly metrics: Metrics | undefined;
+  readonly metrics:
+    | Metrics
+    | undefined;
+  /** A sandbox that uses more is killed. Absent if no sandbox is measured. */
+  readonly memoryLimitMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1548,6 +1585,14 @@ export interface Metrics {
     | undefined;
   /** Memory in use by the sandboxes that are not paused. */
   readonly memoryMib: number;
+  /** The memory in use by the largest of them. Absent if none is measured. */
+  readonly largestMemoryMib?:
+    | number
+    | undefined;
+  /** The CPU that they have used in the last seconds, in thousandths of a core. Absent if none is measured. */
+  readonly cpuMillis?:
+    | number
+    | undefined;
   /** The reason, if it waits for sandboxes; otherwise empty. */
   readonly waiting: string;
   /** Absent unless requested, and if it covers no request. */
@@ -1943,7 +1988,11 @@ export interface GetLogsRequest {
   readonly revision?: number | undefined;
   readonly containsAny: readonly string[];
   /** The first page has the newest lines, and `cursors` lead to older ones. */
-  readonly newestFirst?: boolean | undefined;
+  readonly newestFirst?:
+    | boolean
+    | undefined;
+  /** Only lines that contain this text, whatever its case and their colour codes, or whose call id it is. Eight characters of an id suffice. */
+  readonly search?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2830,6 +2879,8 @@ export interface CallResult {
   readonly body: string;
   /** utf8 or base64. */
   readonly encoding: string;
+  /** All headers as lines of NAME: VALUE. Present only if a name is repeated; `headers` then has its last value. */
+  readonly rawHeaders?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -10396,6 +10447,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     failingOn: [],
     discardedFiles: [],
     oneInstance: undefined,
+    fallback: undefined,
     canary: undefined,
     processes: [],
     triggers: [],
@@ -10488,6 +10540,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.oneInstance !== undefined) {
       writer.uint32(13202).string(message.oneInstance);
+    }
+    if (message.fallback !== undefined) {
+      Fallback.encode(message.fallback, writer.uint32(13442).fork()).join();
     }
     if (message.canary !== undefined) {
       Canary.encode(message.canary, writer.uint32(1922).fork()).join();
@@ -10750,6 +10805,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.oneInstance = reader.string();
+            continue;
+          }
+          case 1680: {
+            if (tag !== 13442) {
+              break;
+            }
+
+            message.fallback = Fallback.decode(reader, reader.uint32());
             continue;
           }
           case 240: {
@@ -11248,6 +11311,166 @@ export const ColdStart_StagesMsEntry: MessageFns<ColdStart_StagesMsEntry> = {
             }
 
             message.value = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFallback(): Fallback {
+  return { revision: 0, failure: undefined, traffic: {}, _unknownFields: {} };
+}
+
+export const Fallback: MessageFns<Fallback> = {
+  encode(message: Fallback, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint32(message.revision);
+    }
+    if (message.failure !== undefined) {
+      writer.uint32(18).string(message.failure);
+    }
+    globalThis.Object.entries(message.traffic).forEach(([key, value]: [string, number]) => {
+      Fallback_TrafficEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Fallback {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFallback() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = Fallback_TrafficEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.traffic[entry3.key] = entry3.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFallback_TrafficEntry(): Fallback_TrafficEntry {
+  return { key: 0, value: 0, _unknownFields: {} };
+}
+
+export const Fallback_TrafficEntry: MessageFns<Fallback_TrafficEntry> = {
+  encode(message: Fallback_TrafficEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== 0) {
+      writer.uint32(8).uint32(message.key);
+    }
+    if (message.value !== 0) {
+      writer.uint32(16).uint32(message.value);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Fallback_TrafficEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFallback_TrafficEntry() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.key = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.uint32();
             continue;
           }
         }
@@ -12257,7 +12480,7 @@ export const ChangedKey: MessageFns<ChangedKey> = {
 };
 
 function createBaseInvokeFunctionRequest(): InvokeFunctionRequest {
-  return { name: "", method: "", path: "", headers: {}, body: "", _unknownFields: {} };
+  return { name: "", method: "", path: "", headers: {}, body: "", rawHeaders: undefined, _unknownFields: {} };
 }
 
 export const InvokeFunctionRequest: MessageFns<InvokeFunctionRequest> = {
@@ -12276,6 +12499,9 @@ export const InvokeFunctionRequest: MessageFns<InvokeFunctionRequest> = {
     });
     if (message.body !== "") {
       writer.uint32(42).string(message.body);
+    }
+    if (message.rawHeaders !== undefined) {
+      writer.uint32(13442).string(message.rawHeaders);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -12342,6 +12568,14 @@ export const InvokeFunctionRequest: MessageFns<InvokeFunctionRequest> = {
             }
 
             message.body = reader.string();
+            continue;
+          }
+          case 1680: {
+            if (tag !== 13442) {
+              break;
+            }
+
+            message.rawHeaders = reader.string();
             continue;
           }
         }
@@ -12439,7 +12673,16 @@ export const InvokeFunctionRequest_HeadersEntry: MessageFns<InvokeFunctionReques
 };
 
 function createBaseInvokeFunctionReply(): InvokeFunctionReply {
-  return { status: 0, headers: {}, body: "", encoding: "", truncated: false, durationMs: 0, _unknownFields: {} };
+  return {
+    status: 0,
+    headers: {},
+    body: "",
+    encoding: "",
+    truncated: false,
+    durationMs: 0,
+    rawHeaders: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const InvokeFunctionReply: MessageFns<InvokeFunctionReply> = {
@@ -12461,6 +12704,9 @@ export const InvokeFunctionReply: MessageFns<InvokeFunctionReply> = {
     }
     if (message.durationMs !== 0) {
       writer.uint32(49).double(message.durationMs);
+    }
+    if (message.rawHeaders !== undefined) {
+      writer.uint32(13442).string(message.rawHeaders);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -12535,6 +12781,14 @@ export const InvokeFunctionReply: MessageFns<InvokeFunctionReply> = {
             }
 
             message.durationMs = reader.double();
+            continue;
+          }
+          case 1680: {
+            if (tag !== 13442) {
+              break;
+            }
+
+            message.rawHeaders = reader.string();
             continue;
           }
         }
@@ -15119,6 +15373,7 @@ function createBaseFunctionMetrics(): FunctionMetrics {
     revisions: [],
     canary: undefined,
     deadLetters: undefined,
+    fallback: undefined,
     processes: [],
     _unknownFields: {},
   };
@@ -15149,6 +15404,9 @@ export const FunctionMetrics: MessageFns<FunctionMetrics> = {
     }
     if (message.deadLetters !== undefined) {
       writer.uint32(5360).uint32(message.deadLetters);
+    }
+    if (message.fallback !== undefined) {
+      Fallback.encode(message.fallback, writer.uint32(13442).fork()).join();
     }
     for (const v of message.processes) {
       ProcessState.encode(v!, writer.uint32(6242).fork()).join();
@@ -15241,6 +15499,14 @@ export const FunctionMetrics: MessageFns<FunctionMetrics> = {
             message.deadLetters = reader.uint32();
             continue;
           }
+          case 1680: {
+            if (tag !== 13442) {
+              break;
+            }
+
+            message.fallback = Fallback.decode(reader, reader.uint32());
+            continue;
+          }
           case 780: {
             if (tag !== 6242) {
               break;
@@ -15271,7 +15537,7 @@ export const FunctionMetrics: MessageFns<FunctionMetrics> = {
 };
 
 function createBaseRevisionMetrics(): RevisionMetrics {
-  return { revision: 0, traffic: 0, metrics: undefined, _unknownFields: {} };
+  return { revision: 0, traffic: 0, metrics: undefined, memoryLimitMib: undefined, _unknownFields: {} };
 }
 
 export const RevisionMetrics: MessageFns<RevisionMetrics> = {
@@ -15284,6 +15550,9 @@ export const RevisionMetrics: MessageFns<RevisionMetrics> = {
     }
     if (message.metrics !== undefined) {
       Metrics.encode(message.metrics, writer.uint32(26).fork()).join();
+    }
+    if (message.memoryLimitMib !== undefined) {
+      writer.uint32(13440).uint32(message.memoryLimitMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -15333,6 +15602,14 @@ export const RevisionMetrics: MessageFns<RevisionMetrics> = {
             message.metrics = Metrics.decode(reader, reader.uint32());
             continue;
           }
+          case 1680: {
+            if (tag !== 13440) {
+              break;
+            }
+
+            message.memoryLimitMib = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -15367,6 +15644,8 @@ function createBaseMetrics(): Metrics {
     paused: 0,
     stopping: undefined,
     memoryMib: 0,
+    largestMemoryMib: undefined,
+    cpuMillis: undefined,
     waiting: "",
     history: undefined,
     _unknownFields: {},
@@ -15407,6 +15686,12 @@ export const Metrics: MessageFns<Metrics> = {
     }
     if (message.memoryMib !== 0) {
       writer.uint32(80).uint32(message.memoryMib);
+    }
+    if (message.largestMemoryMib !== undefined) {
+      writer.uint32(13440).uint32(message.largestMemoryMib);
+    }
+    if (message.cpuMillis !== undefined) {
+      writer.uint32(13448).uint32(message.cpuMillis);
     }
     if (message.waiting !== "") {
       writer.uint32(90).string(message.waiting);
@@ -15524,6 +15809,22 @@ export const Metrics: MessageFns<Metrics> = {
             }
 
             message.memoryMib = reader.uint32();
+            continue;
+          }
+          case 1680: {
+            if (tag !== 13440) {
+              break;
+            }
+
+            message.largestMemoryMib = reader.uint32();
+            continue;
+          }
+          case 1681: {
+            if (tag !== 13448) {
+              break;
+            }
+
+            message.cpuMillis = reader.uint32();
             continue;
           }
           case 11: {
@@ -18951,6 +19252,7 @@ function createBaseGetLogsRequest(): GetLogsRequest {
     revision: undefined,
     containsAny: [],
     newestFirst: undefined,
+    search: undefined,
     _unknownFields: {},
   };
 }
@@ -18989,6 +19291,9 @@ export const GetLogsRequest: MessageFns<GetLogsRequest> = {
     }
     if (message.newestFirst !== undefined) {
       writer.uint32(5304).bool(message.newestFirst);
+    }
+    if (message.search !== undefined) {
+      writer.uint32(13442).string(message.search);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -19100,6 +19405,14 @@ export const GetLogsRequest: MessageFns<GetLogsRequest> = {
             }
 
             message.newestFirst = reader.bool();
+            continue;
+          }
+          case 1680: {
+            if (tag !== 13442) {
+              break;
+            }
+
+            message.search = reader.string();
             continue;
           }
         }
@@ -26989,7 +27302,7 @@ export const FunctionBacklog: MessageFns<FunctionBacklog> = {
 };
 
 function createBaseCallResult(): CallResult {
-  return { headers: {}, body: "", encoding: "", _unknownFields: {} };
+  return { headers: {}, body: "", encoding: "", rawHeaders: undefined, _unknownFields: {} };
 }
 
 export const CallResult: MessageFns<CallResult> = {
@@ -27002,6 +27315,9 @@ export const CallResult: MessageFns<CallResult> = {
     }
     if (message.encoding !== "") {
       writer.uint32(26).string(message.encoding);
+    }
+    if (message.rawHeaders !== undefined) {
+      writer.uint32(13442).string(message.rawHeaders);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -27052,6 +27368,14 @@ export const CallResult: MessageFns<CallResult> = {
             }
 
             message.encoding = reader.string();
+            continue;
+          }
+          case 1680: {
+            if (tag !== 13442) {
+              break;
+            }
+
+            message.rawHeaders = reader.string();
             continue;
           }
         }
