@@ -3,7 +3,8 @@ import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
 import { asApiError, isProxied, type api } from './lib/api.ts';
 import { Caller } from './lib/caller.ts';
-import { relative } from './lib/format.ts';
+import { useFailing } from './lib/failing.ts';
+import { count, relative } from './lib/format.ts';
 import { usePoll } from './lib/poll.ts';
 import { href, usePlace } from './lib/router.ts';
 import { healthOf, useStatus, type Status } from './lib/status.ts';
@@ -50,9 +51,9 @@ export function App(): VNode {
         Skip to content
       </a>
       <header class="top">
-        <a class="brand" href={href([])}>
+        <a class="brand" href={href([])} aria-label="baton">
           <img src={logo} alt="" width="24" height="24" />
-          baton
+          <span>baton</span>
         </a>
         <nav aria-label="Sections">
           {SECTIONS.map(([name, title]) => (
@@ -89,12 +90,22 @@ function Page({ status }: { status: Status }): VNode {
 
 function Health({ status }: { status: Status }): VNode {
   const { tone, text } = healthOf(status);
+  const failing = useFailing();
   return (
-    <a class={`health ${tone}`} href={href(['cluster'])} aria-live="polite">
-      <i class="dot" />
-      <span class="wide">{status.data?.cluster}</span>
-      <b>{text}</b>
-    </a>
+    <div class="health" aria-live="polite">
+      <a class={tone} href={href(['cluster'])}>
+        <i class="dot" />
+        <span class="wide">{status.data?.cluster}</span>
+        <b>{text}</b>
+      </a>
+      {failing > 0 && (
+        <a class="bad failing" href={href(['functions'])}>
+          <b>
+            {count(failing)} <span class="wide">{failing === 1 ? 'function' : 'functions'}</span> failing
+          </b>
+        </a>
+      )}
+    </div>
   );
 }
 

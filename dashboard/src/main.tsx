@@ -11,5 +11,7 @@ import './styles/base.css';
 import './styles/parts.css';
 import './styles/pages.css';
 import { App } from './app.tsx';
+import { dropDoubleClicks } from './lib/double-click.ts';
 
+dropDoubleClicks();
 render(<App />, document.body);

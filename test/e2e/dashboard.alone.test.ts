@@ -3,69 +3,33 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
-import type { Browser, Locator, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { batonProgram } from '../../src/hosting/package-root.ts';
-import { chromiumPath, launchBrowser } from '../dashboard/browser.ts';
-import { baton, http, TestCluster, until } from './harness.ts';
-
-const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
-const HANDLER = `export default async (request, env, ctx) => {
-  const { pathname } = new URL(request.url);
-  console.log(${JSON.stringify(MARKUP)}, pathname);
-  if (pathname === '/fail' || (pathname === '/flaky' && ctx.attempt <= 2)) return new Response('no', { status: 500 });
-  return new Response(env.VERSION + (await request.text()), { headers: { 'content-type': 'text/html' } });
-};`;
-const WAIT_MS = 40_000;
+import { chromiumPath } from '../dashboard/browser.ts';
+import { describeClicks } from '../dashboard/clicks.ts';
+import { describeReading } from '../dashboard/reading.ts';
+import {
+  browser,
+  button,
+  card,
+  cluster,
+  deploy,
+  link,
+  MARKUP,
+  open,
+  page,
+  plane,
+  replica,
+  setStage,
+  shows,
+  twoRevisions,
+  WAIT_MS,
+} from '../dashboard/stage.ts';
+import { describeTls } from '../dashboard/tls.ts';
+import { baton, http, until } from './harness.ts';
 
 describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 }, () => {
-  const cluster = new TestCluster();
-  let browser: Browser;
-  let page: Page;
-  let code: object;
-  /** Uncaught errors and violations of the content security policy. */
-  let problems: string[];
-
-  const replica = (): string => cluster.view.replicas[0]?.http ?? '';
-  const plane = (): string => cluster.view.dataPlanes[0]?.url ?? '';
-  const open = (path: string, origin = replica()): Promise<unknown> =>
-    page.goto(cluster.dashboard(path, origin));
-  const card = (name: string): Locator => page.getByRole('region', { name, exact: true });
-  const link = (name: string): Locator => page.getByRole('link', { name, exact: true }).first();
-  const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
-  const shows = (place: Locator, text: string | RegExp): Promise<void> =>
-    place.getByText(text).first().waitFor();
-
-  async function deploy(name: string, keys: object): Promise<void> {
-    const { status, body } = await cluster.put(name, { ...code, ...keys }, 0, '?trial=false');
-    expect(status, body).toBe(200);
-  }
-
-  async function twoRevisions(name: string): Promise<void> {
-    for (const VERSION of ['one', 'two']) await deploy(name, { env: { VERSION } });
-  }
-
-  beforeAll(async () => {
-    // Without jails: each adds an address to the host, and Chromium then aborts its connects.
-    const flags = ['--workers', '1', '--data-planes', '1', '--isolation', 'none'];
-    [browser] = await Promise.all([launchBrowser(), cluster.up(...flags)]);
-    const { digest, entry } = await cluster.upload(HANDLER);
-    code = { artifact: digest, entry };
-    await deploy('archive', { triggers: [{ cron: '0 3 1 1 *' }] });
-    await deploy('shop', { env: { VERSION: 'one' }, routes: ['shop.example.com/cart'] });
-  });
-  beforeEach(async () => {
-    page = await browser.newPage();
-    page.setDefaultTimeout(WAIT_MS);
-    problems = [];
-    page.on('pageerror', ({ message }) => problems.push(message));
-    page.on('console', (line) => /Content Security|Trusted/.test(line.text()) && problems.push(line.text()));
-  });
-  afterEach(async () => {
-    await page.close();
-    expect(problems).toEqual([]);
-  });
-  afterAll(() => Promise.all([browser.close(), cluster.close()]));
+  setStage();
 
   it('is degraded, like baton status, while a function is in a crash loop', async () => {
     await open('cluster');
@@ -348,6 +312,10 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await shows(page.getByRole('banner'), 'Unreachable');
     expect([...called]).toEqual([origin]);
   });
+
+  describeClicks();
+  describeReading();
+  describeTls();
 
   it('keeps working when the leader that served it is killed, and shows the election', async () => {
     const { leader, term } = await until('a leader', async () => {

@@ -22,11 +22,24 @@ export class ApiError extends Error {
   /** A reason of docs/reference/errors.md, or `unreachable`. */
   readonly reason: string;
   readonly hint: string;
+  /** `path` names the field of the request that was refused. */
+  readonly fields: { readonly path?: string };
 
-  constructor({ reason, message, hint = '' }: { reason: string; message: string; hint?: string }) {
+  constructor({
+    reason,
+    message,
+    hint = '',
+    fields = {},
+  }: Pick<ApiError, 'reason' | 'message'> & Partial<ApiError>) {
     super(message);
     this.reason = reason;
     this.hint = hint;
+    this.fields = fields;
+  }
+
+  /** Whether earlier data is now wrong, and not just old. */
+  get isFinal(): boolean {
+    return this.reason === 'not-found' || this.reason === 'forbidden';
   }
 }
 
@@ -67,6 +80,18 @@ export function post<Reply>(path: string, body: object = {}): Promise<Reply> {
   return send(path, token.value, { method: 'POST', body: JSON.stringify(body) });
 }
 
+function unreachable(isAction: boolean): ApiError {
+  const server = isProxied ? 'baton dashboard' : 'the cluster';
+  const check = isProxied
+    ? 'start it again in your terminal'
+    : 'check your network, and that the replicas run';
+  return new ApiError({
+    reason: 'unreachable',
+    message: isAction ? `${server} did not respond` : `${server} does not respond`,
+    hint: isAction ? 'the action may have taken effect, so check that before you repeat it' : check,
+  });
+}
+
 async function send<Reply>(path: string, secret: string, init: RequestInit): Promise<Reply> {
   const at = current;
   const headers = {
@@ -87,11 +112,7 @@ async function send<Reply>(path: string, secret: string, init: RequestInit): Pro
   } catch {
     // If several requests fail on one replica, only the first switches.
     if (at === current) switchReplica();
-    throw new ApiError({
-      reason: 'unreachable',
-      message: isProxied ? 'baton dashboard does not respond' : 'the cluster does not respond',
-      hint: isProxied ? 'start it again in your terminal' : 'check the replicas with baton status',
-    });
+    throw unreachable(init.method === 'POST');
   }
   if (!response.ok) throw new ApiError(reply as ApiError);
   return reply as Reply;

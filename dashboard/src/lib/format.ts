@@ -26,7 +26,6 @@ export const memory = (mib: number): string =>
 export const clock = (at: number | string): string => clockFormat.format(new Date(at));
 export const minute = (at: number): string => clock(at).slice(0, -3);
 export const dateTime = (at: number | string): string => dateFormat.format(new Date(at));
-export const sentence = (text: string): string => text.replace(/^(?!baton)./, (first) => first.toUpperCase());
 
 export function duration(ms: number): string {
   const [size, unit] = UNITS.find(([least]) => ms >= least) ?? [1, 'ms'];

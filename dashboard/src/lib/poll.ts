@@ -5,12 +5,13 @@ import { Store, useStore } from './store.ts';
 import { token } from './token.ts';
 
 const RETRY_MS = 1_000;
+const TYPING_MS = 250;
 
 /** Rises after each action, so that every view reads again. */
 export const changes: Store<number> = new Store(0);
 
 export interface Loaded<T> {
-  /** Undefined until the first success. It stays after an error. */
+  /** Undefined until the first success. It stays after an error, unless that is final. */
   readonly data: T | undefined;
   readonly error: ApiError | undefined;
 }
@@ -36,6 +37,7 @@ export function useRepeated<T>(
     let phase: 'idle' | 'loading' | 'outdated' | 'ended' = 'idle';
     const finish = (error: ApiError | undefined, waitMs: number): void => {
       if (phase === 'ended') return;
+      if (error?.isFinal === true) data = undefined;
       setState({ id, data, error });
       timer = window.setTimeout(run, phase === 'outdated' ? 0 : waitMs);
       phase = 'idle';
@@ -69,6 +71,16 @@ export function usePoll<T>(path: string | undefined, everyMs = 2_000): Loaded<T>
     () => get<T>(path ?? ''),
     () => everyMs,
   );
+}
+
+/** Follows a value once it has stopped changing, so that typing does not send a query for each key. */
+export function useSettled<T>(value: T): T {
+  const [settled, setSettled] = useState(value);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(value), TYPING_MS);
+    return () => clearTimeout(timer);
+  }, [value]);
+  return settled;
 }
 
 export interface Action<Input, Result> extends Loaded<Result> {

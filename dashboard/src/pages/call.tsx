@@ -7,7 +7,8 @@ import { href } from '../lib/router.ts';
 import { Body } from '../parts/body.tsx';
 import { ActionButton, Card, Facts, PageHead, statusTone } from '../parts/layout.tsx';
 import { CallLogs } from '../parts/logs.tsx';
-import { Await, ErrorNotice, Notice } from '../parts/states.tsx';
+import { Await, Notice } from '../parts/states.tsx';
+import { FailureToast } from '../parts/toast.tsx';
 import { Waterfall, type Span } from '../parts/waterfall.tsx';
 import { CallState, useRetry } from './calls.tsx';
 
@@ -24,7 +25,7 @@ export function CallPage({ id }: { id: string }): VNode {
           </ActionButton>
         )}
       </PageHead>
-      <ErrorNotice error={retry.error} />
+      <FailureToast action="The retry" error={retry.error} />
       <Await of={loaded}>
         {(call) => (
           <>

@@ -1,7 +1,7 @@
 /** Asynchronous calls: backlogs, next ticks, recent calls and dead letters. */
 import type { VNode } from 'preact';
 import { post, withQuery, type api } from '../lib/api.ts';
-import { count, dateTime, duration, memory, relative, sentence } from '../lib/format.ts';
+import { count, dateTime, duration, memory, relative } from '../lib/format.ts';
 import { useAction, usePoll, type Action, type Loaded } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
 import type { Status } from '../lib/status.ts';
@@ -10,16 +10,20 @@ import {
   Badge,
   Card,
   Choices,
+  Cut,
   PageHead,
   Stat,
-  Table,
   Time,
   type Tone,
 } from '../parts/layout.tsx';
-import { Await, Empty, ErrorNotice, Notice } from '../parts/states.tsx';
+import { Await, Empty, Message, Notice } from '../parts/states.tsx';
+import { Table } from '../parts/table.tsx';
+import { FailureToast, Toast } from '../parts/toast.tsx';
 import { QueueUsage } from './queue-usage.tsx';
 
 const MIB = 1_048_576;
+/** The API's overview has no more backlogs or triggers. */
+const OVERVIEW_ROWS = 20;
 const TONES: Readonly<Record<string, Tone>> = {
   waiting: 'warn',
   running: 'accent',
@@ -56,7 +60,7 @@ export function CallsPage({ status }: { status: Status }): VNode {
       </PageHead>
       {queue?.isProblem && (
         <Notice tone="bad">
-          {sentence(queue.message)}. {sentence(queue.hint)}
+          <Message of={queue} />
         </Notice>
       )}
       <dl class="stats five">
@@ -102,7 +106,7 @@ function Backlogs({ overview }: { overview: Loaded<api.CallsOverview> }): VNode 
               No call is waiting or running.
             </Empty>
           ) : (
-            <Table columns={['Function', 'Waiting', 'Running', 'Oldest']}>
+            <Table noun="backlog" columns={['Function', 'Waiting', 'Running', 'Oldest']}>
               {backlogs.map(({ function: name, calls }) => (
                 <tr key={name}>
                   <th scope="row">
@@ -118,8 +122,15 @@ function Backlogs({ overview }: { overview: Loaded<api.CallsOverview> }): VNode 
           )
         }
       </Await>
+      {overview.data?.backlogs.length === OVERVIEW_ROWS && <Cut>These are the {OVERVIEW_ROWS} largest.</Cut>}
     </Card>
   );
+}
+
+/** Triggers have no ids, and their order changes with each tick. */
+function keyOf(triggers: readonly api.TriggerState[], at: number): string {
+  const names = triggers.slice(0, at + 1).map(({ function: name, trigger }) => `${name} ${trigger}`);
+  return `${names[at]} ${names.filter((name) => name === names[at]).length}`;
 }
 
 function Ticks({ overview }: { overview: Loaded<api.CallsOverview> }): VNode {
@@ -132,9 +143,9 @@ function Ticks({ overview }: { overview: Loaded<api.CallsOverview> }): VNode {
               Add one with the function key <code>triggers</code>.
             </Empty>
           ) : (
-            <Table columns={['Function', 'Trigger', 'Next']}>
+            <Table noun="trigger" columns={['Function', 'Trigger', 'Next']}>
               {triggers.map(({ function: name, trigger, next, problem }, at) => (
-                <tr key={at}>
+                <tr key={keyOf(triggers, at)}>
                   <th scope="row">
                     <a href={href(['calls'], { function: name })}>{name}</a>
                   </th>
@@ -158,7 +169,21 @@ function Ticks({ overview }: { overview: Loaded<api.CallsOverview> }): VNode {
           )
         }
       </Await>
+      {overview.data?.triggers.length === OVERVIEW_ROWS && <Cut>These are the next {OVERVIEW_ROWS}.</Cut>}
     </Card>
+  );
+}
+
+/** Follows the call, which may fail again or be deleted. */
+function Retried({ id }: { id: string }): VNode | null {
+  const { data, error } = usePoll<api.AsyncCall>(`/v1/calls/${encodeURIComponent(id)}`);
+  if (error?.isFinal) return null;
+  const hasFailed = data?.state === 'failed';
+  return (
+    <Toast tone={hasFailed ? 'warn' : 'good'}>
+      {hasFailed ? 'Failed again' : 'Queued again'}: <a href={href(['calls', id])}>{id}</a>{' '}
+      {data && <CallState state={data.state} />}
+    </Toast>
   );
 }
 
@@ -175,20 +200,23 @@ function CallList(): VNode {
     ['Dead letters', hrefWith({ failed: true, before: undefined }), isFailed],
   ] as const;
   return (
-    <Card title="Recent calls" tools={<Choices label="Filter" kind="segments" items={filters} />}>
-      <ErrorNotice error={retry.error} />
-      {retry.data && (
-        <Notice tone="good">
-          Queued again: <a href={href(['calls', retry.data.id])}>{retry.data.id}</a>
-        </Notice>
-      )}
+    <Card
+      title="Recent calls"
+      subject={before ?? name}
+      tools={<Choices label="Filter" kind="segments" items={filters} />}
+    >
+      <FailureToast action="The retry" error={retry.error} />
+      {retry.data && <Retried id={retry.data.id} />}
       <Await of={calls}>
         {({ rows, before: older }) => (
           <>
             {rows.length === 0 ? (
               <NoCalls isFailed={isFailed} />
             ) : (
-              <Table columns={['Call', 'State', '~Attempts', '~Last error', '~Created', 'Action']}>
+              <Table
+                noun="call"
+                columns={['Call', 'State', '~Attempts', '~Last error', '~Created', 'Action']}
+              >
                 {rows.map((call) => (
                   <tr key={call.id}>
                     <th scope="row">

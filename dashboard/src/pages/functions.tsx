@@ -2,13 +2,16 @@
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { withQuery, type api } from '../lib/api.ts';
+import { useShownFailing } from '../lib/failing.ts';
 import { count, counted, duration, failures, inTheLast, percent, rate } from '../lib/format.ts';
 import { periodMsOf, perSecondOf, trendOf } from '../lib/history.ts';
 import { usePoll } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
 import { Sparkline } from '../parts/charts.tsx';
-import { Badge, Card, PageHead, Search, Stat, Table, type Tone } from '../parts/layout.tsx';
+import { Badge, Card, PageHead, Search, Stat, type Tone } from '../parts/layout.tsx';
 import { Await, Empty } from '../parts/states.tsx';
+import { Table } from '../parts/table.tsx';
+import { fallbackText, servedShare } from './function/fallback.ts';
 import { processProblem } from './function/processes.tsx';
 
 const PAGE_SIZE = 50;
@@ -26,22 +29,29 @@ export function StateBadge({ state }: { state: string }): VNode {
 export function FunctionsPage(): VNode {
   const { q = '', page } = usePlace().query;
   const query = { history: true, pageSize: PAGE_SIZE, pageToken: page, search: q.trim().toLowerCase() };
-  const { data, error } = usePoll<api.ListMetricsReply>(withQuery('/v1/metrics', query), 2_500);
+  const path = withQuery('/v1/metrics', query);
+  const { data, error } = usePoll<api.ListMetricsReply>(path, 2_500);
   // The previous rows stay while a search is typed.
-  const shown = useRef(data);
-  shown.current = data ?? (error ? undefined : shown.current);
+  const last = useRef({ shown: data, shownPath: path });
+  if ((data ?? error) !== undefined) last.current = { shown: data, shownPath: path };
+  const { shown, shownPath } = last.current;
+  useShownFailing(shown?.summary?.failing ?? 0);
   return (
     <>
       <PageHead title="Functions" />
-      <Summary reply={shown.current} />
-      <Card title="All functions" tools={<Search label="Search functions" />}>
-        <Await of={{ error, data: shown.current }}>
+      <Summary reply={shown} />
+      <Card title="All functions" subject={page ?? ''} tools={<Search label="Search functions" />}>
+        <Await of={{ error, data: shown }}>
           {(reply) => (
             <>
               {reply.rows.length === 0 ? (
                 <NoFunctions isFiltered={q !== '' || page !== undefined} />
               ) : (
-                <Table columns={['Name', '~Revision', 'Requests', 'Errors', 'Latency, p99', '~Sandboxes']}>
+                <Table
+                  key={shownPath}
+                  noun="function"
+                  columns={['Name', '~Revision', 'Requests', 'Errors', 'Latency, p99', '~Sandboxes']}
+                >
                   {reply.rows.map((row) => (
                     <Row key={row.name} row={row} reply={reply} />
                   ))}
@@ -96,7 +106,9 @@ function Summary({ reply }: { reply: api.ListMetricsReply | undefined }): VNode 
 
 function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsReply }): VNode {
   const { name, state, backlog, deadLetters = 0, metrics } = row;
-  const serving = row.revisions.filter(({ traffic }) => traffic > 0);
+  const serving = row.revisions
+    .map(({ revision, traffic }) => ({ revision, traffic: servedShare(row, revision, traffic) }))
+    .filter(({ traffic }) => traffic > 0);
   const { recent, history, waiting, ready = 0, desired = 0, paused = 0, stopping = 0 } = metrics ?? {};
   const abandoned = recent?.abandoned ?? 0;
   const { processes } = row;
@@ -106,6 +118,9 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
     <tr class="function">
       <th scope="row">
         <a href={href(['functions', name])}>{name}</a> <StateBadge state={state} />
+        {row.fallback && (
+          <small class={row.fallback.failure ? 'bad' : 'warn'}>{fallbackText(row.fallback)}</small>
+        )}
         {waiting && <small class="warn">{waiting}</small>}
         {processes.map((process) => {
           const problem = processProblem(process);
@@ -130,7 +145,7 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
                 {revision} <span class="muted">({traffic} %)</span>
               </div>
             ))
-          : row.revision}
+          : (serving[0]?.revision ?? '–')}
       </td>
       <Trend
         text={figures && rate(perSecondOf(reply, figures.requests))}

@@ -6,8 +6,10 @@ import { count, counted, memory } from '../lib/format.ts';
 import { useAction, usePoll } from '../lib/poll.ts';
 import { href } from '../lib/router.ts';
 import { Confirmation } from '../parts/confirmation.tsx';
-import { ActionButton, Badge, Card, Table } from '../parts/layout.tsx';
-import { ErrorNotice, Notice } from '../parts/states.tsx';
+import { ActionButton, Badge, Card, Cut } from '../parts/layout.tsx';
+import { Notice } from '../parts/states.tsx';
+import { Table } from '../parts/table.tsx';
+import { FailureToast, Toast } from '../parts/toast.tsx';
 
 const MIB = 1_048_576;
 const ROWS = 10;
@@ -33,47 +35,28 @@ async function free({ name, isPurge }: Asked): Promise<string> {
   return `Canceled ${counted(canceled, 'call')} of ${name}.`;
 }
 
-export function QueueUsage({ name }: { name: string | undefined }): VNode | null {
+export function QueueUsage({ name }: { name: string | undefined }): VNode {
   const { data } = usePoll<api.QueueUsage>(withQuery('/v1/calls-usage', { function: name }), 4_000);
   const [asked, setAsked] = useState<Asked>();
   const action = useAction(free);
-  const rows = data?.rows.slice(0, ROWS) ?? [];
-  if (rows.length === 0 && (action.data ?? action.error) === undefined) return null;
   return (
-    <Card title="Use of the queue">
-      <ErrorNotice error={action.error} />
-      {action.data && <Notice tone="good">{action.data}</Notice>}
-      {data?.complete === false && <Notice tone="warn">The leader is still counting.</Notice>}
-      <Table columns={['Function', 'Open', '~Results', '~Dead letters', '~Size', 'Action']}>
-        {rows.map((row) => (
-          <tr key={row.function}>
-            <th scope="row">
-              <a href={href(['calls'], { function: row.function })}>{row.function}</a>{' '}
-              {row.full && <Badge tone="bad">full</Badge>}
-            </th>
-            <td class="number">{count(row.open)}</td>
-            <td class="wide number">{count(row.results)}</td>
-            <td class="wide number">{count(row.deadLetters)}</td>
-            <td class="wide number">{memory(row.bytes / MIB)}</td>
-            <td class="actions">
-              {row.open > 0 && (
-                <ActionButton
-                  isBusy={action.isBusy}
-                  onClick={() => setAsked({ name: row.function, isPurge: false })}
-                >
-                  Cancel all
-                </ActionButton>
-              )}{' '}
-              <ActionButton
-                isBusy={action.isBusy}
-                onClick={() => setAsked({ name: row.function, isPurge: true })}
-              >
-                Purge
-              </ActionButton>
-            </td>
-          </tr>
-        ))}
-      </Table>
+    <>
+      {data !== undefined && data.rows.length > 0 && (
+        <Card title="Use of the queue">
+          {!data.complete && <Notice tone="warn">The leader is still counting.</Notice>}
+          <Table
+            noun="function"
+            columns={['Function', 'Open', '~Results', '~Dead letters', '~Size', 'Action']}
+          >
+            {data.rows.slice(0, ROWS).map((row) => (
+              <Row key={row.function} row={row} isBusy={action.isBusy} onAsk={setAsked} />
+            ))}
+          </Table>
+          {data.rows.length > ROWS && <Cut>These are the {ROWS} largest.</Cut>}
+        </Card>
+      )}
+      <FailureToast action="Freeing the queue" error={action.error} />
+      {action.data && <Toast tone="good">{action.data}</Toast>}
       {asked && (
         <Confirmation
           question={
@@ -86,6 +69,32 @@ export function QueueUsage({ name }: { name: string | undefined }): VNode | null
           onClose={() => setAsked(undefined)}
         />
       )}
-    </Card>
+    </>
+  );
+}
+
+function Row(props: { row: api.FunctionUsage; isBusy: boolean; onAsk: (asked: Asked) => void }): VNode {
+  const { row, isBusy, onAsk } = props;
+  const name = row.function;
+  return (
+    <tr>
+      <th scope="row">
+        <a href={href(['calls'], { function: name })}>{name}</a> {row.full && <Badge tone="bad">full</Badge>}
+      </th>
+      <td class="number">{count(row.open)}</td>
+      <td class="wide number">{count(row.results)}</td>
+      <td class="wide number">{count(row.deadLetters)}</td>
+      <td class="wide number">{memory(row.bytes / MIB)}</td>
+      <td class="actions">
+        {row.open > 0 && (
+          <ActionButton isBusy={isBusy} onClick={() => onAsk({ name, isPurge: false })}>
+            Cancel all
+          </ActionButton>
+        )}{' '}
+        <ActionButton isBusy={isBusy} onClick={() => onAsk({ name, isPurge: true })}>
+          Purge
+        </ActionButton>
+      </td>
+    </tr>
   );
 }

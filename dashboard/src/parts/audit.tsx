@@ -3,8 +3,9 @@ import type { VNode } from 'preact';
 import { withQuery, type api } from '../lib/api.ts';
 import { usePoll } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
-import { Badge, Card, Table, Time } from './layout.tsx';
+import { Badge, Card, Time } from './layout.tsx';
 import { Await, Empty } from './states.tsx';
+import { Table } from './table.tsx';
 
 const ROWS = 10;
 const MORE_ROWS = 500;
@@ -22,7 +23,7 @@ export function Audit({ name }: { name?: string }): VNode {
             {rows.length === 0 ? (
               <Empty icon="clock" title="No recorded changes" />
             ) : (
-              <Table columns={['Change', '~Detail', 'Token', 'Time']}>
+              <Table noun="change" isHistory columns={['Change', '~Detail', 'Token', 'Time']}>
                 {rows.toReversed().map((row) => (
                   <Row key={Object.values(row).join()} row={row} isLinked={name === undefined} />
                 ))}
@@ -31,7 +32,10 @@ export function Audit({ name }: { name?: string }): VNode {
             {truncated && (
               <footer>
                 {isLong ? (
-                  <code class="command">baton audit {name}</code>
+                  <p class="muted">
+                    These are the last {MORE_ROWS} changes; <code>baton audit {name}</code> has the earlier
+                    ones.
+                  </p>
                 ) : (
                   <a class="button" href={hrefWith({ changes: 'more' })}>
                     Earlier changes

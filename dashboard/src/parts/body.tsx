@@ -4,13 +4,15 @@ import { Notice } from './states.tsx';
 interface BodyProps {
   readonly of?: 'Request' | 'Response';
   readonly headers: Readonly<Record<string, string>>;
+  /** With each repetition of a name. */
+  readonly rawHeaders?: string | undefined;
   readonly body: string;
   readonly encoding: string;
   readonly truncated: boolean;
 }
 
 /** A request or a response, always as text. */
-export function Body({ headers, body, encoding, truncated, of = 'Response' }: BodyProps): VNode {
+export function Body({ headers, rawHeaders, body, encoding, truncated, of = 'Response' }: BodyProps): VNode {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}`);
   return (
     <div class="body">
@@ -21,7 +23,7 @@ export function Body({ headers, body, encoding, truncated, of = 'Response' }: Bo
       </pre>
       <details>
         <summary>{of} headers</summary>
-        <pre>{lines.join('\n')}</pre>
+        <pre>{rawHeaders ?? lines.join('\n')}</pre>
       </details>
     </div>
   );

@@ -3,7 +3,8 @@ import type { VNode } from 'preact';
 import { withQuery, type api } from '../lib/api.ts';
 import { dateTime } from '../lib/format.ts';
 import { usePoll } from '../lib/poll.ts';
-import { Badge, Card, Table, type Tone } from './layout.tsx';
+import { Badge, Card, Cut, type Tone } from './layout.tsx';
+import { Table } from './table.tsx';
 
 const ROWS = 50;
 const TONES: Readonly<Record<string, Tone>> = {
@@ -23,7 +24,7 @@ export function Certificates({ of }: { of?: string }): VNode | null {
   if (data === undefined || data.rows.length === 0) return null;
   return (
     <Card title="Certificates">
-      <Table columns={['Name', 'State', '~Detail', '~Expires']}>
+      <Table noun="certificate" columns={['Name', 'State', '~Detail', '~Expires']}>
         {data.rows.map(({ name, names, id, state, reason, issuer, expiresMs }) => (
           <tr key={`${name} ${id}`}>
             <th scope="row">
@@ -40,9 +41,9 @@ export function Certificates({ of }: { of?: string }): VNode | null {
         ))}
       </Table>
       {data.nextPageToken && (
-        <p class="muted">
+        <Cut>
           These are the first {ROWS}; <code>baton cert list</code> shows all.
-        </p>
+        </Cut>
       )}
     </Card>
   );

@@ -1,11 +1,11 @@
-import type { ComponentChildren, VNode } from 'preact';
+import type { VNode } from 'preact';
 import { get, withQuery, type api } from '../lib/api.ts';
 import { withoutEarlierProgress } from '../lib/events.ts';
 import { clock, dateTime } from '../lib/format.ts';
 import { useRepeated } from '../lib/poll.ts';
-import { useSteady } from '../lib/steady.ts';
-import { Badge, Card, type Tone } from './layout.tsx';
+import { Badge, Card, Cut, type Tone } from './layout.tsx';
 import { Await, Empty } from './states.tsx';
+import { Steady } from './steady.tsx';
 
 const KEPT = 100;
 const TONES: readonly (readonly [kinds: RegExp, tone: Tone])[] = [
@@ -33,29 +33,29 @@ export function Events({ name }: { name?: string }): VNode {
           rows.length === 0 ? (
             <Empty icon="clock" title="No recent events" />
           ) : (
-            <EventList>
-              {rows.map(({ term, seq, wallMs, kind, subject, message }) => (
-                <li key={`${term}.${seq}`}>
-                  <time title={`${dateTime(wallMs)}, term ${term}`}>{clock(wallMs)}</time>
-                  <Badge tone={TONES.find(([kinds]) => kinds.test(kind))?.[1] ?? 'plain'}>{kind}</Badge>
-                  <p>
-                    <b>{subject}</b> {message}
-                  </p>
-                </li>
-              ))}
-            </EventList>
+            <Steady rows={rows.map(itemOf)} noun="event">
+              {(items) => (
+                <ol class="events" tabIndex={0} aria-label="Latest events">
+                  {items}
+                </ol>
+              )}
+            </Steady>
           )
         }
       </Await>
+      {events.data?.rows.length === KEPT && <Cut>These are the last {KEPT} events.</Cut>}
     </Card>
   );
 }
 
-function EventList({ children }: { children: ComponentChildren }): VNode {
-  const { rows, handlers } = useSteady(children);
+function itemOf({ term, seq, wallMs, kind, subject, message }: api.Event): VNode {
   return (
-    <ol class="events" tabIndex={0} aria-label="Latest events" {...handlers}>
-      {rows}
-    </ol>
+    <li key={`${term}.${seq}`}>
+      <time title={`${dateTime(wallMs)}, term ${term}`}>{clock(wallMs)}</time>
+      <Badge tone={TONES.find(([kinds]) => kinds.test(kind))?.[1] ?? 'plain'}>{kind}</Badge>
+      <p>
+        <b>{subject}</b> {message}
+      </p>
+    </li>
   );
 }

@@ -1,10 +1,10 @@
 /** Small building blocks of the pages. */
 import type { ComponentChildren, VNode } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { useMayDeploy } from '../lib/caller.ts';
 import { dateTime, relative } from '../lib/format.ts';
 import { setQuery, usePlace } from '../lib/router.ts';
-import { useSteady } from '../lib/steady.ts';
+import { reveal } from '../lib/scroll.ts';
 import { Icon } from './icon.tsx';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'accent' | 'plain';
@@ -24,13 +24,21 @@ export function PageHead({ title, above, children }: Parent & { title: string; a
   );
 }
 
+/** @param props.subject when it changes, the card is scrolled into view: a click elsewhere has changed its content */
 export function Card({
   title,
   tools,
+  subject,
   children,
-}: Parent & { title: string; tools?: ComponentChildren }): VNode {
+}: Parent & { title: string; tools?: ComponentChildren; subject?: unknown }): VNode {
+  const card = useRef<HTMLElement>(null);
+  const shown = useRef(subject);
+  useLayoutEffect(() => {
+    if (subject !== undefined && subject !== shown.current && card.current !== null) reveal(card.current);
+    shown.current = subject;
+  }, [subject]);
   return (
-    <section class="card" aria-label={title}>
+    <section ref={card} class="card" aria-label={title}>
       <header>
         <h2>{title}</h2>
         {tools && <div class="tools">{tools}</div>}
@@ -57,36 +65,9 @@ export function Badge({ tone, children }: Parent & { tone: Tone }): VNode {
 export const statusTone = (status: number): Tone =>
   status >= 500 || status === 0 ? 'bad' : status >= 400 ? 'warn' : 'good';
 
-/** @param props.columns a title that begins with `~` marks a column that phones do not show; its cells have the class `wide` */
-export function Table({ columns, children }: Parent & { columns: readonly string[] }): VNode {
-  const { rows, handlers } = useSteady(children);
-  return (
-    <div class="scroll" {...handlers}>
-      <table>
-        <thead>
-          <tr>
-            {columns.map((title) => (
-              <th key={title} scope="col" class={title.startsWith('~') ? 'wide' : ''}>
-                {title.replace(/^~/, '')}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody onClick={followRowLink} onAuxClick={followRowLink}>
-          {rows}
-        </tbody>
-      </table>
-    </div>
-  );
-}
-
-/** A click anywhere in a row follows the link in its header cell, unless it hits another control or selects text. */
-function followRowLink({ target, button, ctrlKey, metaKey }: MouseEvent): void {
-  if (!(target instanceof Element) || target.closest('a, button, input, select') !== null) return;
-  const link = target.closest('tr')?.querySelector<HTMLAnchorElement>('th > a');
-  if (!link || button > 1 || getSelection()?.isCollapsed === false) return;
-  if (button === 1 || ctrlKey || metaKey) open(link.href);
-  else link.click();
+/** Says that a list ends before its data does. */
+export function Cut({ children }: Parent): VNode {
+  return <p class="cut muted">{children}</p>;
 }
 
 /** Leaves out empty values. */
@@ -158,10 +139,11 @@ export function ActionButton(
     <button
       type={props.onClick ? 'button' : 'submit'}
       class={props.isPrimary ? 'primary' : ''}
+      data-action
       disabled={!mayDeploy}
       aria-busy={props.isBusy}
       title={mayDeploy ? undefined : 'Needs a token with the role deploy'}
-      onClick={props.onClick}
+      onClick={props.isBusy ? undefined : props.onClick}
     >
       {props.children}
     </button>

@@ -1,77 +1,19 @@
-/** Log lines of a function, followed by cursor. */
+/** Log lines of a function, and the places where some are missing. */
 import type { VNode } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
-import { get, withQuery, type api, type Query } from '../lib/api.ts';
-import { clock, dateTime } from '../lib/format.ts';
-import { useRepeated, type Loaded } from '../lib/poll.ts';
+import type { api } from '../lib/api.ts';
+import { useFollowing } from '../lib/follow.ts';
+import { clock, count, counted, dateTime } from '../lib/format.ts';
+import { plainText } from '../lib/log-text.ts';
+import { isBehind, isLost, useLogs, type Logs, type Reading } from '../lib/logs.ts';
 import { href } from '../lib/router.ts';
 import { Badge } from './layout.tsx';
 import { Await } from './states.tsx';
 
-const KEPT_LINES = 1_000;
 const LISTED_GAPS = 5;
-// oxlint-disable-next-line no-control-regex
-const COLOR_CODES = /\u001b\[[\d;]*m/g;
 
-/** Clocks of hosts differ. */
-const SLACK_MS = 60_000;
-
-export interface Logs {
-  readonly rows: readonly api.LogLine[];
-  readonly gaps: readonly api.LogGap[];
-  /** Lines before `rows` are not shown. */
-  readonly hasOlder: boolean;
-  /** For new lines. */
-  readonly newer: readonly api.LogCursor[];
-  /** For the search for older lines, while it goes on. */
-  readonly older: readonly api.LogCursor[] | undefined;
-  readonly more: boolean;
-}
-
-/** Reads back from the newest line until it has enough, and then follows. */
-export function useLogs(query: Query): Loaded<Logs> {
-  return useRepeated<Logs>(
-    withQuery('', query),
-    async (before) => {
-      const isBack = before === undefined || before.older !== undefined;
-      const cursor = (before?.older ?? before?.newer)?.map(({ worker, after }) => `${worker}:${after}`);
-      // A worker that returns has no cursor yet, and must not begin with its oldest line.
-      const since = !isBack &&
-        before.hasOlder && { sinceMs: `${Math.floor((before.rows[0]?.wallMs ?? SLACK_MS) - SLACK_MS)}` };
-      const paging = { cursor, ...(isBack ? { newestFirst: 'true' } : since) };
-      return withPage(
-        before,
-        await get<api.GetLogsReply>(withQuery('/v1/logs', { ...query, ...paging })),
-        isBack,
-      );
-    },
-    ({ more }) => (more ? 50 : query['callId'] === undefined ? 1_000 : 2_000),
-  );
-}
-
-/** Other gaps are lines that are out of reach. */
-const isLost = ({ lines, fromMs }: api.LogGap): boolean => lines > 0 || fromMs > 0;
-
-function withPage(before: Logs | undefined, page: api.GetLogsReply, isBack: boolean): Logs {
-  const parts = [before?.rows ?? [], page.rows];
-  const rows = (isBack ? parts.reverse() : parts).flat().sort((a, b) => a.wallMs - b.wallMs);
-  const isFull = rows.length >= KEPT_LINES;
-  const keyOf = ({ worker, reason }: api.LogGap): string => `${worker} ${reason}`;
-  // Discarded lines are reported once. A worker that is down is reported until it returns.
-  const earlier = (before?.gaps ?? []).filter(
-    (gap) => isLost(gap) && !page.gaps.some((later) => keyOf(later) === keyOf(gap)),
-  );
-  return {
-    rows: rows.slice(-KEPT_LINES),
-    gaps: [...earlier, ...page.gaps],
-    hasOlder: before?.hasOlder === true || rows.length > KEPT_LINES || (isBack && isFull && page.more),
-    newer: isBack ? (before?.newer ?? page.ends) : page.cursors,
-    older: isBack && page.more && !isFull ? page.cursors : undefined,
-    more: page.more,
-  };
-}
-
-export function LogGaps({ logs: { rows, gaps, hasOlder } }: { logs: Logs }): VNode | null {
+/** It belongs below the lines, which would move if it appeared above them. @param props.earlier the address of the lines before these */
+export function LogGaps({ logs, earlier }: { logs: Logs; earlier?: string }): VNode | null {
+  const { rows, gaps, hasOlder } = logs;
   const oldestMs = hasOlder ? (rows[0]?.wallMs ?? 0) : 0;
   const shown = gaps.filter((gap) => !isLost(gap) || gap.toMs === 0 || gap.toMs >= oldestMs);
   if (shown.length === 0 && !hasOlder) return null;
@@ -79,7 +21,7 @@ export function LogGaps({ logs: { rows, gaps, hasOlder } }: { logs: Logs }): VNo
     <div class="log-gaps" role="status">
       {hasOlder && (
         <p class="muted">
-          These are the last {KEPT_LINES} lines. <code>baton logs --since</code> finds older ones.
+          These are the last {count(rows.length)} lines. {earlier && <a href={earlier}>Earlier lines</a>}
         </p>
       )}
       {shown.slice(0, LISTED_GAPS).map(({ message }) => (
@@ -92,51 +34,71 @@ export function LogGaps({ logs: { rows, gaps, hasOlder } }: { logs: Logs }): VNo
   );
 }
 
-/** Stays at the end, unless the user has scrolled up. @param props.name links each call id to this function's request */
-export function LogLines({ rows, name }: { rows: readonly api.LogLine[]; name?: string }): VNode {
-  const box = useRef<HTMLDivElement>(null);
-  const isAtEnd = useRef(true);
-  useLayoutEffect(() => {
-    if (isAtEnd.current) box.current?.scrollTo(0, box.current.scrollHeight);
-  });
+/** Lines have no ids, and never change. So each gets its key and its elements once. */
+const rendered = new WeakMap<api.LogLine, VNode>();
+let lastKey = 0;
+
+function lineOf(line: api.LogLine, name: string | undefined): VNode {
+  const { wallMs, sandbox, stream, text, callId } = line;
+  const element = rendered.get(line) ?? (
+    <div key={++lastKey} class={stream === 'stderr' ? 'stderr' : ''}>
+      <time title={`${dateTime(wallMs)}, ${sandbox}`}>{clock(wallMs)}</time>
+      <span>{plainText(text)}</span>
+      {name && callId && (
+        <a tabIndex={-1} href={href(['functions', name, 'requests'], { call: callId })}>
+          {callId.slice(-8)}
+        </a>
+      )}
+    </div>
+  );
+  rendered.set(line, element);
+  return element;
+}
+
+/** @param props.name links each call id to this function's request */
+export function LogLines({ logs, reading, name }: { logs: Logs; reading: Reading; name?: string }): VNode {
+  const { box, unseen, resume, onScroll, point } = useFollowing(logs.rows, reading);
   return (
-    <div
-      class="logs"
-      role="log"
-      aria-live="off"
-      aria-label="Output"
-      tabIndex={0}
-      ref={box}
-      onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) =>
-        (isAtEnd.current = scrollHeight - scrollTop - clientHeight < 24)
-      }
-    >
-      {rows.map(({ wallMs, sandbox, stream, text, callId }, at) => (
-        <div key={at} class={stream === 'stderr' ? 'stderr' : ''}>
-          <time title={`${dateTime(wallMs)}, ${sandbox}`}>{clock(wallMs)}</time>
-          <span>{text.replaceAll(COLOR_CODES, '')}</span>
-          {name && callId && (
-            <a tabIndex={-1} href={href(['functions', name, 'requests'], { call: callId })}>
-              {callId.slice(-8)}
-            </a>
-          )}
+    <div class="following" onPointerLeave={({ pointerType }) => pointerType === 'mouse' && point(false)}>
+      <div
+        class="logs"
+        role="log"
+        aria-live="off"
+        aria-label="Output"
+        tabIndex={0}
+        ref={box}
+        onScroll={onScroll}
+        onPointerDown={() => point(true)}
+        onPointerMove={({ pointerType }) => pointerType === 'mouse' && point(true)}
+      >
+        {logs.rows.map((line) => lineOf(line, name))}
+      </div>
+      {unseen > 0 && (
+        <div class="unseen">
+          <button class="pill" onClick={resume}>
+            {isBehind(logs) && 'At least '}
+            {counted(unseen, 'new line')} ↓
+          </button>
         </div>
-      ))}
+      )}
     </div>
   );
 }
 
 export function CallLogs({ name, callId }: { name: string; callId: string }): VNode {
+  const loaded = useLogs({ function: name, callId });
   return (
-    <Await of={useLogs({ function: name, callId })}>
+    <Await key={callId} of={loaded}>
       {(logs) => (
         <>
-          <LogGaps logs={logs} />
           {logs.rows.length === 0 ? (
-            <p class="muted padded">The workers have no log lines with this call id.</p>
+            <p class="muted padded">
+              {logs.older ? 'Searching…' : 'The workers have no log lines with this call id.'}
+            </p>
           ) : (
-            <LogLines rows={logs.rows} />
+            <LogLines logs={logs} reading={loaded.reading} />
           )}
+          <LogGaps logs={logs} />
         </>
       )}
     </Await>

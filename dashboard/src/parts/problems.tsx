@@ -1,11 +1,8 @@
 /** The cluster's problems, with one banner for equal ones. */
 import type { VNode } from 'preact';
 import type { api } from '../lib/api.ts';
-import { sentence } from '../lib/format.ts';
 import { groupsOf } from '../lib/problem-groups.ts';
-import { Notice } from './states.tsx';
-
-const textOf = ({ message, hint }: api.Problem): string => `${sentence(message)}. ${sentence(hint)}`;
+import { Message, Notice } from './states.tsx';
 
 export function Problems({ of }: { of: readonly api.Problem[] }): VNode {
   return (
@@ -15,7 +12,7 @@ export function Problems({ of }: { of: readonly api.Problem[] }): VNode {
         const tone = first.severity === 'critical' ? 'bad' : 'warn';
         return group.length === 1 ? (
           <Notice key={first.message} tone={tone}>
-            {textOf(first)}
+            <Message of={first} />
           </Notice>
         ) : (
           <div
@@ -25,10 +22,12 @@ export function Problems({ of }: { of: readonly api.Problem[] }): VNode {
           >
             <details>
               <summary>
-                {sentence(first.message)}. <b>And {group.length - 1} more of this kind</b>
+                {first.message} <b>and {group.length - 1} more of this kind</b>
               </summary>
               {group.map((one) => (
-                <p key={one.message}>{textOf(one)}</p>
+                <p key={one.message}>
+                  <Message of={one} />
+                </p>
               ))}
             </details>
           </div>

@@ -1,12 +1,10 @@
 /** The loading, empty and error states of every view. */
 import type { ComponentChildren, VNode } from 'preact';
+import { adviceOf } from '../lib/advice.ts';
 import type { ApiError } from '../lib/api.ts';
-import { sentence } from '../lib/format.ts';
 import type { Loaded } from '../lib/poll.ts';
+import { href } from '../lib/router.ts';
 import { Icon, type IconName } from './icon.tsx';
-
-/** After these errors, earlier data is wrong and not just old. */
-const FINAL = new Set(['not-found', 'forbidden']);
 
 /** Shows the data, and keeps it while the cluster does not respond. */
 export function Await<T>({
@@ -16,9 +14,7 @@ export function Await<T>({
   of: Loaded<T>;
   children: (data: T) => ComponentChildren;
 }): VNode {
-  if (error !== undefined && (data === undefined || FINAL.has(error.reason)))
-    return <Failure error={error} />;
-  if (data === undefined) return <Loading />;
+  if (data === undefined) return error === undefined ? <Loading /> : <Failure error={error} />;
   return (
     <>
       {error && (
@@ -58,16 +54,40 @@ export function Empty(props: {
   );
 }
 
-export function Failure({ error }: { error: ApiError }): VNode {
+function Failure({ error }: { error: ApiError }): VNode {
   return (
     <div class="state bad" role="alert">
       <Icon name="alert" />
-      <h3>{sentence(error.message)}</h3>
-      <p>
-        {error.hint && `${sentence(error.hint)}. `}
-        {!FINAL.has(error.reason) && 'This page keeps trying.'}
-      </p>
+      <h3>{error.message}</h3>
+      <Hint of={error.hint} />
+      {!error.isFinal && <p>This page keeps trying.</p>}
     </div>
+  );
+}
+
+function Hint({ of }: { of: string }): VNode | null {
+  if (of === '') return null;
+  return (
+    <span class="hint">
+      {adviceOf(of).map((part, at) =>
+        typeof part === 'string' ? (
+          part
+        ) : (
+          <a key={at} href={href(part.path, part.query)}>
+            {part.text}
+          </a>
+        ),
+      )}
+    </span>
+  );
+}
+
+/** A message of the API with its hint. Neither is capitalized, because both may begin with a name. */
+export function Message({ of: { message, hint } }: { of: { message: string; hint: string } }): VNode {
+  return (
+    <>
+      {message} <Hint of={hint} />
+    </>
   );
 }
 
@@ -89,7 +109,7 @@ export function ErrorNotice({ error }: { error: ApiError | undefined }): VNode |
   if (error === undefined) return null;
   return (
     <Notice tone="bad">
-      {sentence(error.message)}. {error.hint && `${sentence(error.hint)}.`}
+      <Message of={error} />
     </Notice>
   );
 }

@@ -4,10 +4,10 @@ import { withQuery, type api } from '../../lib/api.ts';
 import { clock, duration } from '../../lib/format.ts';
 import { usePoll } from '../../lib/poll.ts';
 import { href } from '../../lib/router.ts';
-import { useSteady } from '../../lib/steady.ts';
 import { Card } from '../../parts/layout.tsx';
 import { CallLogs } from '../../parts/logs.tsx';
 import { Await } from '../../parts/states.tsx';
+import { Steady } from '../../parts/steady.tsx';
 import { Beginning, Outcome, requestLine, Unanswered } from './requests.tsx';
 
 const SHOWN = 3;
@@ -38,26 +38,24 @@ export function Failures({ name }: { name: string }): VNode {
 }
 
 function FailureList({ name, requests }: { name: string; requests: readonly api.RequestRecord[] }): VNode {
-  const { rows, handlers } = useSteady(
-    requests.map((request) => (
-      <li key={`${request.callId} ${request.wallMs}`}>
-        <p class="request">
-          <Outcome request={request} />
-          <a href={href(['functions', name, 'requests'], { show: 'failed', call: request.callId })}>
-            <code>{requestLine(request)}</code>
-          </a>
-          <span class="muted">
-            {clock(request.wallMs)}, {duration(request.durationMs)}
-            {request.revision > 0 && `, revision ${request.revision}`}
-          </span>
-        </p>
-        <CallLogs name={name} callId={request.callId} />
-      </li>
-    )),
-  );
+  const items = requests.map((request) => (
+    <li key={`${request.callId} ${request.wallMs}`}>
+      <p class="request">
+        <Outcome request={request} />
+        <a href={href(['functions', name, 'requests'], { show: 'failed', call: request.callId })}>
+          <code>{requestLine(request)}</code>
+        </a>
+        <span class="muted">
+          {clock(request.wallMs)}, {duration(request.durationMs)}
+          {request.revision > 0 && `, revision ${request.revision}`}
+        </span>
+      </p>
+      <CallLogs name={name} callId={request.callId} />
+    </li>
+  ));
   return (
-    <ol class="failures" {...handlers}>
-      {rows}
-    </ol>
+    <Steady rows={items} noun="failure">
+      {(rows) => <ol class="failures">{rows}</ol>}
+    </Steady>
   );
 }

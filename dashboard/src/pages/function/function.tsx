@@ -1,11 +1,13 @@
 /** One function, with a tab for each topic. */
 import type { VNode } from 'preact';
 import { functionPath, withQuery, type api } from '../../lib/api.ts';
+import { useShownFailing } from '../../lib/failing.ts';
 import { usePoll } from '../../lib/poll.ts';
 import { href, usePlace } from '../../lib/router.ts';
 import { Choices, PageHead } from '../../parts/layout.tsx';
 import { Await, Empty, Notice } from '../../parts/states.tsx';
 import { StateBadge } from '../functions.tsx';
+import { fallbackText } from './fallback.ts';
 import { Logs } from './logs.tsx';
 import { Overview } from './overview.tsx';
 import { ProcessNotices } from './processes.tsx';
@@ -28,9 +30,12 @@ export function FunctionPage({ name }: { name: string }): VNode {
   const [, , current = ''] = usePlace().path;
   const loaded = usePoll<api.FunctionMessage>(functionPath(name));
   const metrics = usePoll<api.ListMetricsReply>(withQuery('/v1/metrics', { function: name, history: true }));
-  const row = metrics.data?.rows[0];
+  // Either reply may be the first to show that the function is gone.
+  const row = loaded.error?.isFinal ? undefined : metrics.data?.rows[0];
+  useShownFailing(row?.state === 'failing' ? 1 : 0);
   const Tab = TABS.find(([segment]) => segment === current)?.[2];
   const waiting = row?.metrics?.waiting;
+  const fallback = loaded.data?.fallback;
   return (
     <>
       <PageHead title={name} above={<a href={href(['functions'])}>Functions</a>}>
@@ -46,12 +51,26 @@ export function FunctionPage({ name }: { name: string }): VNode {
           segment === current,
         ])}
       />
-      {waiting && <Notice tone="warn">Waiting: {waiting}</Notice>}
+      {fallback && <Fallback of={fallback} name={name} />}
+      {waiting && !fallback?.failure && <Notice tone="warn">Waiting: {waiting}</Notice>}
       {loaded.data && <ProcessNotices fn={loaded.data} />}
       <Await of={loaded}>
         {(fn) => (Tab ? <Tab fn={fn} metrics={metrics} /> : <Empty icon="search" title="No such page" />)}
       </Await>
     </>
+  );
+}
+
+function Fallback({ of, name }: { of: api.Fallback; name: string }): VNode {
+  return (
+    <Notice tone={of.failure ? 'bad' : 'warn'}>
+      {fallbackText(of)}
+      {of.failure && (
+        <span class="hint">
+          Cause: {of.failure}. <a href={href(['functions', name, 'logs'])}>Show the log</a>
+        </span>
+      )}
+    </Notice>
   );
 }
 

@@ -1,16 +1,6 @@
 import type { VNode } from 'preact';
 import type { api } from '../../lib/api.ts';
-import {
-  count,
-  counted,
-  duration,
-  failures,
-  inTheLast,
-  memory,
-  percent,
-  rate,
-  sentence,
-} from '../../lib/format.ts';
+import { count, counted, duration, failures, inTheLast, memory, percent, rate } from '../../lib/format.ts';
 import { periodMsOf, perSecondOf } from '../../lib/history.ts';
 import { href } from '../../lib/router.ts';
 import { Events } from '../../parts/events.tsx';
@@ -20,19 +10,22 @@ import { Author } from './author.tsx';
 import { Failures } from './failures.tsx';
 import { History } from './history.tsx';
 import { Processes, Runs } from './processes.tsx';
+import { Resources } from './resources.tsx';
 import type { TabProps } from './tab.ts';
 import { TrafficSplit } from './traffic.tsx';
 
 export function Overview({ fn, metrics }: TabProps): VNode {
   const { calls, name } = fn;
   const main = fn.revisions.find(({ number }) => number === fn.revision);
-  const deadLetters = metrics.data?.rows[0]?.deadLetters;
+  const row = metrics.data?.rows[0];
+  const deadLetters = row?.deadLetters;
   const isWeb = fn.spec?.web !== false;
-  const isFailing = metrics.data?.rows[0]?.state === 'failing';
+  const isFailing = row?.state === 'failing';
   return (
     <>
       {isWeb && isFailing && <Failures name={name} />}
       {isWeb && <Await of={metrics}>{(reply) => <Figures reply={reply} />}</Await>}
+      {isWeb && row && <Resources of={row} />}
       <Processes fn={fn} />
       {isWeb && <History fn={fn} metrics={metrics} />}
       <Runs name={name} />
@@ -42,7 +35,7 @@ export function Overview({ fn, metrics }: TabProps): VNode {
           <Facts
             of={{
               Deployed: main?.token && <Author of={main} />,
-              Scale: isWeb && sentence(fn.reason),
+              Scale: isWeb && fn.reason,
               'Runs on': fn.hosts && counted(fn.hosts, 'host'),
               'Fails on': fn.failingOn.map(({ host, worker }) => `${host} (${worker})`).join(', '),
               Avoids: fn.avoided.map(({ host, worker }) => `${host} (${worker})`).join(', '),

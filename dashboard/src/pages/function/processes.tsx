@@ -3,8 +3,9 @@ import type { VNode } from 'preact';
 import { withQuery, type api } from '../../lib/api.ts';
 import { duration } from '../../lib/format.ts';
 import { usePoll } from '../../lib/poll.ts';
-import { Badge, Card, Table, Time, type Tone } from '../../parts/layout.tsx';
+import { Badge, Card, Cut, Time, type Tone } from '../../parts/layout.tsx';
 import { Notice } from '../../parts/states.tsx';
+import { Table } from '../../parts/table.tsx';
 import type { TabProps } from './tab.ts';
 
 const TONES: Readonly<Record<string, Tone>> = { ok: 'good', waiting: 'warn', failing: 'bad' };
@@ -39,7 +40,7 @@ export function Processes({ fn }: Pick<TabProps, 'fn'>): VNode | null {
   const failed = processes.filter(({ state, log }) => state === 'failing' && log !== '');
   return (
     <Card title="Processes">
-      <Table columns={['Name', 'Running', '~Hosts', '~Up for', '~Revision', 'Command']}>
+      <Table noun="row" columns={['Name', 'Running', '~Hosts', '~Up for', '~Revision', 'Command']}>
         {processes.map(({ name, state, running, count, hosts, upMs, revision }) => (
           <tr key={name}>
             <th scope="row">
@@ -72,11 +73,11 @@ export function Runs({ name }: { name: string }): VNode | null {
   const { data } = usePoll<api.ListRunsReply>(withQuery('/v1/runs', { function: name }), 3_000);
   const all = data?.rows.toReversed() ?? [];
   if (all.length === 0) return null;
-  const ended = all.filter(({ state }) => state === 'ended').slice(0, ENDED_RUNS);
+  const ended = all.filter(({ state }) => state === 'ended');
   return (
     <Card title="Commands">
-      <Table columns={['ID', 'State', '~Started', '~Token', '~Revision', 'Command']}>
-        {[...all.filter(({ state }) => state !== 'ended'), ...ended].map((run) => (
+      <Table noun="command" columns={['ID', 'State', '~Started', '~Token', '~Revision', 'Command']}>
+        {[...all.filter(({ state }) => state !== 'ended'), ...ended.slice(0, ENDED_RUNS)].map((run) => (
           <tr key={run.id}>
             <th scope="row">{run.id}</th>
             <td>
@@ -91,6 +92,7 @@ export function Runs({ name }: { name: string }): VNode | null {
           </tr>
         ))}
       </Table>
+      {ended.length > ENDED_RUNS && <Cut>Of those that have ended, these are the last {ENDED_RUNS}.</Cut>}
     </Card>
   );
 }

@@ -4,13 +4,16 @@ import { withQuery, type api } from '../../lib/api.ts';
 import { clock, dateTime, duration } from '../../lib/format.ts';
 import { usePoll, type Loaded } from '../../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../../lib/router.ts';
-import { Badge, Card, Choices, Facts, statusTone, Table, type Tone } from '../../parts/layout.tsx';
+import { Badge, Card, Choices, Cut, Facts, statusTone, type Tone } from '../../parts/layout.tsx';
 import { CallLogs } from '../../parts/logs.tsx';
 import { Await, Empty, Notice } from '../../parts/states.tsx';
+import { Table } from '../../parts/table.tsx';
 import { Waterfall, type Span } from '../../parts/waterfall.tsx';
 import type { TabProps } from './tab.ts';
 
 const ROWS = 50;
+const MORE_ROWS = 500;
+const RECORDS_OF_CALL = 10;
 const FILTERS = [
   ['All', undefined, {}],
   ['Failed', 'failed', { failed: true }],
@@ -19,14 +22,15 @@ const FILTERS = [
 const COLD_STAGES = new Set(['placement', 'command', 'start', 'resume', 'travel', 'dispatch']);
 
 export function Requests({ fn: { name } }: TabProps): VNode {
-  const { show, call } = usePlace().query;
+  const { show, call, rows: length } = usePlace().query;
+  const limit = length === 'more' ? MORE_ROWS : ROWS;
   const filter = FILTERS.find(([, key]) => key === show)?.[2];
   const requests = usePoll<api.ListRequestsReply>(
-    withQuery('/v1/requests', { function: name, limit: ROWS, ...filter }),
+    withQuery('/v1/requests', { function: name, limit, ...filter }),
   );
   const choices = FILTERS.map(([title, key]) => [title, hrefWith({ show: key }), key === show] as const);
   return (
-    <div class="columns requests">
+    <div class={`columns requests ${call ? 'has-selection' : ''}`}>
       <Card title="Recent requests" tools={<Choices label="Filter" kind="segments" items={choices} />}>
         <Unanswered of={requests} />
         <Await of={requests}>
@@ -36,7 +40,11 @@ export function Requests({ fn: { name } }: TabProps): VNode {
                 Data planes keep every failed, slow or cold request, and a sample of the rest.
               </Empty>
             ) : (
-              <Table columns={['Time', 'Request', '~Revision', 'Status', 'Duration']}>
+              <Table
+                noun="request"
+                isHistory
+                columns={['Time', 'Request', '~Revision', 'Status', 'Duration']}
+              >
                 {rows.toReversed().map((row) => (
                   <tr key={`${row.callId} ${row.wallMs}`} class={row.callId === call ? 'selected' : ''}>
                     <td class="number muted">{clock(row.wallMs)}</td>
@@ -56,9 +64,15 @@ export function Requests({ fn: { name } }: TabProps): VNode {
             )
           }
         </Await>
+        {requests.data?.truncated && (
+          <Cut>
+            These are the last {limit} recorded requests.{' '}
+            {limit < MORE_ROWS && <a href={hrefWith({ rows: 'more' })}>Show up to {MORE_ROWS}</a>}
+          </Cut>
+        )}
         <Beginning of={requests} />
       </Card>
-      <Card title="Selected request">
+      <Card title="Selected request" subject={call}>
         {call ? (
           <Details name={name} callId={call} />
         ) : (
@@ -101,7 +115,7 @@ export function Outcome({ request: { status, failed, cold } }: { request: api.Re
 
 function Details({ name, callId }: { name: string; callId: string }): VNode {
   const records = usePoll<api.ListRequestsReply>(
-    withQuery('/v1/requests', { function: name, callId, limit: 10 }),
+    withQuery('/v1/requests', { function: name, callId, limit: RECORDS_OF_CALL }),
     5_000,
   );
   return (
@@ -117,6 +131,7 @@ function Details({ name, callId }: { name: string; callId: string }): VNode {
           )
         }
       </Await>
+      {records.data?.truncated && <Cut>These are the last {RECORDS_OF_CALL} requests with this call id.</Cut>}
       <CallLogs name={name} callId={callId} />
     </>
   );

@@ -1,88 +1,45 @@
 /** The retained revisions, the differences between two of them, and rollback. */
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { functionPath, post, withQuery, type api } from '../../lib/api.ts';
+import { functionPath, withQuery, type api } from '../../lib/api.ts';
 import { count, duration } from '../../lib/format.ts';
-import { useAction, usePoll } from '../../lib/poll.ts';
+import { usePoll } from '../../lib/poll.ts';
 import { hrefWith, setQuery, usePlace } from '../../lib/router.ts';
 import { Audit } from '../../parts/audit.tsx';
 import { Confirmation } from '../../parts/confirmation.tsx';
-import { ActionButton, Badge, Card, Table } from '../../parts/layout.tsx';
-import { Await, Empty, ErrorNotice, Notice } from '../../parts/states.tsx';
+import { ActionButton, Badge, Card } from '../../parts/layout.tsx';
+import { Await, Empty } from '../../parts/states.tsx';
+import { Table } from '../../parts/table.tsx';
 import { Author } from './author.tsx';
+import { servedShare } from './fallback.ts';
+import { RollbackResult, useRollback, type Rollback } from './rollback.tsx';
 import type { TabProps } from './tab.ts';
 import { ErrorRate, TrafficSplit } from './traffic.tsx';
 
-interface Rollback {
-  readonly to: number;
-  /** As the user saw the function: a deployment since then makes the rollback fail. */
-  readonly from: number;
-  readonly ifGeneration: number;
-}
+const COLUMNS = ['Revision', 'Traffic', '~Requests', '~Errors', '~p99', '~Changes', '~Deployed', 'Action'];
 
 export function Revisions({ fn, metrics }: TabProps): VNode {
   const [asked, setAsked] = useState<Rollback>();
-  const rollback = useAction(async ({ to, ifGeneration }: Rollback) => {
-    const path = withQuery(`${functionPath(fn.name)}/rollback`, { ifGeneration });
-    const { laggards } = await post<api.RouteFunctionReply>(path, { to });
-    return { to, late: laggards.join(', ') };
-  });
-  const figures = metrics.data?.rows[0]?.revisions ?? [];
+  const rollback = useRollback(fn.name);
+  const [from = fn.revision] = Object.keys(fn.fallback?.traffic ?? {}).map(Number);
   return (
     <>
-      <ErrorNotice error={rollback.error} />
-      {rollback.isBusy && <Notice tone="warn">Moving the traffic…</Notice>}
-      {rollback.data && (
-        <Notice tone={rollback.data.late ? 'warn' : 'good'}>
-          All traffic was moved to revision {rollback.data.to}.
-          {rollback.data.late &&
-            ` ${rollback.data.late} did not confirm in time and may still serve the previous one.`}
-        </Notice>
-      )}
+      <RollbackResult of={rollback} fn={fn} />
       <Card title="Revisions">
         <TrafficSplit fn={fn} metrics={metrics} />
-        <Table
-          columns={['Revision', 'Traffic', '~Requests', '~Errors', '~p99', '~Changes', '~Deployed', 'Action']}
-        >
-          {fn.revisions.toReversed().map((one) => {
-            const { number, traffic, tags, changes, origin } = one;
-            const total = figures.find(({ revision }) => revision === number)?.metrics?.total;
-            const ask = (): void => setAsked({ to: number, from: fn.revision, ifGeneration: fn.generation });
-            return (
-              <tr key={number}>
-                <th scope="row">
-                  <a href={hrefWith({ to: number, from: undefined })}>Revision {number}</a>{' '}
-                  {tags.map((tag) => (
-                    <Badge key={tag} tone="accent">
-                      {tag}
-                    </Badge>
-                  ))}
-                  <small class="narrow">
-                    <Author of={one} />
-                  </small>
-                </th>
-                <td class="number">{traffic} %</td>
-                <td class="wide number">{count(total?.requests ?? 0)}</td>
-                <td class="wide number">
-                  {total?.requests ? <ErrorRate of={total} period="total" metrics={metrics} /> : '–'}
-                </td>
-                <td class="wide number">{total?.requests ? duration(total.p99Ms) : '–'}</td>
-                <td class="wide">
-                  <code>{changes.join(', ')}</code>
-                </td>
-                <td class="wide" title={origin}>
-                  <Author of={one} />
-                </td>
-                <td class="actions">
-                  {traffic < 100 && (
-                    <ActionButton isBusy={rollback.isBusy} onClick={ask}>
-                      {number > fn.revision ? 'Promote' : 'Roll back'}
-                    </ActionButton>
-                  )}
-                </td>
-              </tr>
-            );
-          })}
+        <Table noun="revision" columns={COLUMNS}>
+          {fn.revisions.toReversed().map((one) => (
+            <Row key={one.number} of={one} fn={fn} metrics={metrics}>
+              {one.traffic < 100 && (
+                <ActionButton
+                  isBusy={rollback.isBusy}
+                  onClick={() => setAsked({ to: one.number, from, ifGeneration: fn.generation })}
+                >
+                  {one.number > fn.revision ? 'Promote' : 'Roll back'}
+                </ActionButton>
+              )}
+            </Row>
+          ))}
         </Table>
       </Card>
       <Comparison fn={fn} />
@@ -98,6 +55,54 @@ export function Revisions({ fn, metrics }: TabProps): VNode {
         </Confirmation>
       )}
     </>
+  );
+}
+
+/** @param props.children its action */
+function Row({
+  of,
+  fn,
+  metrics,
+  children,
+}: TabProps & { of: api.Revision; children: ComponentChildren }): VNode {
+  const { number, traffic, tags, changes, origin } = of;
+  const total = metrics.data?.rows[0]?.revisions.find(({ revision }) => revision === number)?.metrics?.total;
+  const served = servedShare(fn, number, traffic);
+  return (
+    <tr>
+      <th scope="row">
+        <a href={hrefWith({ to: number, from: undefined })}>Revision {number}</a>{' '}
+        {tags.map((tag) => (
+          <Badge key={tag} tone="accent">
+            {tag}
+          </Badge>
+        ))}
+        <small class="narrow">
+          <Author of={of} />
+        </small>
+      </th>
+      <td>
+        <span class="number">{served} %</span>
+        {served > traffic && <small class="warn">fallback</small>}
+        {served < traffic && (
+          <small class={fn.fallback?.failure ? 'bad' : 'warn'}>
+            {fn.fallback?.failure && fn.fallback.revision === number ? 'does not start' : 'waiting'}
+          </small>
+        )}
+      </td>
+      <td class="wide number">{count(total?.requests ?? 0)}</td>
+      <td class="wide number">
+        {total?.requests ? <ErrorRate of={total} period="total" metrics={metrics} /> : '–'}
+      </td>
+      <td class="wide number">{total?.requests ? duration(total.p99Ms) : '–'}</td>
+      <td class="wide">
+        <code>{changes.join(', ')}</code>
+      </td>
+      <td class="wide" title={origin}>
+        <Author of={of} />
+      </td>
+      <td class="actions">{children}</td>
+    </tr>
   );
 }
 
@@ -122,7 +127,11 @@ function Comparison({ fn: { name, revisions } }: Pick<TabProps, 'fn'>): VNode {
     </label>
   );
   return (
-    <Card title="Differences" tools={[choice('From', 'from', from), choice('to', 'to', to)]}>
+    <Card
+      title="Differences"
+      subject={query['to']}
+      tools={[choice('From', 'from', from), choice('to', 'to', to)]}
+    >
       <Diff name={name} from={from} to={to} />
     </Card>
   );

@@ -3,8 +3,9 @@ import type { VNode } from 'preact';
 import { functionPath, type api } from '../../lib/api.ts';
 import { usePoll } from '../../lib/poll.ts';
 import { Certificates } from '../../parts/certificates.tsx';
-import { Badge, Card, Table, Time } from '../../parts/layout.tsx';
+import { Badge, Card, Time } from '../../parts/layout.tsx';
 import { Await, Empty } from '../../parts/states.tsx';
+import { Table } from '../../parts/table.tsx';
 import { Configuration } from './configuration.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -25,7 +26,7 @@ export function Settings({ fn }: TabProps): VNode {
     <>
       <div class="columns">
         <Card title="Routes">
-          <Table columns={['Address', 'Kind']}>
+          <Table noun="route" columns={['Address', 'Kind']}>
             {routesOf(fn).map(({ route, stripPrefix, async }) => (
               <tr key={route}>
                 <td>
@@ -38,7 +39,7 @@ export function Settings({ fn }: TabProps): VNode {
               </tr>
             ))}
             {fn.hostUrl && (
-              <tr>
+              <tr key={fn.hostUrl}>
                 <td>
                   <code>{fn.hostUrl}</code>
                 </td>
@@ -72,7 +73,7 @@ function Secrets({ name }: { name: string }): VNode {
           rows.length === 0 ? (
             <Empty icon="key" title="No secrets" command={`baton secret set ${name} KEY`} />
           ) : (
-            <Table columns={['Name', 'Version', 'Updated']}>
+            <Table noun="secret" columns={['Name', 'Version', 'Updated']}>
               {rows.map(({ key, state, version, updatedMs }) => (
                 <tr key={`${key} ${state}`}>
                   <th scope="row">

@@ -1,7 +1,10 @@
+/** A request to the function, and its response. Both stay while the user visits other views. */
 import type { VNode } from 'preact';
-import { ApiError, functionPath, post, type api } from '../../lib/api.ts';
+import { useState } from 'preact/hooks';
+import { functionPath, post, type api } from '../../lib/api.ts';
 import { useMayDeploy } from '../../lib/caller.ts';
 import { duration } from '../../lib/format.ts';
+import { Memory } from '../../lib/memory.ts';
 import { useAction } from '../../lib/poll.ts';
 import { href } from '../../lib/router.ts';
 import { Body } from '../../parts/body.tsx';
@@ -12,15 +15,19 @@ import type { TabProps } from './tab.ts';
 
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD', 'OPTIONS'];
 
+type Fields = Readonly<Record<'method' | 'path' | 'rawHeaders' | 'body', string>>;
+
+const EMPTY: Fields = { method: 'GET', path: '', rawHeaders: '', body: '' };
+const forms = new Memory<Fields>();
+const replies = new Memory<api.InvokeFunctionReply | undefined>();
+
 export function TestCall({ fn: { name } }: TabProps): VNode {
-  const call = useAction(async (form: HTMLFormElement) => {
-    const { headers = '', ...request } = Object.fromEntries(new FormData(form)) as Record<string, string>;
-    return post<api.InvokeFunctionReply>(`${functionPath(name)}/invoke`, {
-      ...request,
-      headers: headersOf(headers),
-    });
+  const { run, error, isBusy } = useAction(async (fields: Fields) => {
+    replies.set(name, undefined);
+    const request = { ...fields, headers: joinedHeaders(fields.rawHeaders) };
+    replies.set(name, await post<api.InvokeFunctionReply>(`${functionPath(name)}/invoke`, request));
   });
-  const { data: reply, error, isBusy } = call;
+  const reply = replies.get(name);
   const callId = reply?.headers['x-call-id'];
   const outcome = reply && (
     <>
@@ -34,47 +41,9 @@ export function TestCall({ fn: { name } }: TabProps): VNode {
   return (
     <div class="columns">
       <Card title="Request">
-        <form
-          class="form"
-          onSubmit={(event) => {
-            event.preventDefault();
-            call.run(event.currentTarget);
-          }}
-        >
-          {!useMayDeploy() && <Notice tone="warn">Test calls need a token with the role deploy.</Notice>}
-          <div class="request-line">
-            <label class="field">
-              Method
-              <select name="method">
-                {METHODS.map((method) => (
-                  <option key={method}>{method}</option>
-                ))}
-              </select>
-            </label>
-            <label class="field">
-              Path
-              <input name="path" placeholder="/orders?id=7" spellcheck={false} autocapitalize="off" />
-            </label>
-          </div>
-          <label class="field">
-            Headers
-            <textarea
-              name="headers"
-              rows={3}
-              placeholder="content-type: application/json"
-              spellcheck={false}
-            />
-          </label>
-          <label class="field">
-            Body
-            <textarea name="body" rows={6} spellcheck={false} />
-          </label>
-          <ActionButton isPrimary isBusy={isBusy}>
-            Send
-          </ActionButton>
-        </form>
+        <Form name={name} isBusy={isBusy} onSend={run} />
       </Card>
-      <Card title="Response" tools={outcome}>
+      <Card title="Response" tools={outcome} subject={reply ?? error ?? isBusy}>
         <ErrorNotice error={error} />
         {isBusy && <Loading />}
         {reply && <Body {...reply} />}
@@ -89,17 +58,63 @@ export function TestCall({ fn: { name } }: TabProps): VNode {
   );
 }
 
-function headersOf(text: string): Record<string, string> {
-  const lines = text.split('\n').filter((line) => line.trim() !== '');
-  return Object.fromEntries(
-    lines.map((line) => {
-      const at = line.indexOf(':');
-      if (at > 0) return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
-      throw new ApiError({
-        reason: 'invalid-argument',
-        message: `headers: "${line}" is not NAME: VALUE`,
-        hint: 'write one header in each line',
-      });
-    }),
+function Form(props: { name: string; isBusy: boolean; onSend: (fields: Fields) => void }): VNode {
+  const { name, isBusy, onSend } = props;
+  const current = (): Fields => forms.get(name) ?? EMPTY;
+  const [fields, setFields] = useState(current);
+  const bound = (key: keyof Fields): { value: string; onInput: (event: Event) => void } => ({
+    value: fields[key],
+    onInput: ({ target }) =>
+      setFields(forms.set(name, { ...current(), [key]: (target as HTMLInputElement).value })),
+  });
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    onSend(fields);
+  };
+  // Without `autocomplete`, the browser writes the fields, and so their credentials, to its session files.
+  return (
+    <form class="form" autocomplete="off" onSubmit={submit}>
+      {!useMayDeploy() && <Notice tone="warn">Test calls need a token with the role deploy.</Notice>}
+      <div class="request-line">
+        <label class="field">
+          Method
+          <select {...bound('method')}>
+            {METHODS.map((method) => (
+              <option key={method}>{method}</option>
+            ))}
+          </select>
+        </label>
+        <label class="field">
+          Path
+          <input {...bound('path')} placeholder="/orders?id=7" spellcheck={false} autocapitalize="off" />
+        </label>
+      </div>
+      <label class="field">
+        Headers
+        <textarea
+          {...bound('rawHeaders')}
+          rows={3}
+          placeholder="content-type: application/json"
+          spellcheck={false}
+        />
+      </label>
+      <label class="field">
+        Body
+        <textarea {...bound('body')} rows={6} spellcheck={false} />
+      </label>
+      <ActionButton isPrimary isBusy={isBusy}>
+        Send
+      </ActionButton>
+    </form>
   );
+}
+
+/** UPGRADE(0.11): `baton dashboard` may reach such a replica, which ignores `rawHeaders`. */
+function joinedHeaders(text: string): Record<string, string> {
+  const values = new Map<string, string[]>();
+  for (const [, name = '', value = ''] of text.matchAll(/^([^:\n]+):(.*)$/gm)) {
+    const key = name.trim().toLowerCase();
+    values.set(key, [...(values.get(key) ?? []), value.trim()]);
+  }
+  return Object.fromEntries(Array.from(values, ([name, all]) => [name, all.join(', ')]));
 }

@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import type { api } from '../../lib/api.ts';
 import { duration, percent } from '../../lib/format.ts';
 import { Notice } from '../../parts/states.tsx';
+import { servedShare } from './fallback.ts';
 import type { TabProps } from './tab.ts';
 
 const COLORS = 4;
@@ -23,9 +24,11 @@ export function ErrorRate({
   return isBad ? <strong class="alarm">{percent(of.errorRate)}</strong> : <>{percent(of.errorRate)}</>;
 }
 
-/** The revisions that get traffic, as parts of one bar. */
+/** The revisions that serve, as parts of one bar. */
 export function TrafficSplit({ fn, metrics }: TabProps): VNode {
-  const serving = fn.revisions.filter(({ traffic }) => traffic > 0);
+  const serving = fn.revisions
+    .map(({ number, traffic }) => ({ number, traffic: servedShare(fn, number, traffic) }))
+    .filter(({ traffic }) => traffic > 0);
   const figures = metrics.data?.rows[0]?.revisions ?? [];
   return (
     <div class="traffic">
@@ -52,6 +55,11 @@ export function TrafficSplit({ fn, metrics }: TabProps): VNode {
             </li>
           );
         })}
+        {fn.fallback && (
+          <li class={fn.fallback.failure ? 'alarm' : 'muted'}>
+            Revision {fn.fallback.revision} {fn.fallback.failure ? 'does not start' : 'has no sandbox yet'}
+          </li>
+        )}
       </ul>
       {fn.canary && <CanaryState canary={fn.canary} />}
     </div>
