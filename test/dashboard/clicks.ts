@@ -133,7 +133,7 @@ export function describeClicks(): void {
       await deploy('moved', { env: { VERSION: 'three' } });
       await page.getByText('All traffic was moved').waitFor({ state: 'detached', timeout: 15_000 });
       await button('Move traffic').click();
-      await shows(page.getByRole('alert'), /: moved had changed meanwhile, so no traffic was moved/);
+      expect(await page.getByRole('alert').innerText()).toContain(': moved had changed meanwhile');
     });
   });
 

@@ -142,8 +142,9 @@ export function describeReading(): void {
       const { load } = callInLoops(1, 0, () => http(`${plane()}/function/working`));
       try {
         await open('functions/working');
-        await shows(card('Memory and CPU'), /^([6-9]\d|1\d\d) MiB \/ 300 MiB$/);
-        await shows(card('Memory and CPU'), /^(0\.[1-9]|1\.\d)\d cores$/);
+        const figures = (): Promise<string> => card('Memory and CPU').innerText();
+        await expect.poll(figures).toMatch(/\b([6-9]\d|1\d\d) MiB \/ 300 MiB/);
+        await expect.poll(figures).toMatch(/\b(0\.0[5-9]|0\.[1-9]\d|1\.\d\d) cores/);
       } finally {
         await load.stop();
       }

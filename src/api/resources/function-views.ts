@@ -1,6 +1,6 @@
 /** Converts functions and their revisions to API messages. */
 import type { DataPlaneRow, RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
-import { mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
+import { isSettled, mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
 import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
 import { asDeclared, isDerived, oneInstanceNotice } from '../../core/model/one-instance.ts';
 import { stagesOf, totalOf } from '../../core/timing/cold-start.ts';
@@ -107,7 +107,7 @@ export function fallbackView(
   record: FunctionRecord,
   leader: LeaderState,
 ): Pick<api.FunctionMessage, 'fallback'> {
-  const fallback = leader.fallback(record);
+  const fallback = isSettled(record) ? undefined : leader.fallback(record);
   return fallback === undefined ? {} : { fallback };
 }
 
