@@ -150,6 +150,13 @@ export function describeReading(): void {
       }
     });
 
+    it('shows the refusals of its rate limit', async () => {
+      await deploy('limited', { rateLimit: '1/h' });
+      await until('a refusal', async () => (await http(`${plane()}/function/limited`)).status === 429);
+      await open('functions/limited');
+      await expect.poll(() => page.getByRole('main').innerText()).toContain('1 refused by the rate limit');
+    });
+
     it('has badges with the contrast of WCAG AA in both themes', async () => {
       await open('');
       for (const theme of ['dark', 'light']) {

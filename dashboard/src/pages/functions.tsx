@@ -135,6 +135,9 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
         {abandoned > 0 && (
           <small class={state === 'failing' ? 'bad' : ''}>{counted(abandoned, 'abandoned request')}</small>
         )}
+        {recent?.rateLimited && (
+          <small class="warn">{count(recent.rateLimited)} refused by the rate limit</small>
+        )}
         {backlog > 0 && <small>{counted(backlog, 'queued call')}</small>}
         {deadLetters > 0 && <small class="bad">{counted(deadLetters, 'dead letter')}</small>}
       </th>

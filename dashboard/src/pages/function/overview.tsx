@@ -72,12 +72,14 @@ function Figures({ reply }: { reply: api.ListMetricsReply }): VNode {
     requests = 0,
     errors = 0,
     abandoned = 0,
+    rateLimited = 0,
     errorRate = 0,
     p50Ms = 0,
     p99Ms = 0,
     coldStarts = 0,
   } = recent ?? {};
   const period = inTheLast(periodMsOf(reply));
+  const limited = rateLimited > 0 ? `\n${count(rateLimited)} refused by the rate limit` : '';
   return (
     <dl class="stats">
       <Stat
@@ -89,7 +91,7 @@ function Figures({ reply }: { reply: api.ListMetricsReply }): VNode {
         label="Error rate"
         value={percent(errorRate)}
         tone={reply.rows[0]?.state === 'failing' && errors + abandoned > 0 ? 'bad' : 'plain'}
-        note={`${failures(errors, abandoned)} ${period}`}
+        note={`${failures(errors, abandoned)} ${period}${limited}`}
       />
       <Stat
         label="Latency, p99"
