@@ -79,9 +79,9 @@ export class Releases {
 
   /** Keeps the release command from beginning. @returns its sandbox if it has begun */
   async cancel(name: FunctionName, releaseId: RequestId, by: ApiToken): Promise<SandboxId | undefined> {
-    const requestId = idFor(releaseId, 'release');
-    await spend(this.#replica, { name, requestId }, by);
-    const outcome = this.#replica.driver().state.outcomeOf(requestId);
+    const claim = { name, requestId: idFor(releaseId, 'release') };
+    await spend(this.#replica, claim, by);
+    const outcome = this.#replica.driver().state.outcomeOf(claim.requestId);
     return outcome?.kind === 'claimed' ? outcome.sandbox : undefined;
   }
 

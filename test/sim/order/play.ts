@@ -167,7 +167,10 @@ class Play extends CallCluster {
     }
     const { rows } = await this.api('listSecrets', { name });
     if (rows.some((row) => row.state !== 'live')) return `${name} has a staged secret`;
-    if (state.code.includes('exits')) return undefined;
+    // The code that served before serves on if a deployment is stored, but does not start or fit.
+    const isUnstarted = ({ intent, outcome }: Command): boolean =>
+      outcome === 'unstarted' && intent.kind === 'deploy' && state.code.includes(intent.code.env.VERSION);
+    if (state.code.includes('exits') || this.#commandsOf(name).some(isUnstarted)) return undefined;
     const { status, body } = await new Promise<SimAnswer>((resolve) =>
       this.world.planes[0]?.front.send(`/function/${name}`, [], resolve),
     );
