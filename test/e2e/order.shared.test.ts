@@ -309,3 +309,12 @@ it('the canary of a function without requests shares the verdict on the rest of 
   });
   expect([await served(SITE), await served(NIGHTLY)]).toEqual(['2', '3']);
 });
+
+it('a signal stops a release command that has begun, and nothing is registered', async () => {
+  const NAME = 'order-migration';
+  const migration = new Step();
+  const { stderr } = await interrupted([version(NAME, '1', migration)], migration, 'SIGINT');
+  expect(stderr).toMatch(/was interrupted|is being stopped/);
+  expect((await http(urlOf(NAME))).status).toBe(404);
+  expect(await job([version(NAME, '2', new Step().end())])).toMatchObject({ code: 0 });
+});
