@@ -49,16 +49,17 @@ export function privateNotice(home: string, files: readonly LeftFile[]): string 
 }
 
 /** @param evidence that the program reads the file */
-export function refusalFor(home: string, left: LeftFile, evidence: string): BatonError {
+export function refusalFor(home: string, left: LeftFile, evidence: string, isPreview: boolean): BatonError {
   const { path, reason, mayInclude, isOfVariables } = left;
   const { file, line } = ruleFor(home, path);
   const given = shellWord(relative('.', path));
+  // Secrets, another function's values and production's must not become this function's variables.
+  const toSet =
+    reason === 'secret' && !isPreview
+      ? `to deploy its variables instead, pass --env-file ${given}, or name it as envFile in baton.yaml`
+      : 'set the variables that it needs with --env';
   const choices = [
-    // A file with secrets or with another function's values must not become variables in clear.
-    ...(isOfVariables && reason === 'secret'
-      ? [`to deploy its variables instead, pass --env-file ${given}`]
-      : []),
-    ...(isOfVariables && reason !== 'secret' ? ['set the variables that it needs with --env'] : []),
+    ...(isOfVariables ? [toSet] : []),
     ...(reason === 'database' ? ['to keep production’s own data there, mount a volume at its path'] : []),
     `to deploy without it, add the line "${line}" to ${file}`,
     ...(mayInclude ? [`to deploy it as it is, add "!${line}"`] : []),

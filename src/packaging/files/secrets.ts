@@ -33,6 +33,7 @@ const CODE_OR_PAGE =
   /\.(?:py[ci]?|so|node|wasm|[cm]?[jt]sx?|map|go|rb|php|vue|svelte|astro|html?|ejs|pug|hbs|njk|jinja2?|mdx?|css)$/i;
 const VARIABLE_FILE = /^\.env|\.env$|^env\.(?:local|dev|prod)|^\.dev\.vars|^\.flaskenv$/;
 const SCRIPT_OF_SECRETS = /(?:env|secret|credential|key|token).*\.sh$/i;
+const CONFIGURATION = /\.(?:json|ya?ml|toml|ini|conf|cfg|properties)$/;
 const TEMPLATE = /[._-](?:example|sample|template|dist)(?:\.|$)/i;
 /** The settings of package managers are secret only with a credential that is no reference to a variable. */
 const MANAGER_FILE = /^\.(?:npmrc|yarnrc.*)$/;
@@ -61,17 +62,31 @@ export function isSecretOfProgram(file: string, stat: Stats, place: string): boo
 export function isVariableFile(file: string, stat: Stats, place: string): boolean {
   if (isCodeOrPage(place)) return false;
   if ([place, file].some((path) => VARIABLE_FILE.test(basename(path)))) return true;
-  const read = (): boolean => hasOnlyVariables(headTextOf(file, HEAD_BYTES));
+  const read = (): boolean => {
+    // A quoted value may have several lines, and a file may have spaces and some names in lower case.
+    const text = headTextOf(file, HEAD_BYTES).replaceAll(/[ \t]*=[ \t]*(?:"[^"]*"?|'[^']*'?)?/g, '=');
+    return /^(?:export )?[A-Z][A-Z\d_]+=/m.test(text) && hasOnlyVariables(text.replaceAll(/^\w+=/gm, 'A='));
+  };
   return (
     stat.size <= MAX_VARIABLES_BYTES && !file.endsWith('.properties') && factOf('variables', file, read, stat)
   );
 }
 
-/** The names that get a value in a file of variables, or in one such as secrets.json. Empty for other files. */
+/** Whether it has the name of a file of secrets, such as secrets.json, or is a file of variables. */
+export function isMeantForValues(file: string, stat: Stats, place: string): boolean {
+  return isVariableFile(file, stat, place) || (!isCodeOrPage(place) && hasSecretName(place));
+}
+
+/** The names that get a value in such a file, and the names in capitals in other configuration. */
 export function namesSetIn(file: string, stat: Stats, place: string): readonly string[] {
-  if (!isVariableFile(file, stat, place) && (isCodeOrPage(place) || !hasSecretName(place))) return [];
-  const text = headTextOf(file, Math.min(stat.size, MAX_VARIABLES_BYTES)).replaceAll(/^\s*#.*$/gm, '');
-  return [...new Set([...text.matchAll(ASSIGNMENT)].map(([, name = '']) => name))];
+  const namesIn = (bytes: number): readonly string[] => {
+    const text = headTextOf(file, Math.min(stat.size, bytes)).replaceAll(/^\s*#.*$/gm, '');
+    return [...new Set([...text.matchAll(ASSIGNMENT)].map(([, name = '']) => name))];
+  };
+  if (isMeantForValues(file, stat, place)) return namesIn(MAX_VARIABLES_BYTES);
+  const inCapitals = (): readonly string[] =>
+    namesIn(HEAD_BYTES).filter((name) => /^[A-Z][A-Z\d_]+$/.test(name));
+  return CONFIGURATION.test(place) ? factOf('names', file, inCapitals, stat) : [];
 }
 
 export function hasSecretName(path: string): boolean {
