@@ -5,7 +5,7 @@ import { playScenario } from './play.ts';
 import { drawScenario } from './scenario.ts';
 
 /** Later seeds that have each found a fault of its own. */
-const FINDS = [123, 159, 235, 367, 449, 498, 976, 979, 1193, 1828, 2907];
+const FINDS = [123, 159, 235, 367, 449, 498, 696, 976, 979, 1193, 1828, 2907];
 /** Together, these take 30 s on one core. */
 const SEEDS = [...Array.from({ length: 100 }, (_, i) => i + 1), ...FINDS];
 

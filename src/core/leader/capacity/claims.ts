@@ -83,7 +83,7 @@ export function claimRoom(s: LeaderState, node: RevisionNode, shortage: Shortage
     }
     all.push(victims);
     const { rank, pool, sandboxes, request, starts } = victims;
-    if (rank === 'turn' && shortage.quota === undefined) noteLoans(s, node, sandboxes);
+    if (rank === 'turn' && shortage.quota === undefined) noteLoans(s, sandboxes);
     if (RANKS[rank].list === 'busy' || rank === 'surplus') {
       promiseRoom(s, node, { atMs: s.nowMs, pool, sandboxes, request });
       claims.preemptedMs = s.nowMs;

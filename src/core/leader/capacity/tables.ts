@@ -7,6 +7,7 @@
  * that, begin with needs.ts, then read claims.ts and victims.ts. Only the limits of the quotas are
  * replicated. A new leader computes everything else again.
  */
+import type { FunctionUid } from '../../../lib/ids.ts';
 import {
   NO_QUOTAS,
   type Placed,
@@ -15,6 +16,7 @@ import {
   type QuotaNode,
   type RevisionNode,
   type Sandbox,
+  type WorkerNode,
 } from '../nodes.ts';
 import type { HostStarts } from './host-starts.ts';
 
@@ -39,8 +41,8 @@ export class CapacityTables {
    * use the room that they free (promises.ts).
    */
   readonly preemptions: ReadonlyMap<RevisionNode, readonly Preemption[]> = new Map();
-  /** For each revision whose last sandbox only streams had kept: the one that has got its room (turns.ts). */
-  readonly loans: ReadonlyMap<RevisionNode, RevisionNode> = new Map();
+  /** For each function whose last sandbox only streams had kept: where and when it gave way (turns.ts). */
+  readonly loans: ReadonlyMap<FunctionUid, { readonly worker: WorkerNode; readonly sinceMs: number }> = new Map();
   /**
    * By host: the memory that starts in progress will take. Hosts that do not measure their memory are
    * missing.

@@ -3,19 +3,23 @@
  * ranks.ts asks here for the rank `turn`. The revision that waits is the taker, and the other is the giver.
  *
  *   TN1  In a full quota, they take turns: a sandbox gives way once it has served for five seconds.
- *   TN2  On full workers, a last sandbox that gets requests stays, because it may have taken minutes to load.
- *        Streams alone keep it only for their grace period, which begins when a taker first waits
- *        (sandboxes/wanted.ts).
- *   TN3  Room that a giver loses by TN2 is only lent. Its next request gets it back after the taker's turn,
- *        or a busy taker would keep the giver down for ever. A new leader knows no such loan.
+ *   TN2  On full workers, a busy last sandbox stays, because it may have taken minutes to load. One that would
+ *        be idle without its streams (idle.ts) stays only for their grace period, which begins when a taker
+ *        first waits (sandboxes/wanted.ts).
+ *   TN3  Room that a function loses by TN2 is only lent, or busy takers would keep it down for ever. The
+ *        sandboxes that start on that worker afterwards take turns with its next request. A new leader knows
+ *        no such loan.
  */
-import { isEnding, type Placed, type RevisionNode } from '../nodes.ts';
+import type { Placed, RevisionNode } from '../nodes.ts';
+import { isPublished } from '../sandboxes/stalled.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import type { Need } from './needs.ts';
 
 /** A sandbox's turn lasts `ms`, plus a step for each revision in its quota that has waited longer than the taker. */
 const TURN = { ms: 5_000, stepMs: 500, steps: 8 } as const;
+/** A loan ends after this time without a request to its giver, which then waits like any idle function. */
+const LOAN_MS = 300_000;
 
 /**
  * Returns how long a sandbox must have served before this taker may have its place. Each revision that has
@@ -37,23 +41,28 @@ export function takesTurns(s: LeaderState, placed: Placed, { taker, quota }: Nee
   if (quota !== undefined) return true;
   const giver = s.revisions.peek(placed.revision);
   if (taker === undefined || giver === undefined) return false;
-  return s.capacity.loans.get(taker) === giver || (s.sandboxes.wanted.has(placed) && hasOnlyStreams(giver));
+  const loan = s.capacity.loans.get(taker.record.uid);
+  const isLent = loan?.worker === placed.worker && (placed.readySinceMs ?? s.nowMs) > loan.sinceMs;
+  return isLent || (s.sandboxes.wanted.has(placed) && hasOnlyStreams(giver));
 }
 
 const hasOnlyStreams = ({ load, streams }: RevisionNode): boolean => load <= streams;
 
 /** Notes the loans for victims of the rank `turn` on a worker (TN3). */
-export function noteLoans(s: LeaderState, taker: RevisionNode, victims: readonly Placed[]): void {
-  for (const { revision } of victims) {
+export function noteLoans(s: LeaderState, victims: readonly Placed[]): void {
+  for (const { revision, worker } of victims) {
     const giver = s.revisions.peek(revision);
-    if (giver !== undefined && hasOnlyStreams(giver)) edit(s.capacity).loans.set(giver, taker);
+    if (giver !== undefined && hasOnlyStreams(giver))
+      edit(s.capacity).loans.set(giver.record.uid, { worker, sinceMs: s.nowMs });
   }
 }
 
-/** Ends the loans whose giver has a sandbox again, or of which a side is gone. Call this on each tick. */
+/** Ends the loans whose giver serves again, or has had no request for long. Call this on each tick. */
 export function endLoans(s: LeaderState): void {
-  for (const [giver, taker] of s.capacity.loans) {
-    const isGone = [giver, taker].some((node) => s.revisions.peek(node.id) !== node);
-    if (isGone || ![...giver.placed].every(isEnding)) edit(s.capacity).loans.delete(giver);
+  for (const uid of s.capacity.loans.keys()) {
+    const record = s.revisions.function(uid);
+    const nodes = record === undefined ? [] : s.revisions.touchedOf(record);
+    const isIdle = nodes.every(({ load, busyMs }) => load === 0 && s.nowMs - busyMs >= LOAN_MS);
+    if (isIdle || nodes.some((node) => isPublished(s, node))) edit(s.capacity).loans.delete(uid);
   }
 }

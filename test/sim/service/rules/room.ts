@@ -95,12 +95,14 @@ function keptBy(
   return held.size + revisions - Number(isLatestHeld);
 }
 
-/** Returns when the function has last replaced a sandbox, if that is after `neededMs`. Exemption `renewed`. */
+/** Returns when the function has last replaced a sandbox or begun to, if that is after `neededMs`. Exemption `renewed`. */
 function renewedMs(app: AppHistory, atMs: number, neededMs: number): number {
   if (during(app.commands, neededMs - TIMES.graceMs, atMs).length === 0) return neededMs;
   return Math.max(
     neededMs,
-    ...app.runs.flatMap(({ fromMs, toMs }) => [fromMs, toMs]).filter((ms) => ms <= atMs),
+    ...[...app.runs, ...app.commands.map(({ fromMs }) => span(fromMs))]
+      .flatMap(({ fromMs, toMs }) => [fromMs, toMs])
+      .filter((ms) => ms <= atMs),
   );
 }
 
