@@ -40,8 +40,8 @@ export const rollouts: readonly Mutant[] = [
     'in a full cluster a new revision waits for ever for room beside the old one (RO3)',
     {
       file: 'src/core/leader/capacity/candidates.ts',
-      find: 'return ready.slice(1);',
-      replace: 'return ready.slice(ready.length);',
+      find: 'return ready.slice(1).sort(',
+      replace: 'return ready.slice(ready.length).sort(',
     },
   ),
   mutant('rollout-not-resumed', 'a new leader leaves a rollout where its predecessor ended (RO4)', {
@@ -151,8 +151,8 @@ export const rollouts: readonly Mutant[] = [
   },
   mutant('retired-before-settled', 'a revision is retired while it is still the fallback (GR4)', {
     file: ROLLOUT,
-    find: 'if (!isSettled(record)) continue;',
-    replace: 'if (!isSettled(record, 0)) continue;',
+    find: 'if (!isSettled(record)) {',
+    replace: 'if (!isSettled(record, 0)) {',
   }),
   mutant('trial-of-another-revision', 'a sandbox that was tried as one revision is adopted by another (R7)', {
     file: 'src/core/leader/rollouts/trials.ts',

@@ -42,7 +42,8 @@ export class CapacityTables {
    */
   readonly preemptions: ReadonlyMap<RevisionNode, readonly Preemption[]> = new Map();
   /** For each function whose last sandbox only streams had kept: where and when it gave way (turns.ts). */
-  readonly loans: ReadonlyMap<FunctionUid, { readonly worker: WorkerNode; readonly sinceMs: number }> = new Map();
+  readonly loans: ReadonlyMap<FunctionUid, { readonly worker: WorkerNode; readonly sinceMs: number }> =
+    new Map();
   /**
    * By host: the memory that starts in progress will take. Hosts that do not measure their memory are
    * missing.
