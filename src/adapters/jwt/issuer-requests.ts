@@ -21,49 +21,56 @@ export interface Reply {
 const PROXY_MS = limits.keySetFetchMs * 0.4;
 const HEADERS = { accept: 'application/json', 'user-agent': 'baton' };
 
+/** The requests of one attempt. */
 export class IssuerRequests {
+  hasAskedProxy = false;
+  /** Whether the last request has got a response, so that a failure lies in its content. */
+  hasResponse = false;
   readonly #signal: AbortSignal;
-  /** Once a direct attempt has won, further requests do not wait for the proxy. */
-  #isDirect = false;
+  readonly #isDirect: boolean;
 
-  constructor(signal: AbortSignal) {
+  constructor(signal: AbortSignal, way: 'direct' | 'by-proxy') {
     this.#signal = signal;
+    this.#isDirect = way === 'direct';
   }
 
-  /** @throws BatonError `io` if there is no response. Callers read its message, so only its cause names the proxy. */
   async get(url: string, what: string): Promise<Reply> {
-    if (this.#isDirect || !hasProxy(new URL(url))) return getDirectly(url, what, this.#signal);
-    const over = new AbortController();
-    try {
-      return await this.#getEitherWay(url, what, AbortSignal.any([this.#signal, over.signal]));
-    } finally {
-      over.abort();
-    }
+    const isProxied = !this.#isDirect && hasProxy(new URL(url));
+    this.hasAskedProxy ||= isProxied;
+    this.hasResponse = false;
+    const reply = await (isProxied ? getByProxy : getDirectly)(url, what, this.#signal);
+    this.hasResponse = true;
+    return reply;
   }
+}
 
-  async #getEitherWay(url: string, what: string, signal: AbortSignal): Promise<Reply> {
-    const proxied = getByProxy(new URL(url), what, signal);
-    // A proxy that inspects TLS refuses with a status of its own, inside the tunnel.
-    const trusted = proxied.then((reply) =>
-      reply.status === 200 || reply.status === 404 ? reply : Promise.reject(new Error('refused')),
-    );
-    const early = await within(systemClock, PROXY_MS, trusted).catch(() => undefined);
-    if (early !== undefined) return early;
-    const direct = getDirectly(url, what, signal).then((reply) => {
-      this.#isDirect = true;
-      return reply;
+/**
+ * Runs the attempt through the proxy, and directly too unless that succeeds soon. The whole attempt is repeated,
+ * because one response does not show whether the issuer or the proxy has sent it.
+ * @throws BatonError `io`. Callers read its message, so only its cause names the proxy.
+ */
+export async function eitherWay<T extends object>(
+  attempt: (requests: IssuerRequests) => Promise<T>,
+): Promise<T> {
+  const over = new AbortController();
+  const { signal } = over;
+  const deadline = systemClock.after(limits.keySetFetchMs, () => over.abort());
+  const [first, second] = [new IssuerRequests(signal, 'by-proxy'), new IssuerRequests(signal, 'direct')];
+  try {
+    const proxied = attempt(first);
+    const early = await within(systemClock, PROXY_MS, proxied).catch(() => undefined);
+    if (early !== undefined || !first.hasAskedProxy) return await proxied;
+    return await Promise.any([proxied, attempt(second)]).catch(({ errors }: AggregateError) => {
+      const [cause, error] = errors as unknown[];
+      if (first.hasResponse) throw cause;
+      // For a name in NO_PROXY, the first attempt was direct too, and its errors are the system's.
+      const isOfProxy = isBatonError(cause) || signal.aborted;
+      if (second.hasResponse || !isOfProxy || !isBatonError(error)) throw error;
+      throw new BatonError('io', `${error.message}, after the proxy had failed`, { cause });
     });
-    try {
-      return await Promise.any([trusted, direct]);
-    } catch {
-      return proxied.catch(async (cause: unknown) => {
-        const error: unknown = await direct.catch((failure: unknown) => failure);
-        const failed = isBatonError(error) ? error.message : `the response with ${what} broke off`;
-        // For a name in NO_PROXY, the first attempt was direct too, and its errors are the system's.
-        const isOfProxy = isBatonError(cause) || signal.aborted;
-        throw new BatonError('io', isOfProxy ? `${failed}, after the proxy had failed` : failed, { cause });
-      });
-    }
+  } finally {
+    deadline.cancel();
+    over.abort();
   }
 }
 
@@ -78,8 +85,9 @@ async function getDirectly(url: string, what: string, signal: AbortSignal): Prom
   return { what, status, text: '' };
 }
 
-async function getByProxy(url: URL, what: string, signal: AbortSignal): Promise<Reply> {
+async function getByProxy(address: string, what: string, signal: AbortSignal): Promise<Reply> {
   const { outboundAgent } = await import('../../os/outbound.ts');
+  const url = new URL(address);
   const { keySetFetchMs: waitMs, keySetBytes: maxBytes } = limits;
   signal.throwIfAborted();
   const agent = outboundAgent({ connectMs: waitMs, silenceMs: waitMs, maxBytes }, url);

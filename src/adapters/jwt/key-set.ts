@@ -3,9 +3,8 @@ import { createPublicKey } from 'node:crypto';
 import { isIssuer } from '../../core/access/jwt-issuers.ts';
 import type { JwtRule } from '../../core/model/access.ts';
 import { BatonError } from '../../lib/errors.ts';
-import { limits } from '../../lib/limits.ts';
 import type { KeySet } from '../../ports/jwt.ts';
-import { IssuerRequests, type Reply } from './issuer-requests.ts';
+import { eitherWay, type IssuerRequests, type Reply } from './issuer-requests.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
@@ -13,8 +12,10 @@ const OPENID = '/.well-known/openid-configuration';
 const OAUTH = '/.well-known/oauth-authorization-server';
 const KEY_SET = 'its key set';
 
-export async function fetchKeySet({ issuer, jwksUrl }: JwtRule): Promise<KeySet> {
-  const requests = new IssuerRequests(AbortSignal.timeout(limits.keySetFetchMs));
+export const fetchKeySet = (rule: JwtRule): Promise<KeySet> =>
+  eitherWay((requests) => keySetOf(rule, requests));
+
+async function keySetOf({ issuer, jwksUrl }: JwtRule, requests: IssuerRequests): Promise<KeySet> {
   const fetched = documentIn(await requests.get(jwksUrl ?? (await discover(issuer, requests)), KEY_SET));
   if (typeof fetched === 'string') throw new BatonError('io', fetched);
   const keys = fetched['keys'] ?? keysOfCertificates(fetched);
@@ -51,14 +52,15 @@ async function discover(issuer: string, requests: IssuerRequests): Promise<strin
   for (const [url, what] of metadataPlaces(issuer)) {
     const reply = await requests.get(url, what);
     const document = documentIn(reply);
-    if (typeof document !== 'string') return keySetUrlIn(document, issuer, what);
-    if (reply.status >= 500 || reply.status === 429) throw new BatonError('io', document);
-    // Servers respond to an unknown path with 404, but also with 403, a redirect or a page.
-    firstFault ??= document;
+    if (typeof document !== 'string' && 'jwks_uri' in document) return keySetUrlIn(document, issuer, what);
+    const fault = typeof document === 'string' ? document : `${what} has no jwks_uri`;
+    if (reply.status >= 500 || reply.status === 429) throw new BatonError('io', fault);
+    // Servers respond to an unknown path with 404, but also with 403, a redirect, a page or other JSON.
+    firstFault ??= fault;
   }
   throw new BatonError(
     'io',
-    `${firstFault}, and it has no OAuth metadata; check jwt.issuer, or set jwt.jwksUrl`,
+    `${firstFault}, and no OAuth metadata names its keys; check jwt.issuer, or set jwt.jwksUrl`,
   );
 }
 

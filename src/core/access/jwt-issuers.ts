@@ -87,9 +87,9 @@ export function scopesToRequest({ issuer, audience = [], claims = {} }: JwtRule,
     audiences.find((one) => one.includes(':')) ??
     audiences[0];
   if (!ENTRA_HOST.test(issuer) || application === undefined) return scopes;
-  return scopes.map((scope) =>
-    OPENID_SCOPE.test(scope) ? scope : `${application.replace(/\/$/, '')}/${scope}`,
-  );
+  const isComplete = (scope: string): boolean => OPENID_SCOPE.test(scope) || scope.includes('://');
+  const prefix = application.replace(/\/$/, '');
+  return [...new Set(scopes.map((scope) => (isComplete(scope) ? scope : `${prefix}/${scope}`)))];
 }
 
 /** Undefined: the rule admits no strangers, or says with the subject `*` that it is meant to. */

@@ -3,11 +3,12 @@ import { expect, it, onTestFinished } from 'vitest';
 import { fetchKeySet } from '../../../src/adapters/jwt/key-set.ts';
 import { Issuer } from '../../fixtures/issuer.ts';
 
-async function keysOf(path: string, metadataPath: string): Promise<string> {
+async function keysOf(path: string, metadataPath: string, elsewhere?: Issuer['elsewhere']): Promise<string> {
   const issuer = await Issuer.start();
   onTestFinished(() => issuer.close());
   issuer.url += path;
   issuer.metadataPath = metadataPath;
+  issuer.elsewhere = elsewhere ?? issuer.elsewhere;
   return (await fetchKeySet({ issuer: issuer.url, audience: 'shop' })).json;
 }
 
@@ -22,8 +23,17 @@ it.each([
   expect(await keysOf(path, metadataPath)).toContain('"kid":"first"');
 });
 
+it.each([
+  [403, ''],
+  [200, '<html>'],
+  [200, '{"error":"no such route"}'],
+])('looks further after the response %i %s', async (status, body) => {
+  const keys = await keysOf('', '/.well-known/oauth-authorization-server', { status, body });
+  expect(keys).toContain('"kid":"first"');
+});
+
 it('takes no metadata of another tenant, and names the way out', async () => {
   await expect(keysOf('/tenant', '/.well-known/oauth-authorization-server')).rejects.toThrow(
-    /returned 404, and it has no OAuth metadata; check jwt.issuer, or set jwt.jwksUrl/,
+    /returned 404, and no OAuth metadata names its keys; check jwt.issuer, or set jwt.jwksUrl/,
   );
 });

@@ -35,6 +35,12 @@ afterEach(() => {
 });
 
 const OPEN = 'HTTP/1.1 200 OK\r\n\r\n';
+const respondsWith =
+  (status: number) =>
+  (socket: Socket): void => {
+    socket.write(OPEN);
+    socket.once('data', () => socket.end(`HTTP/1.1 ${status} Blocked\r\ncontent-length: 2\r\n\r\nno`));
+  };
 const PROXIES = {
   works(socket: Socket): void {
     socket.write(OPEN);
@@ -43,10 +49,9 @@ const PROXIES = {
   refuses: (socket: Socket): void => void socket.end('HTTP/1.1 403 Forbidden\r\n\r\n'),
   closes: (socket: Socket): void => void socket.destroy(),
   hangs: (): void => undefined,
-  'responds in the issuer’s place'(socket: Socket): void {
-    socket.write(OPEN);
-    socket.once('data', () => socket.end('HTTP/1.1 403 Forbidden\r\ncontent-length: 2\r\n\r\nno'));
-  },
+  'refuses in the issuer’s place': respondsWith(403),
+  'finds nothing in the issuer’s place': respondsWith(404),
+  'shows a page of its own': respondsWith(200),
 };
 
 /** @returns the connections that asked it for a tunnel */
@@ -74,7 +79,7 @@ it('fetches the metadata and the keys through the proxy', async () => {
   expect([tunnels.length, issuer.fetches]).toEqual([2, 1]);
 });
 
-it.each(['refuses', 'closes', 'hangs', 'responds in the issuer’s place'] as const)(
+it.each(['refuses', 'closes', 'hangs'] as const)(
   'goes on directly after a proxy that %s',
   async (behaviour) => {
     const tunnels = await useProxy(behaviour);
@@ -84,6 +89,30 @@ it.each(['refuses', 'closes', 'hangs', 'responds in the issuer’s place'] as co
     await expect.poll(() => tunnels[0]?.resume().readableEnded === true || tunnels[0]?.destroyed).toBe(true);
   },
 );
+
+it.each([
+  'refuses in the issuer’s place',
+  'finds nothing in the issuer’s place',
+  'shows a page of its own',
+] as const)('goes on directly after a proxy that %s', async (behaviour) => {
+  await useProxy(behaviour);
+  expect(await keys()).toContain('"kid":"first"');
+});
+
+it('looks further through the proxy after the issuer’s own 403, while direct connections hang', async () => {
+  await useProxy('works');
+  vi.mocked(dns.lookup).mockImplementation(() => undefined);
+  issuer.metadataPath = '/.well-known/oauth-authorization-server';
+  issuer.elsewhere = { status: 403, body: '' };
+  expect(await keys()).toContain('"kid":"first"');
+});
+
+it('reports the response of an issuer that only the proxy reaches', async () => {
+  await useProxy('works');
+  isReachable = false;
+  issuer.isDown = true;
+  await expect(keys()).rejects.toThrow(/^the request for its OpenID configuration returned 503$/);
+});
 
 it('goes directly if the variable is no URL', async () => {
   vi.stubEnv('HTTP_PROXY', 'ftp://');

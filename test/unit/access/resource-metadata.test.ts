@@ -104,6 +104,15 @@ it.each([
   expect(documentIn(await get(`http://ant${WELL_KNOWN}/mcp`))).toMatchObject({ scopes_supported: [scope] });
 });
 
+it('with Entra, leaves a scope as it is that has its application already', async () => {
+  const issuer = 'https://login.microsoftonline.com/tenant/v2.0';
+  const claims = { scp: ['tools.use', 'api://id/tools.use'] };
+  const get = await planeOf({ access: 'jwt', jwt: { issuer, audience: 'api://id', claims } });
+  expect(documentIn(await get(`http://ant${WELL_KNOWN}/mcp`))).toMatchObject({
+    scopes_supported: ['api://id/tools.use'],
+  });
+});
+
 it('opens no path of the function', async () => {
   const get = await planeOf(JWT);
   expect((await get(`http://ant${WELL_KNOWN}`, 'POST'))['status']).toBe('401');
