@@ -27,7 +27,7 @@ const CAUSES: readonly Cause[] = [
     hint: 'try again later, log in with {login}, or set a mirror in /etc/containers/registries.conf',
   },
   {
-    says: /(?:HTTP|[Cc]ode:?|status:?|registry) 5\d\d\b/,
+    says: /(?:HTTP|[Cc]ode:?|status:?|registry) (?:5\d\d|408)\b/,
     code: 'disconnected',
     message: 'the registry responds with an error',
     hint: 'try again later, or check the state of {registry}',
@@ -52,7 +52,8 @@ const CAUSES: readonly Cause[] = [
     hint: 'fix auth.json, or recreate it: {login}',
   },
   {
-    says: /unauthorized|authentication required|denied|unable to retrieve auth token/,
+    // GitHub's registry refuses with a bare 403 of its token service.
+    says: /unauthorized|authentication required|denied|unable to retrieve auth token|(?:HTTP|[Cc]ode:?|status:?|registry) 40[13]\b/,
     code: 'unauthorized',
     message: 'the registry denied access',
     hint: 'log in with {login}, or correct the image name',
@@ -76,7 +77,7 @@ const CAUSES: readonly Cause[] = [
     hint: 'put its CA certificate in /etc/containers/certs.d/{registry}/ca.crt',
   },
   {
-    says: /connection (?:refused|reset)|broken pipe|EOF|handshake timeout|stream error|GOAWAY|server misbehaving/,
+    says: /connection (?:refused|reset|lost)|\b(?:read|write) tcp |broken pipe|EOF|handshake timeout|stream error|GOAWAY|server misbehaving/,
     ...UNREACHABLE,
     isPassing: true,
   },
@@ -102,8 +103,18 @@ const EXPLAINED: ReadonlySet<ErrorCode> = new Set(['not-found', 'unauthorized', 
 const saidIn = (output: string): string =>
   [...output.matchAll(/msg="((?:[^"\\]|\\.)*)"/g)].at(-1)?.[1] ?? output.trim().split('\n').at(-1) ?? '';
 
-const causeOf = (said: string): Omit<Cause, 'says'> =>
+const firstCauseIn = (said: string): Omit<Cause, 'says'> =>
   CAUSES.find(({ says }) => says.test(withoutNames(said))) ?? UNKNOWN;
+
+/** The failures of mirrors are in the same line. They hide neither the registry's refusal, nor its passing fault. */
+function causeOf(said: string): Omit<Cause, 'says'> {
+  const own = firstCauseIn(said.replace(/\(Mirrors also failed: .*\]\)/, ''));
+  if (EXPLAINED.has(own.code)) return own;
+  return { ...firstCauseIn(said), ...(own.isPassing && { isPassing: true }) };
+}
+
+/** Whether the registry or one of its mirrors has refused the login. */
+export const isRefusal = (output: string): boolean => firstCauseIn(saidIn(output)).code === 'unauthorized';
 
 /** Whether the registry or the connection to it has failed in a way that may end by itself. */
 export const isPassingFault = (output: string): boolean => causeOf(saidIn(output)).isPassing === true;

@@ -12,7 +12,7 @@ import { shortened } from '../../lib/text.ts';
 import { isLoopbackRegistry, parseImageName } from '../../images/image-name.ts';
 import { limits } from '../../lib/limits.ts';
 import { withRetries } from '../../images/retries.ts';
-import { COPY_AS_GZIP, skopeoError, WORKER_LOGINS } from '../../images/skopeo.ts';
+import { COPY_AS_GZIP, isRefusal, skopeoError, WORKER_LOGINS } from '../../images/skopeo.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import { JAIL_USERS } from '../jail/jail-users.ts';
 import { ROOTFS } from '../layers.ts';
@@ -38,8 +38,6 @@ export async function pullImage(
 ): Promise<void> {
   const { registry = '', repository = name } = parseImageName(name) ?? {};
   const plain = isLoopbackRegistry(registry) ? ['--src-tls-verify=false'] : [];
-  const login = await loginFlags(logins, repository, options);
-  const words = [...COPY_AS_GZIP, ...plain, ...login, `docker://${name}`, `oci:${TAGGED}`];
   const stalled = new AbortController();
   const deadline = setTimeout(() => stalled.abort(), stallMs);
   let bytes = 0;
@@ -49,8 +47,11 @@ export async function pullImage(
     if (bytes !== before) deadline.refresh();
   }, stallMs / 10);
   const signal = AbortSignal.any([options.signal, stalled.signal]);
-  const copy = (): ReturnType<typeof runTool> => runTool('skopeo', words, { ...options, signal });
-  const { ok, stderr } = await withRetries(copy, signal).finally(() => {
+  const copy = (login: readonly string[]): ReturnType<typeof runTool> => {
+    const words = [...COPY_AS_GZIP, ...plain, ...login, `docker://${name}`, `oci:${TAGGED}`];
+    return withRetries(() => runTool('skopeo', words, { ...options, signal }), signal);
+  };
+  const { ok, stderr } = await withLogins(copy, logins, repository, options).finally(() => {
     clearTimeout(deadline);
     clearInterval(look);
   });
@@ -59,11 +60,22 @@ export async function pullImage(
   if (!ok) throw skopeoError(stderr, name, repository, 'worker');
 }
 
-/** The flag replaces the file that skopeo would read, so it is given only for a repository that has a login. */
-async function loginFlags(file: string, repository: string, options: ToolOptions): Promise<string[]> {
-  if (!existsSync(file)) return [];
-  const { ok } = await runTool('skopeo', ['login', '--get-login', '--authfile', file, repository], options);
-  return ok ? ['--src-authfile', file] : [];
+/**
+ * The flag replaces the file that skopeo would read. So for a repository without a login in this file, it is given
+ * only after a refusal: the file may have the login of a mirror, or be damaged.
+ */
+async function withLogins(
+  copy: (login: readonly string[]) => ReturnType<typeof runTool>,
+  file: string,
+  repository: string,
+  options: ToolOptions,
+): ReturnType<typeof runTool> {
+  if (!existsSync(file)) return copy([]);
+  const known = await runTool('skopeo', ['login', '--get-login', '--authfile', file, repository], options);
+  const usual = known.ok ? undefined : await copy([]);
+  return usual === undefined || (!usual.ok && isRefusal(usual.stderr))
+    ? copy(['--src-authfile', file])
+    : usual;
 }
 
 /**

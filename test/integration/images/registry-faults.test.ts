@@ -1,7 +1,7 @@
 /** Pulls with skopeo from a registry that fails now and then, or that needs a login. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -21,6 +21,10 @@ const FAULTS = {
   'a reset': (response: ServerResponse): void => void response.socket?.resetAndDestroy(),
   'a cut body': (response: ServerResponse): void =>
     void response.writeHead(200, { 'content-length': 1_000 }).write('x', () => response.destroy()),
+  'a 408': (response: ServerResponse): void => void response.writeHead(408).end(),
+  'a bare 403': (response: ServerResponse): void => void response.writeHead(403).end(),
+  'a 404': (response: ServerResponse): void =>
+    void response.writeHead(404).end('{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}'),
   'a refusal': (response: ServerResponse): void =>
     void response.writeHead(403).end('{"errors":[{"code":"DENIED","message":"denied"}]}'),
 };
@@ -86,6 +90,7 @@ describe.skipIf(missing !== '')(`a registry${missing && `: ${missing}`}`, () => 
     ['blobs', 'a 502'],
     ['blobs', 'a cut body'],
     ['manifests', 'a reset'],
+    ['manifests', 'a 408'],
   ] as const)('is asked again if its %s get %s', async (word, fault) => {
     const { image, failed } = await faulty(word, fault, 2);
     expect([await pull(image), failed.length]).toEqual([true, 2]);
@@ -99,10 +104,50 @@ describe.skipIf(missing !== '')(`a registry${missing && `: ${missing}`}`, () => 
   it.each([
     ['a 502', limits.registryAttempts, 'the registry responds with an error'],
     ['a refusal', 1, 'the registry denied access'],
+    ['a bare 403', 1, 'the registry denied access'],
   ] as const)('that always gives %s is asked %i times', async (fault, times, message) => {
     const { image, failed } = await faulty('manifests', fault, 100);
     await expect(pull(image)).rejects.toThrow(message);
     expect(failed).toHaveLength(times);
+  });
+
+  // containers-registries.conf(5)
+  describe('with a mirror', () => {
+    function useMirror(image: string, mirror: string): void {
+      const home = mkdtempSync(join(directory, 'home-'));
+      const place = (name: string): string => `location = "${name.split('/')[0]}"\ninsecure = true\n`;
+      mkdirSync(join(home, '.config/containers'), { recursive: true });
+      writeFileSync(
+        join(home, '.config/containers/registries.conf'),
+        `[[registry]]\n${place(image)}[[registry.mirror]]\n${place(mirror)}`,
+      );
+      vi.stubEnv('HOME', home);
+    }
+
+    it('that fails, reports its own refusal at once', async () => {
+      const { image, failed } = await faulty('manifests', 'a refusal', 100);
+      useMirror(image, (await faulty('manifests', 'a 502', 100)).image);
+      await expect(pull(image)).rejects.toThrow('the registry denied access');
+      expect(failed).toHaveLength(1);
+    });
+
+    it('that lacks the image, is asked again', async () => {
+      const { image } = await faulty('manifests', 'a reset', 2);
+      useMirror(image, (await faulty('manifests', 'a 404', 100)).image);
+      expect(await pull(image)).toBe(true);
+    });
+
+    it('that is private, admits a worker after a login to the mirror', async () => {
+      const { image } = await faulty('manifests', 'a 404', 100);
+      useMirror(image, guarded.address);
+      logIn(logins, guarded);
+      expect(await pull(image)).toBe(true);
+    });
+  });
+
+  it('names a damaged file of logins as the cause of a refusal', async () => {
+    writeFileSync(logins, '{');
+    await expect(pull(`${guarded.address}/app:1`)).rejects.toThrow('the credentials cannot be read');
   });
 
   // containers-auth.json(5)
