@@ -20,14 +20,13 @@ export const cancelDeployment: Call<'cancelDeployment'> = {
   role: 'deploy',
   action: 'deploy',
   mutates: true,
-  // It changes no function.
-  audit: false,
+  audit: ({ name }) => ({ function: name }),
   http: [],
-  handle: ({ name, requestId, releaseId }, { backend, by }) =>
+  handle: ({ name, deploymentId, releaseId }, { backend, by }) =>
     backend.cancel(
       {
         name: reachedName(by, name),
-        requestId: parseRequestId(requestId, by),
+        requestId: parseRequestId(deploymentId, by),
         ...(releaseId !== undefined && { releaseId: parseRequestId(releaseId, by) }),
       },
       by,
@@ -38,8 +37,6 @@ export const closePreview: Call<'closePreview'> = {
   role: 'deploy',
   action: 'delete functions',
   mutates: true,
-  // The deletion of each function has its own row.
-  audit: false,
   http: [],
   async handle({ name, requestId, begunAt }, { backend, by }) {
     if (!isLabel(name)) throw invalidField('name', 'not the name of a preview', 'use a-z, 0-9 and "-"');

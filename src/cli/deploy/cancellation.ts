@@ -11,7 +11,7 @@ const CANCEL_MS = 7_000;
 
 interface Sent {
   readonly client: ApiClient;
-  readonly request: CancelDeploymentRequest;
+  readonly request: Omit<CancelDeploymentRequest, 'requestId'>;
 }
 
 interface Progress {

@@ -77,9 +77,9 @@ async function register(
   document: Document,
   options: PutOptions,
 ): Promise<PutFunctionReply> {
-  const request = { name: String(document['name']), requestId: await client.newRequestId() };
+  const request = { name: String(document['name']), deploymentId: await client.newRequestId() };
   return whileOpen(context, { client, request }, async () => {
-    const reply = await client.putFunction(document, { ...options, requestId: request.requestId });
+    const reply = await client.putFunction(document, { ...options, requestId: request.deploymentId });
     noteRegistered(context, reply.name);
     return reply;
   });
@@ -103,7 +103,7 @@ async function release(
     const reply = await client.startRelease(document, options);
     return reply.waitsFor === '' ? reply : new Obstacle(`${name}: waiting for ${reply.waitsFor}`);
   };
-  const request = { name, requestId: await client.newRequestId(), releaseId: options.releaseId };
+  const request = { name, deploymentId: await client.newRequestId(), releaseId: options.releaseId };
   const { run } = await whileOpen(context, { client, request }, () =>
     until(systemClock, start, { everyMs: WAIT_EVERY_MS, progress: context.progress }),
   );

@@ -157,7 +157,11 @@ export class Command {
     if (code.release !== undefined) await this.#release({ ...request, requestId: `0-${this.id}-start` });
     this.#isChanging = !this.#isCanceled;
     this.#interrupt = async () => {
-      const reply = await this.#attempt('cancelDeployment', { name, requestId: common.requestId });
+      const reply = await this.#attempt('cancelDeployment', {
+        name,
+        requestId: `0-${this.id}-cancel`,
+        deploymentId: common.requestId,
+      });
       if (reply?.isRegistered === false) this.#isChanging = false;
     };
     const { unchanged } = await this.#call('putFunction', request);

@@ -575,8 +575,10 @@ export interface DeployedSecrets {
 
 export interface CancelDeploymentRequest {
   readonly name: string;
-  /** That of the PutFunctionRequest. */
+  /** As in PutFunctionRequest. */
   readonly requestId: string;
+  /** The request id of the PutFunctionRequest. */
+  readonly deploymentId: string;
   /** As in that request. Its release command then does not begin. */
   readonly releaseId?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -7532,7 +7534,7 @@ export const DeployedSecrets: MessageFns<DeployedSecrets> = {
 };
 
 function createBaseCancelDeploymentRequest(): CancelDeploymentRequest {
-  return { name: "", requestId: "", releaseId: undefined, _unknownFields: {} };
+  return { name: "", requestId: "", deploymentId: "", releaseId: undefined, _unknownFields: {} };
 }
 
 export const CancelDeploymentRequest: MessageFns<CancelDeploymentRequest> = {
@@ -7542,6 +7544,9 @@ export const CancelDeploymentRequest: MessageFns<CancelDeploymentRequest> = {
     }
     if (message.requestId !== "") {
       writer.uint32(18).string(message.requestId);
+    }
+    if (message.deploymentId !== "") {
+      writer.uint32(34).string(message.deploymentId);
     }
     if (message.releaseId !== undefined) {
       writer.uint32(26).string(message.releaseId);
@@ -7584,6 +7589,14 @@ export const CancelDeploymentRequest: MessageFns<CancelDeploymentRequest> = {
             }
 
             message.requestId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.deploymentId = reader.string();
             continue;
           }
           case 3: {
