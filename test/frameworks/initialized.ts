@@ -24,15 +24,15 @@ const ofNode = Object.entries(NODE_TOOLS).map(([tool, [name, line, documentation
   files: {
     Procfile: `web: ${tool} start\nrelease: ${tool} run migrate\njobs: ${tool} run jobs\n`,
     'scripts.json': JSON.stringify({
-      start: 'node web.mjs',
+      start: 'node web.cjs',
       migrate: 'sh migrate.sh',
-      report: 'node report.mjs',
+      report: 'node report.cjs',
       jobs: `${tool} run report && node -e "setInterval(() => 0, 1e6)"`,
     }),
     'migrate.sh': `${tool} run report\n`,
-    'report.mjs': `import ms from 'ms';\n\nconsole.log(process.env.npm_lifecycle_event, ms(60_000));\n`,
-    'web.mjs': `import { createServer } from 'node:http';
-import ms from 'ms';
+    'report.cjs': `const ms = require('ms');\n\nconsole.log(process.env.npm_lifecycle_event, ms(60_000));\n`,
+    'web.cjs': `const { createServer } = require('node:http');
+const ms = require('ms');
 
 createServer((_, response) => response.end(\`web \${ms(60_000)}\`)).listen(process.env.PORT);
 `,
