@@ -23,7 +23,7 @@ interface Row {
 }
 
 export interface Manager extends Pick<Row, 'program' | 'locks' | 'production'> {
-  /** Undefined for npm, which comes with Node. */
+  /** Undefined for the npm that comes with Node. */
   readonly tool: Tool | undefined;
   /** The name of the project's lock file. */
   readonly lock: string | undefined;
@@ -111,7 +111,12 @@ export async function managerOf(root: string): Promise<Manager> {
   const { program, locks } = detected ?? NPM;
   const lock = locks.find((name) => statOf(join(root, name))?.isFile());
   if (detected === undefined)
-    return lock === undefined ? NPM : { ...NPM, lock, install: ['ci', ...NPM_FLAGS] };
+    return {
+      ...NPM,
+      tool: demandedNpm(root),
+      lock,
+      ...(lock !== undefined && { install: ['ci', ...NPM_FLAGS] }),
+    };
   const head = lock === undefined ? '' : headTextOf(join(root, lock), LOCK_HEAD_BYTES);
   const row = program === 'yarn' && isModernYarn(undefined, head) ? BERRY : detected;
   const declared = declaredVersions(root, program);
@@ -129,6 +134,15 @@ export async function managerOf(root: string): Promise<Manager> {
     production: row.production,
     install: lock === undefined ? row.unlocked : row.locked,
   };
+}
+
+/** npm installs nothing if `devEngines` demands another version of it. */
+function demandedNpm(root: string): Tool | undefined {
+  const engines = [manifestOf(root).devEngines?.packageManager].flat();
+  const { version = '', onFail = 'error' } = engines.find((one) => one?.name === 'npm') ?? {};
+  if (version === '' || semver.validRange(version) === null || ['warn', 'ignore'].includes(onFail))
+    return undefined;
+  return { program: 'npm', registry: 'npm', packages: [`npm@${version}`], own: version };
 }
 
 /** The range in `packageManager`, or else in `devEngines`. */

@@ -27,6 +27,7 @@ export interface Package {
 interface DevEngine {
   readonly name?: string;
   readonly version?: string;
+  readonly onFail?: string;
 }
 
 export interface Manifest {
