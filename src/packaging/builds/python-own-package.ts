@@ -77,14 +77,14 @@ export async function installOwnPackage({
 /** Puts the last result into the environment that is in place. */
 export function addOwnPackage({ scratch, directory }: WorkCopy): void {
   const result = join(scratch, RESULT);
-  const names = distributionsIn([join(result, PARTS.site)]).map(({ name }) => name);
+  const names = new Set(distributionsIn([join(result, PARTS.site)]).map(({ name }) => name));
   if (recordIn(result) === undefined) return;
   const sites = sitePackages(join(directory, '.venv'));
   // The metadata of an earlier version would hide this one: in the environment under `baton dev`, or from setuptools among the sources.
   const ofSources = ownFiles(directory).directories.filter((path) => path.endsWith('.egg-info'));
   for (const place of new Set([...sites, ...ofSources.map((path) => dirname(path))]))
     for (const { name, path } of distributionsIn([place]))
-      if (names.includes(name)) rmSync(path, { recursive: true });
+      if (names.has(name)) rmSync(path, { recursive: true });
   for (const site of sites) cpSync(join(result, PARTS.site), site, { recursive: true });
   cpSync(join(result, PARTS.bin), join(directory, '.venv/bin'), { recursive: true });
 }

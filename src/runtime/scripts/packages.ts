@@ -91,8 +91,10 @@ export function selectPackages(root: Package, filters: readonly string[], from: 
     return exact.length > 0 ? exact : all.filter(({ name }) => name?.endsWith(`/${filter}`));
   };
   const wanted = filters.filter((filter) => !filter.startsWith('!'));
-  const excluded = filters.filter((filter) => filter.startsWith('!')).flatMap((one) => named(one.slice(1)));
-  const chosen = (wanted.length > 0 ? wanted : ['*']).flatMap(named).filter((one) => !excluded.includes(one));
+  const excluded = new Set(
+    filters.flatMap((filter) => (filter.startsWith('!') ? named(filter.slice(1)) : [])),
+  );
+  const chosen = (wanted.length > 0 ? wanted : ['*']).flatMap(named).filter((one) => !excluded.has(one));
   return withDependencies(chosen, members).filter((one) => chosen.includes(one));
 }
 
