@@ -71,7 +71,11 @@ it.each([
   ['cd tools && yarn who && pnpm who', 'tools\nbefore\ntools\n'],
   ['pnpm run --if-present absent; pnpm fail; echo $?', '7\n'],
 ])('%s', async (line, stdout) => {
-  expect(await run(line)).toMatchObject({ code: 0, stdout });
+  expect(await run(line)).toMatchObject({
+    code: 0,
+    stdout,
+    stderr: expect.not.stringMatching(/grep|warn/) as unknown,
+  });
 });
 
 it('a filter that matches no package fails, so that no migration is skipped in silence', async () => {

@@ -28,7 +28,7 @@ unset IFS
 /** Only `--force` makes npm run a script although `devEngines` names another manager or version. Its warning is noise here. */
 const NPM = `${FIND_ORIGINAL}
 baton_check() {
-  grep -qs '"devEngines"' "$1/package.json" || return 0
+  grep -qs -- '"devEngines"' "$1/package.json" || return 0
   export npm_config_force=true npm_config_loglevel="\${npm_config_loglevel:-error}"
 }
 case " $* " in *" run "* | *" run-script "* | *" start "* | *" restart "* | *" stop "* | *" test "*)
