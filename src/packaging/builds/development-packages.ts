@@ -31,7 +31,8 @@ const TYPESCRIPT = /\.[cm]?tsx?$/;
 const COMPUTED =
   /(?<![\w$.]|function |async )(?:require|import)\((?!\s*(?:\)|\/\*|['"][^'"]*['"]\s*[,)]|`[^`$]*`|['"`][./]|`\$\{[^}]*\}\/|`file:|(?:\w+\.)?(?:join|resolve|pathToFileURL)\(|new URL\(|__dirname|[\w.]*(?:[pP]ath|[fF]ile|[dD]ir|[uU]rl|URL)\w*\b))/;
 /** As in `express.static('node_modules')`. */
-const ALL_PACKAGES = /['"`/]node_modules\/?['"`]\s*(?:\)|,\s*[^'"`\s])/;
+const ALL_PACKAGES =
+  /(?:\b(?:static|serveStatic|sirv|serve)\(|\broot:)[^;\n]*['"`/]node_modules\/?['"`]\s*[),}](?!\s*['"`])/;
 /** Scripts in these directories are for browsers. */
 const FOR_BROWSERS = /(?:^|\/)(?:public|static|assets|client)\//;
 const PYTHON_TOOLS =
