@@ -14,7 +14,7 @@ export const service: readonly Mutant[] = [
     find: 'return overdue.slice(0, MAX_LISTED);',
     replace: 'return overdue.slice(MAX_LISTED);',
   }),
-  mutant('need-takes-last-sandbox', 'KEPT: a neighbour’s need withdraws a last sandbox that has a stream', {
+  mutant('need-takes-last-sandbox', 'UNCUT: a neighbour’s need withdraws a last sandbox that has a stream', {
     file: 'src/core/leader/sandboxes/wanted.ts',
     find: 'if (!mustServeOn(s, placed)) continue;',
     replace: 'if (!mustServeOn(s, placed) || s.nowMs > 0) continue;',
