@@ -34,9 +34,18 @@ async function say(text: string, times = 1): Promise<string> {
   return String(headers['x-call-id']);
 }
 
+/** Reads all pages, because one may have no match. */
 async function found(search: string, headers = {}): Promise<GetLogsReply['rows']> {
-  const query = new URLSearchParams({ function: 'talker', search }).toString();
-  return (JSON.parse((await http(`${replica()}/v1/logs?${query}`, { headers })).body) as GetLogsReply).rows;
+  const rows: GetLogsReply['rows'][number][] = [];
+  for (let reply: GetLogsReply | undefined; reply?.more !== false;) {
+    const query = new URLSearchParams({ function: 'talker', search });
+    for (const { worker, after } of reply?.cursors ?? []) query.append('cursor', `${worker}:${after}`);
+    const { status, body } = await http(`${replica()}/v1/logs?${query.toString()}`, { headers });
+    if (status !== 200) throw new Error(body);
+    reply = JSON.parse(body) as GetLogsReply;
+    rows.push(...reply.rows);
+  }
+  return rows;
 }
 
 const lines = (): Promise<string[]> => page.getByRole('log').locator('span').allTextContents();
