@@ -19,15 +19,19 @@ export const order: readonly Mutant[] = [
     find: 'Math.min(begunAt ?? startedAt ?? arrival, arrival)',
     replace: 'Math.max(begunAt ?? startedAt ?? arrival, arrival)',
   }),
-  mutant(
-    'order-skips-unchanged',
-    'a revert that changes nothing is undone by the deployment that it reverts',
-    {
-      file: TABLE,
-      find: 'else if (order !== undefined) {',
-      replace: 'else if (order !== undefined && before !== after) {',
-    },
-  ),
+  {
+    ...mutant(
+      'order-skips-unchanged',
+      'a revert that changes nothing is undone by the deployment that it reverts',
+      {
+        file: TABLE,
+        find: 'else if (order !== undefined) {',
+        replace: 'else if (order !== undefined && before !== after) {',
+      },
+    ),
+    // The few seeds of the short run draw no such revert.
+    tests: ['test/sim/order/scenarios.test.ts'],
+  },
   {
     ...mutant('order-checked-late', 'an overtaken deployment runs its release command', {
       file: 'src/control-plane/functions/preparation.ts',
