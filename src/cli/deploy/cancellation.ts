@@ -40,8 +40,9 @@ export async function cancelable<T>(context: Context, work: () => Promise<T>): P
       setImmediate(() => process.exit(128 + constants.signals[signal]));
     };
     progress.canceling = new Promise(() => undefined);
-    if (open === undefined) exit(canceled(registered));
-    else void cancel(open, registered).then(exit);
+    if (open === undefined) return exit(canceled(registered));
+    context.progress(`${open.request.name}: canceling; after another Ctrl-C, it may still be deployed`);
+    void cancel(open, registered).then(exit);
   });
   try {
     return await work();
