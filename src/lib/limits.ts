@@ -486,6 +486,8 @@ export const limits = {
   processGraceMs: 30_000,
   /** From SIGTERM to SIGKILL for a run or a release command. @exceeded It is killed. */
   runGraceMs: 10_000,
+  /** Time after which a process has started. @exceeded A command that waits for its start succeeds. */
+  processStartMs: 5_000,
   /** Time after which the exit of a process is no failure. @exceeded An earlier exit is restarted after a growing pause. */
   processProvenMs: 30_000,
   /** Duration of a release command. @exceeded It is stopped, and the deployment fails. @setting `releaseTimeout`. */

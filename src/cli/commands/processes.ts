@@ -6,8 +6,6 @@ import { limits } from '../../lib/limits.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Context } from '../context.ts';
 
-/** Long enough for a framework's import to fail. */
-const UP_MS = 5_000;
 const POLL_MS = 250;
 /** For idle sandboxes to make room. */
 const ROOM_MS = 10_000;
@@ -34,7 +32,9 @@ export function demandRunningProcesses(
     const processes = fn.revision === (revision ?? fn.revision) ? fn.processes : [];
     const late =
       processes.find(({ state }) => state === 'failing') ??
-      processes.find(({ count, running, upMs }) => running < count || (count > 0 && upMs < UP_MS));
+      processes.find(
+        ({ count, running, upMs }) => running < count || (count > 0 && upMs < limits.processStartMs),
+      );
     if (late === undefined) return processes;
     const line = `${name}: process ${late.name}: ${late.running} of ${late.count} running`;
     if (line !== changed.line) changed = { line, atMs: performance.now() };

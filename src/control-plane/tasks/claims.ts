@@ -38,6 +38,8 @@ export interface Wanted {
   readonly plan: (key: string) => TaskPlan;
   /** Called just before the claim. If it throws, nothing is claimed. */
   readonly release?: () => NonNullable<ClaimTask['release']>;
+  /** Called while there is no room. @returns whether some is being freed */
+  readonly takeRoom?: (() => boolean) | undefined;
 }
 
 /** @throws BatonError `no-capacity` or `trial-failed` if the command cannot start; as a commit does */
@@ -47,7 +49,7 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
   const key = lanesToHex(hashText(`${requestId.base} ${requestId.nonce} ${content}`));
   const held = term.raft.state.hasDecided(requestId)
     ? undefined
-    : await hold(term, requestId, wanted.plan(key)).catch(async (error: unknown) => {
+    : await hold(term, wanted, wanted.plan(key)).catch(async (error: unknown) => {
         // The error says that nothing has run, so no other attempt may claim a sandbox. If one has, that claim is the answer.
         if (isTransient(error) || (await spend(replica, wanted, by))) throw error;
         return undefined;
@@ -102,7 +104,7 @@ export function inTurn<Result>(term: Leadership, work: (nowMs: number) => Result
   });
 }
 
-async function hold(term: Leadership, requestId: RequestId, plan: TaskPlan): Promise<StartedRun> {
+async function hold(term: Leadership, { requestId, takeRoom }: Wanted, plan: TaskPlan): Promise<StartedRun> {
   const { clock } = term.ports;
   const { function: name, kind } = plan.task;
   const what = kind === 'release' ? `the release command of ${name}` : `the command for ${name}`;
@@ -115,7 +117,7 @@ async function hold(term: Leadership, requestId: RequestId, plan: TaskPlan): Pro
     if (!term.holdsLease()) return undefined;
     const placed = await inTurn(term, (nowMs) => term.leader.startRun(plan, nowMs));
     if (typeof placed === 'string') return placed;
-    if (!placed.isEnding) throw noRoom(placed);
+    if (takeRoom?.() !== true && !placed.isEnding) throw noRoom(placed);
     return new Obstacle('', () => noRoom(placed));
   };
   const sandbox = await until(clock, place, { everyMs: PLACE_EVERY_MS, timeoutMs: ROOM_MS });

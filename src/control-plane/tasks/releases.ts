@@ -15,7 +15,7 @@ import { shortened } from '../../lib/text.ts';
 import { until } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { spend } from '../raft/spend.ts';
-import { startOnce, untilReconstructed, type Claimer } from './claims.ts';
+import { startOnce, untilReconstructed, type Claimer, type Wanted } from './claims.ts';
 import { exchange } from './exchange.ts';
 import { argvOf } from '../../core/model/procfile.ts';
 
@@ -27,7 +27,7 @@ const HANDOVER_MS = 5_000;
 
 type Deployment = Pick<PutRequest, 'name' | 'requestId' | 'releaseId'>;
 
-export interface Release {
+export interface Release extends Pick<Wanted, 'takeRoom'> {
   readonly releaseId: RequestId;
   readonly command: string;
   readonly plan: TrialPlan;
@@ -117,6 +117,7 @@ export class Releases {
           isAttached: false,
         }),
       release,
+      takeRoom: given.takeRoom,
     };
     const audited = this.#replica.audit.begin(requestId, {
       token: by.name,

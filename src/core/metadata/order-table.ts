@@ -6,8 +6,9 @@
  *   OR1  a command chooses values only if it is applied, but then even if it changes nothing (order-values.ts);
  *   OR2  an earlier command is refused if it would change a value that a later one has chosen;
  *   OR3  rows outlive their function, until `limits.orderedDeletions` further functions or previews are deleted;
- *   OR4  a choice of traffic is tentative until its routes have served, and its canary has ended. A tentative row replaces no firm one.
- *        It does not count while its routes do not start, and is dropped if they are then replaced, or its canary is rolled back;
+ *   OR4  a choice of traffic is tentative until its routes have served, and its canary has ended; without a web process, until it is
+ *        replaced. A tentative row replaces no firm one. It does not count while its routes do not start, and is dropped if they are
+ *        then replaced, or its canary is rolled back;
  *   OR5  the deletion of a preview chooses the existence of all functions that it may get.
  */
 import type { FunctionName } from '../../lib/ids.ts';
@@ -210,9 +211,14 @@ function patternsOf(name: FunctionName, preview: string): string[] {
     .map((prefix) => patternOf(prefix, preview));
 }
 
-/** Whether the function's choice of traffic may still fail. */
+/** Whether the function's choice of traffic may still fail. No entry records the start of a revision without a web process. */
 function isOpen(record: FunctionRecord | undefined): boolean {
-  return record !== undefined && (!isSettled(record) || runningCanary(record) !== undefined);
+  if (record === undefined) return false;
+  return (
+    !isSettled(record) ||
+    runningCanary(record) !== undefined ||
+    mainRevision(record).spec.routing.web === false
+  );
 }
 
 function isUnstarted(record: FunctionRecord | undefined, { unstartedAt }: Order): boolean {

@@ -11,7 +11,7 @@ import type { ProcessRecord, TaskNode } from './task-node.ts';
 export function edit(owned: TaskTables): Editable<TaskTables>;
 export function edit(
   owned: TaskNode,
-): Editable<TaskNode, 'uid' | 'target' | 'processes' | 'uncommitted' | 'restarted' | 'evictedMs'>;
+): Editable<TaskNode, 'uid' | 'target' | 'processes' | 'uncommitted' | 'restarted' | 'started' | 'evictedMs'>;
 export function edit(owned: ProcessRecord): Editable<ProcessRecord>;
 export function edit(owned: object): unknown {
   return owned;

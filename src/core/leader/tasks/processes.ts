@@ -135,6 +135,7 @@ function supervise(s: LeaderState, node: TaskNode): boolean {
   const wanted = wantedBy(target);
   if (keyOf(target) !== node.target) edit(node).processes.clear();
   edit(node).target = keyOf(target);
+  if (node.started !== target?.id) edit(node).started = undefined;
   commitFinished(s, node);
   let isSettled = node.uncommitted.size === 0;
   for (const placed of node.placed) {
@@ -274,7 +275,9 @@ function replace(
  */
 export function processExited(s: LeaderState, placed: PlacedTask, status: SandboxStatus | undefined): void {
   const { task } = placed;
-  if (task.kind !== 'process' || placed.state === 'draining') return;
+  if (task.kind !== 'process') return;
+  noteStart(s, placed);
+  if (placed.state === 'draining') return;
   const node = tasksOf(s, task.function);
   const reason = status?.reason ?? 'it exited between two worker reports';
   const target = targetOf(s, node);
@@ -312,6 +315,25 @@ export function processExited(s: LeaderState, placed: PlacedTask, status: Sandbo
   const handled = withBackoff(exit, record.backoffUntilMs - s.nowMs);
   const next = handled.backoffMs > 0 ? `; restarting in ${handled.backoffMs} ms` : '';
   s.sandboxEvent('process-exited', placed, `${reason} on ${placeOf(placed.worker)}${next}`, handled);
+}
+
+function noteStart(s: LeaderState, ended: PlacedTask): void {
+  const node = s.tasks.byFunction.get(ended.task.function);
+  const target = node && targetOf(s, node);
+  if (node && target?.revision.number === ended.task.number && upMs(s, ended) >= limits.processStartMs)
+    edit(node).started = target.id;
+}
+
+/**
+ * Judges the start of the function's processes as the command that has chosen their revision does. A crash
+ * loop after a successful start is no failed start.
+ */
+export function processStartOf(s: LeaderState, node: TaskNode | undefined): 'none' | 'coming' | 'failed' {
+  if (!s.isReconstructed) return 'coming';
+  if (node?.started !== undefined && node.started === targetOf(s, node)?.id) return 'none';
+  const late = processRows(s, node).filter((row) => row.count > 0 && row.upMs < limits.processStartMs);
+  if (late.some(({ state }) => state === 'failing')) return 'failed';
+  return late.length > 0 ? 'coming' : 'none';
 }
 
 /**

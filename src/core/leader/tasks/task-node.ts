@@ -6,7 +6,13 @@
  * agenda.ts creates the record. sandboxes/lifecycle.ts lists the running tasks in it, and processes.ts keeps
  * the rest, which it needs to hold each process at its count.
  */
-import { functionUid, type FunctionName, type FunctionUid, type SandboxId } from '../../../lib/ids.ts';
+import {
+  functionUid,
+  type FunctionName,
+  type FunctionUid,
+  type RevisionId,
+  type SandboxId,
+} from '../../../lib/ids.ts';
 import type { Turn } from '../../placement/placement.ts';
 import type { PlacedTask } from '../nodes.ts';
 
@@ -28,6 +34,8 @@ export class TaskNode {
   readonly placed: ReadonlySet<PlacedTask> = new Set();
   /** The function whose processes are wanted. 0: none is. */
   readonly uid: FunctionUid = functionUid(0);
+  /** The revision whose processes are wanted, once one of its instances has ended after a successful start. */
+  readonly started: RevisionId | undefined = undefined;
   /** The revision and the secrets that `processes` belong to. */
   readonly target: string = '';
   /** The failures of each process, by its name. */
