@@ -156,9 +156,10 @@ it('kills for memory are crashes, for the alert and for Prometheus', async () =>
     expect(await series()).toContain('baton_function_crashes_total{function="leak"} 0');
     for (let n = 0; n < 3; n++) {
       await cluster.sleep(35_000);
-      const [{ id = '' } = {}] = (await cluster.api('listSandboxes', {})).rows;
-      for (const { process, driver } of cluster.world.workers)
-        process?.enter(() => driver?.crash(sandboxId(id), memoryKill('in any words')));
+      const { rows } = await cluster.api('listSandboxes', {});
+      for (const { id } of rows)
+        for (const { process, driver } of cluster.world.workers)
+          process?.enter(() => driver?.crash(sandboxId(id), memoryKill('in any words')));
     }
     await cluster.until('the alert', () => gists.includes('firing crashes/leak'));
     expect(await series()).toContain('baton_function_crashes_total{function="leak"} 3');

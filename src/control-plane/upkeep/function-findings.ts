@@ -1,6 +1,7 @@
 /** Findings about a function that leave the cluster healthy: failed or abandoned requests, repeated crashes, new dead letters and a rolled-back canary. */
 import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
+import { FIRST_BACKOFF_MS } from '../../core/leader/placing/failures.ts';
 import { mostlyFails, unanswered, type RecentRequests } from '../../core/metrics/failed-share.ts';
 import { keepsFailing, type FailureRun } from '../../core/metrics/failure-run.ts';
 import { isCrash } from '../../core/model/exit.ts';
@@ -71,9 +72,12 @@ const errorsHint = (name: string): string =>
 
 export type ExitEvent = Pick<EventView, 'function' | 'message' | 'wallMs' | 'exit'>;
 
-/** An exit that delays the next start is left out, because the status has a problem for such a loop. */
+/**
+ * An exit that delays the next start further is left out, because the status has a problem for such a loop. The first pause follows each
+ * crash of a function that is at zero between its requests.
+ */
 const isLateCrash = ({ exit }: ExitEvent): boolean =>
-  exit !== undefined && exit.backoffMs === 0 && isCrash(exit);
+  exit !== undefined && exit.backoffMs <= FIRST_BACKOFF_MS && isCrash(exit);
 
 /** @param exits of sandboxes and processes, oldest first @returns by the name of the function */
 export function lastCrashes(exits: readonly ExitEvent[]): Map<string, ExitEvent[]> {

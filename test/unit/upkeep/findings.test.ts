@@ -130,6 +130,10 @@ it('exits that delay the next start are no slow crash loop', () => {
   expect(isCrashLoop(withBackoff({ cause: 'status', status: 1 }, 16_000), [60, 40, 20])).toBe(false);
 });
 
+it('single crashes right after cold starts are one', () => {
+  expect(isCrashLoop(withBackoff({ cause: 'memory' }, 250), [360, 180, 0])).toBe(true);
+});
+
 function isCrashLoop(exit: HandledExit, ages: readonly number[]): boolean {
   const events = ages.map((age) => ({
     function: 'f',

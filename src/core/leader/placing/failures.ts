@@ -18,7 +18,7 @@ import { placeOf } from '../views/avoided.ts';
 import { noteFailure } from './avoidance.ts';
 import { edit } from './edit.ts';
 
-const FIRST_BACKOFF_MS = 250;
+export const FIRST_BACKOFF_MS = 250;
 /** A failure that comes this long after the end of the last pause counts as the first again. */
 const FORGOTTEN_MS = 30_000;
 /** A sandbox that ends sooner than this after it was ready counts as a failed start. */
