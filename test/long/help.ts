@@ -24,6 +24,7 @@ Some tests of this tier and of test:system need more than Node and npm:
   one-address                   root and loop devices. It installs keepalived and haproxy with apt
   HTTPS                         pebble. BATON_TEST_HTTPS_SECONDS shortens https-renewal
   alert rules                   promtool, or its path in BATON_TEST_PROMTOOL
+  ledger, planted-faults        prometheus, or its path in BATON_TEST_PROMETHEUS
   responses with real clients   curl, go and nginx
   unattended, restore-drill,    apt-get and micromamba, with which they fetch Alertmanager, SeaweedFS and MinIO
   scheduled-backups             into ~/.cache/baton-tests; root, for Alertmanager's templates in /usr/share;
