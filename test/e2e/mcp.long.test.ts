@@ -82,6 +82,16 @@ async function client(...args: string[]): Promise<string> {
   return (await run(process.execPath, ['client.mjs', ...args], { cwd: folder.at('client') })).stdout.trim();
 }
 
+async function deploy(scope: string): Promise<void> {
+  const settings = [
+    `jwt.issuer=${issuer.url}`,
+    `jwt.audience=${JSON.stringify(ADDRESSES.map(at))}`,
+    `jwt.claims.scope=${scope}`,
+    'routes=mcp.example.com,shop.example.com/mcp',
+  ].flatMap((setting) => ['--set', setting]);
+  await cluster.json('deploy', folder.at('mcp'), '--min', '2', '--access', 'jwt', ...settings);
+}
+
 beforeAll(async () => {
   vi.stubEnv('BATON_TEST_REGISTRIES', '1');
   vi.stubEnv('BATON_BUILD_CACHE', folder.at('cache'));
@@ -97,13 +107,7 @@ beforeAll(async () => {
   const { dataPlanes } = await cluster.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
   port = new URL(dataPlanes[0]?.url ?? '').port;
   await cluster.json('deploy', folder.at('shop.js'), '--set', 'routes=shop.example.com');
-  const settings = [
-    `jwt.issuer=${issuer.url}`,
-    `jwt.audience=${JSON.stringify(ADDRESSES.map(at))}`,
-    'jwt.claims.scope=tools:use',
-    'routes=mcp.example.com,shop.example.com/mcp',
-  ].flatMap((setting) => ['--set', setting]);
-  await cluster.json('deploy', folder.at('mcp'), '--min', '2', '--access', 'jwt', ...settings);
+  await deploy('tools:use');
 }, WAIT_MS);
 
 afterAll(async () => {
@@ -134,7 +138,7 @@ it(
     const calls = client('2', at(ADDRESSES[0]), 'repeat');
     const isCalling = (): boolean => existsSync(folder.at('client/calling-2'));
     await until('the first call', isCalling, 60_000);
-    await cluster.json('deploy', folder.at('mcp'), '--set', 'jwt.claims.scope=tools:write');
+    await deploy('tools:write');
     for (let call = 0; call < 2; call++) {
       rmSync(folder.at('client/calling-2'));
       await Promise.race([calls, until('a further call', isCalling, 60_000)]);
