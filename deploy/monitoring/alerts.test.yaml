@@ -427,6 +427,15 @@ tests:
       - { series: 'baton_function_crashes_total{instance="r1",function="shop"}', values: '0x13 3x3 4x3' }
     alert_rule_test:
       - { eval_time: 20m, alertname: BatonFunctionCrashes }
+  - name: BatonFunctionCrashes does not take a restart of the leader for a third crash
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_function_crashes_total{instance="r1",function="shop"}',
+          values: '0x13 1 2 stale 0x3',
+        }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: BatonFunctionCrashes }
   - name: BatonBacklogFull fires
     interval: 1m
     input_series:

@@ -73,8 +73,10 @@ groups:
         annotations:
           summary: Requests to {{ $labels.function }} keep failing. Run baton requests {{ $labels.function }} --failed.
       # Crashes between the same two scrapes count as one, because one request may end several sandboxes.
+      # A restart of the replica also changes the counter, and is no crash.
       - alert: BatonFunctionCrashes
-        expr: sum by (function) (changes(baton_function_crashes_total[10m])) >= 3
+        expr: |
+          sum by (function) (changes(baton_function_crashes_total[10m]) - resets(baton_function_crashes_total[10m])) >= 3
         for: 1m
         labels: { severity: warning }
         annotations:
