@@ -1,7 +1,7 @@
 /** Log lines of a function, followed by cursor. */
 import { useMemo } from 'preact/hooks';
 import { get, withQuery, type api } from './api.ts';
-import { plainText } from './log-text.ts';
+import { folded, plainText } from './log-text.ts';
 import { Memory } from './memory.ts';
 import { useRepeated, type Loaded } from './poll.ts';
 import { hasReturned } from './router.ts';
@@ -76,9 +76,9 @@ async function nextLogs(query: LogQuery, reading: Reading): Promise<Logs> {
     withQuery('/v1/logs', { ...query, sinceMs, cursor, newestFirst: isBack }),
   );
   // UPGRADE(0.11): such a leader ignores `search`.
-  const search = query.search?.toLowerCase() ?? '';
+  const search = folded(query.search ?? '');
   const rows = page.rows.filter(({ text, callId = '' }) =>
-    [plainText(text), callId].some((part) => part.toLowerCase().includes(search)),
+    [plainText(text), callId].some((part) => folded(part).includes(search)),
   );
   return withPage(before, { ...page, rows }, isBack, reading.isHeld && !isBack ? Infinity : KEPT_LINES);
 }

@@ -18,8 +18,11 @@ const MIN_QUOTED_CHARS = 8;
 // oxlint-disable-next-line no-control-regex
 const ESCAPES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|\([0-~])/g;
 
+/** Returns the text in lower case. Sigma has another form at the end of a word, where a search may end too. */
+export const folded = (text: string): string => text.toLowerCase().replaceAll('ς', 'σ');
+
 /**
- * @param search in lower case
+ * @param search as {@link folded} returns it
  * @param minIdChars a shorter search matches only a whole call id
  */
 export function matchesSearch(
@@ -27,7 +30,7 @@ export function matchesSearch(
   search: string,
   minIdChars: number = MIN_QUOTED_CHARS,
 ): boolean {
-  if (search === '' || text.replace(ESCAPES, '').toLowerCase().includes(search)) return true;
+  if (search === '' || folded(text.replace(ESCAPES, '')).includes(search)) return true;
   return search.length < minIdChars ? callId.toLowerCase() === search : callId.toLowerCase().includes(search);
 }
 

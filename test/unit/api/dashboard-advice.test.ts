@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { adviceOf } from '../../../dashboard/src/lib/advice.ts';
-import { plainText } from '../../../dashboard/src/lib/log-text.ts';
+import { folded as foldedInPage, plainText } from '../../../dashboard/src/lib/log-text.ts';
 import { unauthorized, unknownFunction } from '../../../src/api/errors.ts';
 import { roomError } from '../../../src/control-plane/functions/room-error.ts';
-import { matchesSearch } from '../../../src/core/requests/call-logs.ts';
+import { folded, matchesSearch } from '../../../src/core/requests/call-logs.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 
 const shown = (hint = ''): string =>
@@ -39,4 +39,14 @@ it.each([
 ])('the search finds %j by the text that the page shows', (text) => {
   expect(plainText(text)).toBe('a b');
   expect([matchesSearch({ text }, 'a b'), matchesSearch({ text }, 'm')]).toEqual([true, false]);
+});
+
+it.each([
+  ['ΠΡΟΣΟΧΗ', 'ΠΡΟΣ'],
+  ['ΛΑΘΟΣ 7', 'Σ 7'],
+  ['ΛΑΘΟΣ', 'λαθος'],
+  ['Ärger', 'äRG'],
+])('the search finds %j by %j, although a letter’s lower case may depend on its place', (text, search) => {
+  expect(matchesSearch({ text }, folded(search))).toBe(true);
+  expect(foldedInPage(text)).toContain(foldedInPage(search));
 });
