@@ -7,13 +7,13 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { basename, dirname, join, relative } from 'node:path';
-import { listed } from '../files/file-choice.ts';
+import { isReadable, listed } from '../files/file-choice.ts';
 import { factOf } from '../files/file-facts.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { codeIn } from '../files/named-files.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { membersOf } from '../files/project-root.ts';
-import { isPython, isScript, referencesIn } from '../files/references.ts';
+import { isNodeProgram, isPython, isScript, referencesIn } from '../files/references.ts';
 import { codeOf, linesOf, statOf } from '../files/source.ts';
 import { isRun, reachOf } from '../node/command-words.ts';
 import { findPackage, manifestOf, packageOf } from '../node/installed-packages.ts';
@@ -27,6 +27,13 @@ import type { WorkCopy } from './step.ts';
 const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;
 const PACKAGE_NAME = /^(?:.*node_modules\/)?((?:@[\w.-]+\/)?\w[\w.-]*)(?:\/|$)/;
 const TYPESCRIPT = /\.[cm]?tsx?$/;
+/** As next.config.js or .sequelizerc. A group has the tool's name. */
+const CONFIGURATION = /^(?:(\w+)\.config\.\w+|\.(\w+)rc(?:\.\w+)?)$/;
+/** Libraries that read a tool's configuration, with that tool's name. */
+const CONFIGURED = new Map([
+  ['next', 'next'],
+  ['@babel/register', 'babel'],
+]);
 /** A call that loads a module by a name that is neither a literal nor evidently a path. */
 const COMPUTED =
   /(?<![\w$.]|function |async )(?:require|import)\((?!\s*(?:\)|\/\*|['"][^'"]*['"]\s*[,)]|`[^`$]*`|['"`][./]|`\$\{[^}]*\}\/|`file:|(?:\w+\.)?(?:join|resolve|pathToFileURL)\(|new URL\(|__dirname|[\w.]*(?:[pP]ath|[fF]ile|[dD]ir|[uU]rl|URL)\w*\b))/;
@@ -76,12 +83,17 @@ export function developmentFiles(
   const open = code.find((file) => !FOR_BROWSERS.test(relative(directory, file)) && mayLoadAny(file));
   if (open !== undefined && tools.length > 0)
     return keepAll(`baton cannot tell which packages ${relative(directory, open)} loads`);
-  const used = code.flatMap((file) => {
+  const used = [...code, ...configurationOf(homes, words, code)].flatMap((file) => {
     const home = homes.findLast((at) => contains(at, file)) ?? directory;
-    return usedBy(file, home, toolsOf(home)).flatMap((name) =>
+    // The texts in next.config.js name loaders, which only its build needs.
+    const isForBuild = basename(file).startsWith('next.config.');
+    return usedBy(file, home, isForBuild ? [] : toolsOf(home)).flatMap((name) =>
       [home, dirname(file)].flatMap((from) => findPackage(name, from) ?? []),
     );
   });
+  // ts-node checks the types before it runs a module.
+  if ([...words].some((word) => /^ts-node\b/.test(word)))
+    used.push(...tools.filter((path) => path.includes('/node_modules/@types/')));
   // Without a build, no package manager was asked. A package that no tool needs is then for production.
   const ofTools = copy === undefined ? withDependencies(tools) : undefined;
   const production = copy
@@ -91,7 +103,8 @@ export function developmentFiles(
         ...installedPackages(directory).filter((path) => ofTools?.has(realpathSync(path)) !== true),
       ];
   // The package manager knows neither the variants for the workers, nor the packages that the build has added.
-  const kept = new Set([...withDependencies([...production, ...homes, ...used])].flatMap(ancestorsOf));
+  const needed = [...production, ...homes, ...used, ...(copy ? [] : driversOf(homes))];
+  const kept = new Set([...withDependencies(needed)].flatMap(ancestorsOf));
   const isLeftOut = (path: string): boolean => {
     if (isCache(path)) return true;
     const isPackage = packageOf(path)?.directory === path && !/^[.@]/.test(basename(path));
@@ -128,24 +141,63 @@ function serverCode(
   const started = homes.flatMap((at) =>
     [...words]
       .map((word) => join(at, word))
-      .filter((file) => isScript(file) && statOf(file)?.isFile() === true),
+      .filter((file) => statOf(file)?.isFile() === true && isReadable(file))
+      .filter((file) => isScript(file) || isNodeProgram(file)),
   );
-  const usual = codeIn(directory).filter((file) => !/\.config\.\w+$/.test(file) && !TYPESCRIPT.test(file));
+  const own = codeIn(directory).filter((file) => !/\.config\.\w+$/.test(file));
   const files = new Set([
-    ...usual,
+    ...own.filter((file) => !TYPESCRIPT.test(file)),
     ...started.filter((file) => !relative(directory, file).includes('node_modules/')),
   ]);
+  let hasAlias = false;
   for (const file of files)
-    for (const name of isScript(file) ? referencesIn(file).imports : []) {
+    for (const name of isPython(file) ? [] : referencesIn(file, true).imports) {
+      const isTyped = TYPESCRIPT.test(file);
+      // An alias of tsconfig.json may lead to any module.
+      if (isTyped && !hasAlias && isAlias(name, file)) {
+        hasAlias = true;
+        for (const one of own) files.add(one);
+      }
       const path = join(dirname(file), name);
-      const found =
-        name.startsWith('.') && !files.has(path) && !name.includes('node_modules/')
-          ? findModule(path)
-          : undefined;
-      if (found !== undefined && (TYPESCRIPT.test(file) || !TYPESCRIPT.test(found) || found === path))
-        files.add(found);
+      if (!name.startsWith('.') || files.has(path) || name.includes('node_modules/')) continue;
+      // TypeScript names a module by the extension that it has after compilation.
+      const found = findModule(path) ?? (isTyped ? findModule(path.replace(/js(x?)$/, 'ts$1')) : undefined);
+      if (found !== undefined && (isTyped || !TYPESCRIPT.test(found) || found === path)) files.add(found);
     }
   return [...files];
+}
+
+function isAlias(name: string, importer: string): boolean {
+  if (name.startsWith('.') || isBuiltin(name)) return false;
+  return findPackage(PACKAGE_NAME.exec(name)?.[1] ?? name, dirname(importer)) === undefined;
+}
+
+/** The files that configure the tools which run on the worker, such as drizzle.config.ts for `drizzle-kit migrate`. */
+function configurationOf(
+  homes: readonly string[],
+  words: ReadonlySet<string>,
+  code: readonly string[],
+): readonly string[] {
+  const imports = code.flatMap((file) => referencesIn(file).imports);
+  const tools = new Set([
+    ...[...words].map((word) => basename(word).replace(/-.*/, '')),
+    ...[...words, ...imports].flatMap((name) => CONFIGURED.get(name) ?? []),
+  ]);
+  return homes.flatMap((at) =>
+    entriesOf(at)
+      .filter((entry) => entry.isFile() && tools.has(entry.name.replace(CONFIGURATION, '$1$2')))
+      .filter(({ name }) => CONFIGURATION.test(name))
+      .map(({ name }) => join(at, name)),
+  );
+}
+
+/** Libraries such as Sequelize load a driver that their manifest names only in `peerDependenciesMeta`. */
+function driversOf(homes: readonly string[]): readonly string[] {
+  const found = (names: object | undefined, from: string): readonly string[] =>
+    Object.keys(names ?? {}).flatMap((name) => findPackage(name, from) ?? []);
+  return homes
+    .flatMap((at) => found(manifestOf(at).dependencies, at))
+    .flatMap((library) => found(manifestOf(library).peerDependenciesMeta, library));
 }
 
 function mayLoadAny(file: string): boolean {
@@ -159,8 +211,9 @@ function mayLoadAny(file: string): boolean {
 
 /** The packages that the module imports, and the tools that it names, as a view engine or a child process. */
 function usedBy(file: string, home: string, tools: readonly string[]): readonly string[] {
-  if (isPython(file)) return [];
-  const { imports, resolved, texts } = referencesIn(file);
+  // A server may import its manifest, which names all packages.
+  if (isPython(file) || /^package(?:-lock)?\.json$/.test(basename(file))) return [];
+  const { imports, resolved, texts } = referencesIn(file, true);
   const nameOf = (text: string): string | readonly string[] => PACKAGE_NAME.exec(text)?.[1] ?? [];
   const names = new Set(texts.flatMap(nameOf));
   const spawns = imports.some((name) => /^(?:node:)?child_process$|^execa$/.test(name));

@@ -74,8 +74,10 @@ export function refusalFor(home: string, left: LeftFile, evidence: string, isPre
 function ruleFor(home: string, path: string): { readonly file: string; readonly line: string } {
   const isInside = contains(home, path);
   const name = isInside ? relative(home, path) : basename(path);
+  // In the root of a monorepo, the bare name would mean a file that has no effect.
+  const from = contains(process.cwd(), home) ? process.cwd() : home;
   return {
-    file: isInside ? IGNORE_FILE : relative(home, join(dirname(path), IGNORE_FILE)),
+    file: relative(from, join(isInside ? home : dirname(path), IGNORE_FILE)),
     line: `/${name.replaceAll(/[*?[\]\\]/g, '\\$&')}`,
   };
 }

@@ -1,9 +1,10 @@
 /** Finds the paths and imports in JavaScript and Python code. It reads text, so it finds more than the code uses. */
 import { statSync } from 'node:fs';
+import { extname } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
 import { withOwnPlaces } from '../python/python-places.ts';
 import { factOf } from './file-facts.ts';
-import { codeOf } from './source.ts';
+import { codeOf, headOf } from './source.ts';
 
 /** A larger file is generated, and has its dependencies inside. */
 const MAX_SCANNED_BYTES = 2_097_152;
@@ -56,6 +57,11 @@ export function isScript(file: string): boolean {
   return /\.[cm]?[jt]sx?$/.test(file) && !/\.d\.[cm]?ts$/.test(file);
 }
 
+/** A script without an extension, such as the bin/www of Express. @param file exists and is readable */
+export function isNodeProgram(file: string): boolean {
+  return extname(file) === '' && /^#!.*\bnode\b/.test(headOf(file));
+}
+
 /** Tests and the configuration of tools do not run in a sandbox. @param path relative to the project */
 export function isForDevelopment(path: string): boolean {
   return /(?:^|\/)(?:tests?|__tests__|e2e|coverage)\/|\.(?:test|spec|stories)\.\w+$|(?:^|\/)(?:test_[^/]*\.py|(?:eslint|prettier|vite|vitest|jest|webpack|rollup|tsup|playwright)\.config\.\w+)$/.test(
@@ -63,8 +69,9 @@ export function isForDevelopment(path: string): boolean {
   );
 }
 
-export function referencesIn(file: string): References {
-  const stat = isScript(file) || isPython(file) ? statSync(file, { throwIfNoEntry: false }) : undefined;
+/** @param isCode by default, its extension decides */
+export function referencesIn(file: string, isCode: boolean = isScript(file) || isPython(file)): References {
+  const stat = isCode ? statSync(file, { throwIfNoEntry: false }) : undefined;
   if (stat === undefined || stat.size > MAX_SCANNED_BYTES)
     return { paths: [], imports: [], resolved: [], texts: [] };
   return factOf('references', file, () => scan(file), stat);

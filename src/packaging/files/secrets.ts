@@ -8,7 +8,7 @@ import { headTextOf } from './source.ts';
 const HEAD_BYTES = 8_192;
 const NAMES = [
   /^\.env|\.env$|^env\.(?:local|dev|prod)|^\.dev\.vars/,
-  /^\.(?:npmrc|yarnrc.*|pypirc|netrc|pgpass|htpasswd|git-credentials|ssh|aws|gnupg|kube|docker|terraform)$/,
+  /^\.(?:npmrc|yarnrc.*|pypirc|netrc|pgpass|my\.cnf|s3cfg|vault-token|htpasswd|git-credentials|ssh|aws|gnupg|kube|docker|terraform)$/,
   /\.(?:key|p8|p12|pfx|jks|keystore|kdbx|ppk|gpg|tfvars|tfstate|tfstate\.backup)$/,
   /^id_(?:rsa|dsa|ecdsa|ed25519)|^kubeconfig/,
   /^\.?(?:secrets?|credentials?)$/,
@@ -30,10 +30,12 @@ const CODE = /\.(?:pyc?|so|[cm]?[jt]sx?)$|^package\.json$/;
 
 /** A program needs these to run and to render its pages, whatever their names are. */
 const CODE_OR_PAGE =
-  /\.(?:py[ci]?|so|node|wasm|[cm]?[jt]sx?|map|go|rb|php|vue|svelte|astro|html?|ejs|pug|hbs|njk|jinja2?|mdx?|css)$/i;
+  /\.(?:py[ci]?|so|node|wasm|[cm]?[jt]sx?|map|go|rb|php|vue|svelte|astro|html?|ejs|pug|jade|hbs|handlebars|mustache|liquid|twig|erb|njk|j2|jinja2?|tmpl|gohtml|mdx?|css)$/i;
 const VARIABLE_FILE = /^\.env|\.env$|^env\.(?:local|dev|prod)|^\.dev\.vars|^\.flaskenv$/;
 const SCRIPT_OF_SECRETS = /(?:env|secret|credential|key|token).*\.sh$/i;
-const CONFIGURATION = /\.(?:json|ya?ml|toml|ini|conf|cfg|properties)$/;
+const CONFIGURATION = /\.(?:json|ya?ml|toml|ini|conf|cfg|properties|sh)$/;
+/** Variables in another format, as gcloud and SAM take them. */
+const VARIABLE_DATA = /(?:^|\.)env\.(?:json|ya?ml|toml)$/;
 const TEMPLATE = /[._-](?:example|sample|template|dist)(?:\.|$)/i;
 /** The settings of package managers are secret only with a credential that is no reference to a variable. */
 const MANAGER_FILE = /^\.(?:npmrc|yarnrc.*)$/;
@@ -74,7 +76,8 @@ export function isVariableFile(file: string, stat: Stats, place: string): boolea
 
 /** Whether it has the name of a file of secrets, such as secrets.json, or is a file of variables. */
 export function isMeantForValues(file: string, stat: Stats, place: string): boolean {
-  return isVariableFile(file, stat, place) || (!isCodeOrPage(place) && hasSecretName(place));
+  if (isCodeOrPage(place)) return false;
+  return isVariableFile(file, stat, place) || hasSecretName(place) || VARIABLE_DATA.test(basename(place));
 }
 
 /** The names that get a value in such a file, and the names in capitals in other configuration. */

@@ -11,12 +11,16 @@ const SHELL = /^#!.*\b(?:ba|da|z)?sh\b/;
 /** The words of a command, and of the scripts in package.json and the shell scripts that it names. */
 export function commandWords(home: string, command: readonly string[]): ReadonlySet<string> {
   const { scripts = {} } = manifestOf(home);
-  const split = (text: string): readonly string[] => text.split(/[\s=;&|'"()`]+/);
+  const split = (text: string): readonly string[] => text.split(/[\s=;&|<'"()`]+/);
   const words = new Set(command.flatMap(split));
   for (const word of words) {
     // `concurrently npm:web` runs the script web.
     const name = word.replace(/^(?:npm|pnpm|yarn|bun):/, '');
-    const lines = [name, `pre${name}`, `post${name}`].map((script) => scripts[script]);
+    // `run-s start:*` runs all scripts with that prefix.
+    const prefix = /^(.+:)\*+$/.exec(name)?.[1];
+    const names =
+      prefix === undefined ? [name] : Object.keys(scripts).filter((one) => one.startsWith(prefix));
+    const lines = names.flatMap((one) => [one, `pre${one}`, `post${one}`]).map((script) => scripts[script]);
     for (const line of [...lines, ...shellLines(join(home, word))])
       if (typeof line === 'string') for (const next of split(line)) words.add(next);
   }
@@ -46,11 +50,13 @@ export function reachOf(
   return { homes: [directory, ...inner], words };
 }
 
-/** Whether a word names the package, as in `--import tsx/esm`, or one of its programs. */
+/** Whether a word names the package, as in `--import tsx/esm` or `npx tsx@4`, or one of its programs. */
 export function isRun(name: string, home: string, words: ReadonlySet<string>): boolean {
   const path = locatePackage(name, home);
   if (path === undefined) return false;
   const { bin } = manifestOf(path);
   const programs = typeof bin === 'string' ? [basename(name)] : Object.keys(bin ?? {});
-  return [...words].some((word) => contains(name, word) || programs.includes(basename(word)));
+  const names = (word: string): boolean =>
+    contains(name, word.replaceAll(/^.*node_modules\/|(?<=\w)@.*/g, ''));
+  return [...words].some((word) => names(word) || programs.includes(basename(word)));
 }
