@@ -46,7 +46,7 @@ export class Observer {
 
   /** Undefined: this replica could not act as the leader. It never resolves if the term ends meanwhile. */
   async observe(): Promise<Observation | undefined> {
-    const others = await this.#functionFindings();
+    const { others, belowScale } = await this.#visitFunctions();
     const status = await this.#term.ports.readStatus?.();
     if (status?.reconstruction === undefined) return undefined;
     const { leader, raft } = this.#term;
@@ -54,12 +54,12 @@ export class Observer {
       const record = raft.state.get(name as FunctionName);
       return record === undefined || leader.failureRun(record.uid).isWhole;
     };
-    return observationOf({ ...this.#factsOf(status), others, hasRecovered });
+    return observationOf({ ...this.#factsOf(status, belowScale), others, hasRecovered });
   }
 
   /** For `baton_problems`. Its rules wait for planned work as long as the alerts do. */
   countProblems(brief: api.ClusterStatus): CountedProblems {
-    const facts = this.#factsOf(brief);
+    const facts = this.#factsOf(brief, this.#term.leader.functionsBelowScale());
     const nowMs = this.#term.ports.clock.now();
     const planned = facts.hosts.filter(isPlanned);
     const since = new Map(
@@ -74,10 +74,10 @@ export class Observer {
   }
 
   /** @param brief this leader's status, without its workers and functions */
-  #factsOf(brief: api.ClusterStatus): StatusFacts {
+  #factsOf(brief: api.ClusterStatus, belowScale: readonly FunctionRecord[]): StatusFacts {
     const { ports, leader, raft, events } = this.#term;
     const wallMs = ports.clock.wall();
-    const functions = leader.functionsBelowScale().map((record): api.FunctionScale => {
+    const functions = belowScale.map((record): api.FunctionScale => {
       const { ready, desired, starting } = leader.functionTotals(record, ports.clock.now());
       return { name: record.name, ready, desired, starting, generation: record.generation, processes: [] };
     });
@@ -109,7 +109,8 @@ export class Observer {
       });
   }
 
-  #functionFindings(): Promise<Finding[]> {
+  /** It runs every few seconds, so it works in slices. */
+  #visitFunctions(): Promise<{ others: Finding[]; belowScale: FunctionRecord[] }> {
     const term = this.#term;
     const { clock } = term.ports;
     const usage = term.service(LeaderCalls).index?.scheduler.usage;
@@ -119,13 +120,12 @@ export class Observer {
     const crashes = lastCrashes([...earlier, ...term.events.list(EXITS).rows]);
     this.#crashes = crashes;
     const others: Finding[] = [];
+    const belowScale: FunctionRecord[] = [];
     const visit = (record: FunctionRecord): void => {
       const { name, uid } = record;
-      const ofMinute = errorsFinding(
-        record,
-        term.leader.functionTotals(record, clock.now()),
-        term.leader.failingOn(record),
-      );
+      const totals = term.leader.functionTotals(record, clock.now());
+      if (totals.ready < totals.desired) belowScale.push(record);
+      const ofMinute = errorsFinding(record, totals, term.leader.failingOn(record));
       const ofRun = failureRunFinding(record, term.leader.failureRun(uid), clock.now());
       const found = [
         ofMinute && ofRun
@@ -137,7 +137,9 @@ export class Observer {
       ];
       others.push(...found.filter((one) => one !== undefined));
     };
-    return new Promise((resolve) => term.forEach(term.raft.state.records(), visit, () => resolve(others)));
+    return new Promise((resolve) =>
+      term.forEach(term.raft.state.records(), visit, () => resolve({ others, belowScale })),
+    );
   }
 
   /** A new leader does not list a process that died before its term. The replicated tables still name it. */

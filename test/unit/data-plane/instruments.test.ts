@@ -4,7 +4,10 @@ import { expect, it } from 'vitest';
 import { Counter, SecondsHistogram } from '../../../src/data-plane/monitoring/instruments.ts';
 import { family } from '../../../src/lib/exposition.ts';
 
-const buckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
+const buckets = [
+  0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 900,
+  3_600,
+];
 
 /** The order of lines and of labels has no meaning. */
 function linesOf(text: string): string[] {
