@@ -13,7 +13,7 @@ import { ancestorsOf, contains } from '../files/left-out.ts';
 import { codeIn } from '../files/named-files.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { membersOf } from '../files/project-root.ts';
-import { isNodeProgram, isPython, isScript, referencesIn } from '../files/references.ts';
+import { isNodeProgram, isPython, isScript, MAX_SCANNED_BYTES, referencesIn } from '../files/references.ts';
 import { codeOf, linesOf, statOf } from '../files/source.ts';
 import { isRun, reachOf } from '../node/command-words.ts';
 import { findPackage, manifestOf, packageOf } from '../node/installed-packages.ts';
@@ -40,6 +40,9 @@ const COMPUTED =
 /** As in `express.static('node_modules')`. */
 const ALL_PACKAGES =
   /(?:\b(?:static|serveStatic|sirv|serve)\(|\broot:)[^;\n]*['"`/]node_modules\/?['"`]\s*[),}](?!\s*['"`])/;
+/** As in `express.static(__dirname)`, whose pages may load any package. */
+const WHOLE_DIRECTORY =
+  /\b(?:static|serveStatic|sirv)\(\s*(?:__dirname|import\.meta\.dirname|process\.cwd\(\)|['"]\.\/?['"])\s*[,)]/;
 /** Scripts in these directories are for browsers. */
 const FOR_BROWSERS = /(?:^|\/)(?:public|static|assets|client)\//;
 const PYTHON_TOOLS =
@@ -201,11 +204,12 @@ function driversOf(homes: readonly string[]): readonly string[] {
 }
 
 function mayLoadAny(file: string): boolean {
+  if (isScript(file) && (statOf(file)?.size ?? 0) > MAX_SCANNED_BYTES) return true;
   return factOf('loads any package', file, () => {
     const code = codeOf(file);
     return isPython(file)
       ? /node_modules|['"]np[mx]\b/.test(code)
-      : COMPUTED.test(code) || ALL_PACKAGES.test(code);
+      : [COMPUTED, ALL_PACKAGES, WHOLE_DIRECTORY].some((pattern) => pattern.test(code));
   });
 }
 

@@ -7,7 +7,7 @@ import { factOf } from './file-facts.ts';
 import { codeOf, headOf } from './source.ts';
 
 /** A larger file is generated, and has its dependencies inside. */
-const MAX_SCANNED_BYTES = 2_097_152;
+export const MAX_SCANNED_BYTES = 2_097_152;
 const IMPORT = /(?:\bfrom|\bimport|\b(?:require|import)\()\s*(['"])([^'"\n]{1,200})\1/g;
 const RESOLVE = /\b(?:require|import\.meta)\.resolve\(\s*(['"])([^'"\n]{1,200})\1/g;
 const PYTHON_IMPORT = /^[ \t]*(?:from[ \t]+(\w+)|import[ \t]+([\w., ]+))/gm;
