@@ -253,8 +253,8 @@ describe.skipIf(PROMETHEUS_MISSING !== '')(`planted faults${PROMETHEUS_MISSING}`
 
   it('nothing else fires', () => {
     expect(sent.filter((id) => !ROWS.some(({ subject }) => id.endsWith(`/${subject}`)))).toEqual([]);
-    const expected = FAULTS.flatMap(({ rules }) => rules);
-    expect(fired.filter(({ rule, name }) => name === undefined && !expected.includes(rule))).toEqual([]);
+    const expected = new Set(FAULTS.flatMap(({ rules }) => rules));
+    expect(fired.filter(({ rule, name }) => name === undefined && !expected.has(rule))).toEqual([]);
   });
 
   it('the alerts name the causes', async () => {
