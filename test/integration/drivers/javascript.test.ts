@@ -168,7 +168,15 @@ describe('a module with a handler', () => {
     );
     await expect(call(address)).rejects.toThrow(/hang up|ECONNRESET/);
     await oneExit(id);
-    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'exit 3', log: 'last words', exitStatus: 3 }]);
+    expect(bench.exitsOf(id)).toEqual([
+      {
+        sandbox: id,
+        reason: 'exit 3',
+        exit: { cause: 'status', status: 3 },
+        log: 'last words',
+        exitStatus: 3,
+      },
+    ]);
     expect(existsSync(address.slice('unix:'.length))).toBe(false);
   });
 
@@ -317,7 +325,9 @@ export default {
     await call(address, { path: '/later' });
     bench.driver.drain(id, 20_000);
     await oneExit(id);
-    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'drained', log: 'done later', exitStatus: 0 }]);
+    expect(bench.exitsOf(id)).toEqual([
+      { sandbox: id, reason: 'drained', exit: { cause: 'stopped' }, log: 'done later', exitStatus: 0 },
+    ]);
   });
 
   test('a drain that takes too long is a kill', async () => {

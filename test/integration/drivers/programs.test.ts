@@ -95,7 +95,9 @@ describe('a program', () => {
     const { id } = await bench.start(files, RUN_NODE_PROGRAM);
     bench.driver.drain(id, 20_000);
     await oneExit(id);
-    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'drained', log: 'finishing', exitStatus: 0 }]);
+    expect(bench.exitsOf(id)).toEqual([
+      { sandbox: id, reason: 'drained', exit: { cause: 'stopped' }, log: 'finishing', exitStatus: 0 },
+    ]);
   });
 
   test('that is drained and goes on is killed after the grace', async () => {
@@ -131,7 +133,9 @@ createServer((request, response) => { console.log('called'); setTimeout(() => re
     await call(address);
     bench.driver.drain(id, 3_000, true);
     await oneExit(id);
-    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'drained', log: 'finishing', exitStatus: 0 }]);
+    expect(bench.exitsOf(id)).toEqual([
+      { sandbox: id, reason: 'drained', exit: { cause: 'stopped' }, log: 'finishing', exitStatus: 0 },
+    ]);
   });
 
   test('that ends by itself takes its children with it, also those in a session of their own', async () => {
@@ -207,7 +211,9 @@ describe('a program that cannot serve', () => {
     expect(error.fields.log).toContain('no database');
     expect(error.fields.log).toContain('line 100');
     const reason = 'exit 7 before it listened on $PORT';
-    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason, log: error.fields.log, exitStatus: 7 }]);
+    expect(bench.exitsOf(id)).toEqual([
+      { sandbox: id, reason, exit: { cause: 'status', status: 7 }, log: error.fields.log, exitStatus: 7 },
+    ]);
   });
 
   test('because there is no such program, fails its start and names it', async () => {

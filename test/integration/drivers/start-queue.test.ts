@@ -38,7 +38,7 @@ test('a start that is killed in the queue exits once, without waiting for its tu
   const { id, started } = begin(WAITS, 600_000);
   bench.driver.kill(id);
   await expect(started).rejects.toMatchObject({ code: 'canceled' });
-  expect(bench.exits).toEqual([{ sandbox: id, reason: 'killed', log: '' }]);
+  expect(bench.exits).toEqual([{ sandbox: id, reason: 'killed', exit: { cause: 'stopped' }, log: '' }]);
 });
 
 test.runIf(process.platform === 'linux')('starts that only wait do not hold the next one up', async () => {
