@@ -5,17 +5,12 @@ import type { Framework } from './framework.ts';
 const newest = (name: string): string => `npx --yes --package=node@24 --package=${name}@latest --`;
 const ADD_SCRIPTS = `node -e "const file = './package.json'; fs.writeFileSync(file, JSON.stringify({ ...require(file), scripts: require('./scripts.json') }, null, 2))" && rm scripts.json`;
 
-const NODE_TOOLS: Readonly<Record<string, readonly [name: string, line: string, documentation: string]>> =
-  {
-    npm: ['npm', 'npm init --yes && npm install ms', 'https://docs.npmjs.com/cli/commands/npm-init'],
-    pnpm: ['pnpm', 'pnpm init && pnpm add ms', 'https://pnpm.io/cli/init'],
-    yarn: ['@yarnpkg/cli-dist', 'yarn init && yarn add ms', 'https://yarnpkg.com/cli/init'],
-    bun: [
-      'bun',
-      'bun init --yes && rm index.ts && bun add ms',
-      'https://bun.com/docs/runtime/templating/init',
-    ],
-  };
+const NODE_TOOLS: Readonly<Record<string, readonly [name: string, line: string, documentation: string]>> = {
+  npm: ['npm', 'npm init --yes && npm install ms', 'https://docs.npmjs.com/cli/commands/npm-init'],
+  pnpm: ['pnpm', 'pnpm init && pnpm add ms', 'https://pnpm.io/cli/init'],
+  yarn: ['@yarnpkg/cli-dist', 'yarn init && yarn add ms', 'https://yarnpkg.com/cli/init'],
+  bun: ['bun', 'bun init --yes && rm index.ts && bun add ms', 'https://bun.com/docs/runtime/templating/init'],
+};
 
 const ofNode = Object.entries(NODE_TOOLS).map(([tool, [name, line, documentation]]): Framework => ({
   name: `${tool} init`,
