@@ -12,6 +12,8 @@ export class LoadMeter {
   #startMs: number;
   #carry = 0;
   #seen = false;
+  /** Whether there was a moment without any request since the last sample. */
+  #hadGap = true;
   #lastNonZeroMs = Number.NEGATIVE_INFINITY;
   /** The result of the last sample. */
   value = 0;
@@ -26,6 +28,7 @@ export class LoadMeter {
     this.#sinceMs = nowMs;
     this.#inFlight = inFlight;
     if (inFlight > 0) this.#seen = true;
+    else this.#hadGap = true;
   }
 
   sample(nowMs: number): number {
@@ -34,12 +37,15 @@ export class LoadMeter {
     const mean = span > 0 ? this.#area / span : this.#inFlight;
     const exact = mean + this.#carry;
     let value = Math.max(0, Math.floor(exact + 1e-9));
-    if (value === 0 && this.#seen && nowMs - this.#lastNonZeroMs >= QUIET_MS) value = 1;
+    const isFirst = this.#seen && nowMs - this.#lastNonZeroMs >= QUIET_MS;
+    // The carry of a first 1 must not hide a request that is still open, or its sandbox would count as idle.
+    if (value === 0 && (isFirst || !this.#hadGap)) value = 1;
     this.#carry = Math.max(-1, exact - value);
     if (value > 0) this.#lastNonZeroMs = nowMs;
     this.#area = 0;
     this.#startMs = nowMs;
     this.#seen = this.#inFlight > 0;
+    this.#hadGap = !this.#seen;
     this.value = value;
     return value;
   }

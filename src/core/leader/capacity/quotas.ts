@@ -178,8 +178,9 @@ function trim(s: LeaderState, quota: QuotaNode): void {
     take(rest, placed.resources, -1);
     take(unchained, placed.resources, -1);
     const why = `its prefix is above the ${RESOURCE_NAMES[resource]} quota of ${quota.prefix}`;
-    // The last sandbox of a function in use returns to service if a stream keeps it (sandboxes/wanted.ts).
-    const mayReturn = tier === LAST_TIER && node.percent > 0 && node.load > 0 && quota.couldTake(placed);
+    // A function's last sandbox returns to service if a stream keeps it (sandboxes/wanted.ts). The load does
+    // not decide that, because no report may show the first requests of a new sandbox yet.
+    const mayReturn = tier === LAST_TIER && node.percent > 0 && quota.couldTake(placed);
     if (mayReturn) edit(placed).roomFor = node.id;
     withdraw(s, placed, why, mayReturn ? 'surplus' : 'unwanted');
     watchScale(s, node.id);
