@@ -393,6 +393,15 @@ describe('what the leader hears', () => {
     expect(sum).toBeLessThanOrEqual(50);
   });
 
+  it('reports a request in each interval that it stays open, although the first report rounded it up', () => {
+    bench.put();
+    bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
+    bench.nowMs = 240;
+    bench.submit('a');
+    const reported = [250, 500, 750].map((nowMs) => bench.dispatcher.loads(nowMs, true)[0]?.inFlight);
+    expect(reported).toEqual([1, 1, 1]);
+  });
+
   it('says the same load again between two intervals, and drops a function that has none', () => {
     bench.put();
     bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
