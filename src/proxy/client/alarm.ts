@@ -1,15 +1,18 @@
-/** A timer that is set and cleared for every request. Moving one timer costs less than creating and removing one each time. */
+/**
+ * A reusable timer for the timeouts of one connection (h1-connection.ts), which are set and cleared for every
+ * request. Moving one timer costs less than creating and removing one each time.
+ */
 export class Alarm {
   #timer: NodeJS.Timeout | undefined = undefined;
   #ms = 0;
   #run: (() => void) | undefined = undefined;
 
-  /** It stays set after it has run. */
+  /** Whether the alarm was set and not cleared since. It also stays set after it has run. */
   get isSet(): boolean {
     return this.#run !== undefined;
   }
 
-  /** Replaces an earlier setting. It does not keep the process alive. */
+  /** Calls `run` after `ms`, and replaces any earlier setting. The timer does not keep the process alive. */
   set(ms: number, run: () => void): void {
     this.#run = run;
     if (this.#timer !== undefined && ms === this.#ms) return void this.#timer.refresh();
@@ -18,11 +21,12 @@ export class Alarm {
     this.#timer = setTimeout(this.#onTime, ms).unref();
   }
 
+  /** Cancels the call. The timer stays, so that the next `set` can reuse it. */
   clear(): void {
     this.#run = undefined;
   }
 
-  /** Also removes the timer. */
+  /** Cancels the call, and also removes the timer. */
   close(): void {
     this.clear();
     clearTimeout(this.#timer);

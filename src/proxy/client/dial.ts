@@ -1,4 +1,8 @@
-/** A connection for HTTP/1.1 to an address of any kind. */
+/**
+ * Opens a connection for HTTP/1.1 to any kind of address, for h1-connection.ts and probe.ts. A `tcp:` or
+ * `unix:` address gets a plain socket (sandbox-socket.ts). A `tls:` address is either a sandbox behind its
+ * worker's TLS listener, the entry (entries.ts), or another data plane (tls-dial.ts).
+ */
 import type { Socket } from 'node:net';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Entries } from './entries.ts';
@@ -10,13 +14,16 @@ import { dialTls, isTls, type TlsClient } from './tls-dial.ts';
 
 export interface DialOptions {
   readonly names: HostNames;
-  /** For `tls:` addresses. */
+  /** This process's TLS identity, which `tls:` addresses require. */
   readonly identity?: TlsClient | undefined;
-  /** For those of sandboxes. */
+  /** The connections to workers, for the `tls:` addresses of sandboxes. */
   readonly entries?: Entries | undefined;
 }
 
-/** @param onBytes gets a buffer that may be overwritten after the call */
+/**
+ * Starts to connect, and calls `onOpen` when the request may be written.
+ * @param onBytes receives a buffer that may be overwritten after the call
+ */
 export function dial(
   address: SandboxAddress,
   { names, identity, entries }: DialOptions,
@@ -33,7 +40,7 @@ export function dial(
   return socket;
 }
 
-/** Closes it so that the other side knows that something is missing. */
+/** Resets the connection where that is possible, so that the other side sees that data is missing. */
 export function breakOff(socket: Socket | EntrySocket): void {
   if (socket instanceof SandboxSocket || socket instanceof EntrySocket) socket.breakOff();
   else reset(socket);

@@ -1,4 +1,10 @@
-/** Connects to sandboxes behind the entries of workers, over one multiplexed connection to each worker (ADR 56). */
+/**
+ * Connects to sandboxes in a cluster with TLS, where each worker has one TLS listener, its entry, that leads
+ * to its sandboxes. dial.ts and h2-session.ts call it.
+ *
+ * Each connection to a sandbox is a stream of one multiplexed connection to the worker (entry-connection.ts).
+ * Otherwise every cold start would pay for a TLS handshake (ADR 56).
+ */
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { EntryConnection, type EntryOptions } from './entry-connection.ts';
 import { EntrySocket } from './entry-socket.ts';
@@ -6,7 +12,7 @@ import { listenerOf, sandboxOf } from './tls-dial.ts';
 
 export class Entries {
   readonly #options: EntryOptions;
-  /** Those that take new streams, by the listener's `host:port`. */
+  /** The connections that take new streams, by the entry's `host:port`. */
   readonly #connections = new Map<string, EntryConnection>();
   #isClosed = false;
 
@@ -14,7 +20,10 @@ export class Entries {
     this.#options = options;
   }
 
-  /** @param onOpen is never called within this call @returns undefined if the address is not behind an entry */
+  /**
+   * Returns a socket to the sandbox, or undefined if the address is not behind an entry.
+   * @param onOpen is never called within this call
+   */
   dial(address: SandboxAddress, onOpen: () => void): EntrySocket | undefined {
     const listener = listenerOf(address);
     const sandbox = sandboxOf(address);
@@ -24,12 +33,15 @@ export class Entries {
     return socket;
   }
 
-  /** Retires the connection to a worker whose probes get no response. It is closed only if it stays silent for `lostMs`. */
+  /**
+   * Retires the connection to a worker whose probes get no response, so that later streams use a new one. The
+   * old connection is destroyed if it stays silent for `lostMs`.
+   */
   reconnect(address: SandboxAddress, lostMs: number): void {
     this.#connections.get(listenerOf(address) ?? '')?.onSilence(lostMs);
   }
 
-  /** Each connection closes after its last stream. */
+  /** Retires all connections. Each closes after its last stream. */
   close(): void {
     this.#isClosed = true;
     for (const connection of this.#connections.values()) connection.retire();

@@ -1,18 +1,23 @@
 /**
- * A connection to a sandbox behind its worker's entry, with the events of a socket. It is a stream of the connection to that worker
- * (entries.ts). On the worker's host, its bytes bypass the stream (direct-channel.ts).
+ * A connection to a sandbox behind its worker's entry (TLS listener). It has the events of a socket, so that
+ * h1-connection.ts and h2-session.ts can use it like one. Its bytes travel in a stream of the connection to
+ * that worker (entry-connection.ts). On the worker's host, they may bypass the stream (direct-channel.ts).
  */
 import { Duplex } from 'node:stream';
 import type { Abort, MuxStream, StreamEvents } from '../mux/stream.ts';
 
+/** The carrier of a socket's bytes: a multiplexed stream, or a socket that the worker has handed over. */
 export type Channel = Pick<MuxStream, 'write' | 'end' | 'resume' | 'close' | 'reset'>;
 
-/** Its connection is being replaced: finish the running requests, and send no further one. */
+/**
+ * The event that a socket emits when its connection to the worker is being replaced. The user should finish
+ * its running requests, and send no further one.
+ */
 export const RETIRED = 'retired';
 
 export class EntrySocket extends Duplex implements StreamEvents {
   readonly sandbox: string;
-  /** Undefined: it waits for a connection to the worker. */
+  /** The channel is undefined while the socket waits for a connection to the worker. */
   channel: Channel | undefined = undefined;
   isOpen = false;
   bytesRead = 0;
@@ -22,15 +27,18 @@ export class EntrySocket extends Duplex implements StreamEvents {
   #hasEnded = false;
   #isAborted = false;
 
-  /** @param onOpen from then on, bytes are those of the sandbox. Nothing has reached it if the socket closes before. */
+  /**
+   * @param onOpen is called when the worker has connected to the sandbox. If the socket closes before that,
+   * nothing has reached the sandbox.
+   */
   constructor(sandbox: string, onOpen: () => void) {
-    // The channel holds the unread data, so that it withholds credit for it.
+    // Unread data stays in the channel, which withholds the sender's credit for it.
     super({ allowHalfOpen: false, readableHighWaterMark: 1 });
     this.sandbox = sandbox;
     this.#onOpen = onOpen;
   }
 
-  /** Closes it so that the sandbox sees a reset. */
+  /** Closes the socket so that the sandbox sees a reset. */
   breakOff(): void {
     this.channel?.reset();
     this.destroy();
@@ -48,7 +56,7 @@ export class EntrySocket extends Duplex implements StreamEvents {
   }
 
   onEnd(): void {
-    // A handed socket also ends when its sandbox dies with the worker, which must not complete a response.
+    // A handed socket also ends when its sandbox dies with the worker. That must not complete a response.
     if (this.#isAborted) return;
     this.#hasEnded = true;
     this.push(null);
@@ -72,7 +80,7 @@ export class EntrySocket extends Duplex implements StreamEvents {
     this.failAfterReading(error);
   }
 
-  /** `destroy` would discard a buffered chunk or end. */
+  /** Destroys the socket once its buffered data and end have been read, which `destroy` would discard. */
   failAfterReading(error: Error): void {
     const retry = (): void => void setImmediate(() => this.failAfterReading(error));
     if (this.readableLength > 0) this.once('data', retry);
@@ -91,7 +99,10 @@ export class EntrySocket extends Duplex implements StreamEvents {
     this.#send(bytes, onWritten);
   }
 
-  /** The worker writes each frame by itself, so a short header must not be one. */
+  /**
+   * Joins the parts. The worker writes each frame by itself, so a short header must not be a frame of its
+   * own.
+   */
   override _writev(parts: readonly { readonly chunk: Buffer }[], onWritten: () => void): void {
     this.#send(Buffer.concat(parts.map(({ chunk }) => chunk)), onWritten);
   }

@@ -1,4 +1,8 @@
-/** Writes one request: head and framed body, with backpressure towards the caller. */
+/**
+ * Writes one HTTP/1.1 request for h1-connection.ts: its head, and then its body with a length or in chunks.
+ * It pauses the caller's body while the socket is full. It also measures how long it waits for that body, so
+ * that a slow upload does not count towards the sandbox's timeout.
+ */
 import type { Writable } from 'node:stream';
 import { assert } from '../../lib/assert.ts';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
@@ -11,7 +15,7 @@ function requestHead(request: UpstreamRequest): string {
   const { method, target, headers, contentLength, body, upgrade } = request;
   let head = `${method} ${target} HTTP/1.1\r\n`;
   assert(isOneLine(head.slice(0, -2)), 'a request line is one line');
-  // Headers about this connection, which Connection has to name (RFC 9110, section 7.6.1).
+  // `Connection` has to name the headers that concern only this connection (RFC 9110, section 7.6.1).
   let connection = '';
   for (const [name, value] of headers) {
     head += fieldLine(name, value);
@@ -40,10 +44,10 @@ export class RequestWriter implements ByteSink {
   #blocked = false;
   #isBodyStarted = false;
   #waitedMs = 0;
-  /** Since when the socket takes more, and the body has none to give. */
+  /** The time since which the socket could take more, but the body has had nothing to give. */
   #waitingSinceMs: number | undefined = undefined;
 
-  /** @param onBroken the body failed, or was not as long as declared */
+  /** @param onBroken is called if the body fails, or its length differs from the declared one */
   constructor(socket: Writable, outbox: Outbox, request: UpstreamRequest, onBroken: () => void) {
     this.#socket = socket;
     this.#outbox = outbox;
@@ -53,7 +57,7 @@ export class RequestWriter implements ByteSink {
     this.#isChunked = request.contentLength === undefined;
   }
 
-  /** The whole request was passed to the socket. */
+  /** Whether the whole request was passed to the socket. */
   get finished(): boolean {
     return this.#finished;
   }
@@ -81,7 +85,9 @@ export class RequestWriter implements ByteSink {
     else if (this.#socket.errored === null) this.#startBody(body);
   }
 
-  /** The sandbox has changed to the protocol that was asked for: from here on all that the caller sends is written as it comes. */
+  /**
+   * Forwards the caller's bytes without framing from now on, because the sandbox has accepted the upgrade.
+   */
   openTunnel(): void {
     const { body } = this.#request;
     assert(body !== undefined, 'a caller that asks for another protocol has something to say');

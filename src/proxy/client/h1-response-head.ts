@@ -1,29 +1,38 @@
-/** What the head of a sandbox's response means: framing, and whether its connection can be used again. */
+/**
+ * Interprets the head of an HTTP/1 response for h1-connection.ts: how the body is framed, and whether and for
+ * how long the connection can be reused. h1-head.ts has already split the head into lines. A head whose
+ * framing is ambiguous is rejected.
+ */
 import type { HeaderList } from '../../ports/http-front.ts';
 import { type Head, ProtocolError } from '../common/h1-head.ts';
 
+/** The way in which the end of a response's body is found. */
 export type Framing =
   | { readonly kind: 'none' }
   | { readonly kind: 'length'; readonly bytes: number }
   | { readonly kind: 'chunked' }
-  /** Until the sandbox closes. */
+  /** The body lasts until the sandbox closes the connection. */
   | { readonly kind: 'close' }
-  /** Another protocol, until both sides have closed. */
+  /** The connection carries another protocol, until both sides have closed it. */
   | { readonly kind: 'tunnel' };
 
 export interface ResponseHead {
   readonly status: number;
-  /** Without transfer-encoding. */
+  /** The headers, without `transfer-encoding`. */
   readonly headers: HeaderList;
   readonly framing: Framing;
   readonly keepAlive: boolean;
-  /** From `Keep-Alive: timeout=N`, when the sandbox says how long it keeps an idle connection. */
+  /** The time for which the sandbox keeps an idle connection, if it has sent `Keep-Alive: timeout=N`. */
   readonly idleMs: number | undefined;
-  /** It says that the connection stays open. In HTTP/1.1 silence means the same, but not every server means it. */
+  /**
+   * Whether the response states that the connection stays open. That is also the default in HTTP/1.1, but not
+   * every server keeps to it.
+   */
   readonly saysItStays: boolean;
   /**
-   * gunicorn learns that the caller of a stream has left only from a failed write, so it would never close its side. Its workers and
-   * threads limit its requests, so its response to a later request shows that it has room again.
+   * Whether the server is gunicorn. It notices that the caller of a stream has left only from a failed write,
+   * so it would never close its side. But its workers and threads limit its requests, so its response to a
+   * later request shows that it has room again.
    */
   readonly limitsItself: boolean;
 }
@@ -83,7 +92,7 @@ export function parseResponseHead(
   return { status, headers: rest, framing, keepAlive, idleMs, saysItStays, limitsItself };
 }
 
-/** RFC 9110, section 7.8. */
+/** Checks that a 101 response switches to the protocol that the request asked for (RFC 9110, section 7.8). */
 function checkSwitch(headers: HeaderList, asked: string | undefined): void {
   if (asked === undefined) throw new ProtocolError('switched protocols without an upgrade request');
   const told = headers.filter(([name]) => name === 'upgrade').map(([, value]) => value);

@@ -1,18 +1,22 @@
 /**
- * The body of a call on its way to a sandbox. Its beginning is kept until the sandbox has answered: a stream that was refused, or that came
- * after the last one of a closing session, was not processed and may be sent again (RFC 9113, section 8.7).
+ * Writes the request body of a gRPC call to an HTTP/2 stream, for h2-exchange.ts.
+ *
+ * It retains the beginning of the body until the sandbox has responded, so that the call can be repeated on
+ * another stream. A stream that was refused, or that came after the last one of a closing session, was not
+ * processed and may be sent again (RFC 9113, section 8.7).
  */
 import type { ClientHttp2Stream } from 'node:http2';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 import { inNextTurn } from '../common/fairness.ts';
 import { fieldsOf } from '../common/h2-fields.ts';
 
+/** A body is retained for a repeat up to this size. */
 const KEPT_BYTES = 65_536;
 
 export class CallBody implements ByteSink {
   readonly #source: ByteSource;
   readonly #onBroken: () => void;
-  /** Undefined between two streams. */
+  /** The current stream, which is undefined between two streams. */
   #stream: ClientHttp2Stream | undefined = undefined;
   #kept: Uint8Array[] | undefined = [];
   #keptBytes = 0;
@@ -20,7 +24,7 @@ export class CallBody implements ByteSink {
   #isStarted = false;
   #isOver = false;
 
-  /** @param onBroken it will never be complete */
+  /** @param onBroken is called if the source fails, so that the body will never be complete */
   constructor(source: ByteSource, onBroken: () => void) {
     this.#source = source;
     this.#onBroken = onBroken;
@@ -30,7 +34,7 @@ export class CallBody implements ByteSink {
     return this.#isStarted;
   }
 
-  /** All that was read of it is still here. */
+  /** Whether everything that was read from the source is still retained, so that it can be sent again. */
   get isWhole(): boolean {
     return this.#kept !== undefined;
   }
@@ -48,17 +52,17 @@ export class CallBody implements ByteSink {
     }
   }
 
-  /** The stream is gone, and there will be another one. */
+  /** Detaches the body from a stream that is gone. `sendOn` continues it on the next one. */
   takeBack(): void {
     this.#stream = undefined;
   }
 
-  /** It will not be sent again. */
+  /** Drops the retained bytes, because the body will not be sent again. */
   release(): void {
     this.#kept = undefined;
   }
 
-  /** The rest of it is not wanted. */
+  /** Cancels the source, because the rest of the body is not wanted. */
   stop(): void {
     this.#kept = undefined;
     if (this.#isOver) return;

@@ -1,9 +1,11 @@
 /**
- * One call to a sandbox, as a stream of an HTTP/2 session.
+ * One gRPC call to a sandbox, as a stream of an HTTP/2 session. h2-upstream.ts creates it, and it waits in a
+ * pool (h2-pool.ts) until a session (h2-session.ts) has room. ports/upstream.ts defines its handlers. A reset
+ * stream, or a failure after the response head, reaches the caller as a gRPC status.
  *
- *   HX1  every exchange ends in exactly one onDone, after everything else;
- *   HX2  a call that its sandbox may have processed is not sent again;
- *   HX3  after `cancel` the handlers hear nothing but onDone.
+ *   HX1  Every exchange ends in exactly one `onDone`, after all other handlers.
+ *   HX2  A call that its sandbox may have processed is not sent again.
+ *   HX3  After `cancel`, no handler but `onDone` is called.
  */
 import { constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import type { Trailers } from '../../ports/byte-stream.ts';
@@ -15,14 +17,14 @@ import { CallBody } from './h2-call-body.ts';
 import { fieldsOf, listOf, statusOf } from '../common/h2-fields.ts';
 import type { H2Windows } from '../common/h2-windows.ts';
 
-/** The session, as its exchanges see it. */
+/** The part of a session that its exchanges use. */
 export interface Carrier {
   readonly client: ClientHttp2Session;
   readonly windows: H2Windows;
   /** The last stream that the sandbox will process. */
   readonly lastStreamId: number;
   reset(stream: ClientHttp2Stream, code: number): void;
-  /** Runs once the sandbox has read all that was sent until now, or the session has ended. */
+  /** Calls `run` once the sandbox has read all that was sent until now, or the session has ended. */
   afterReading(run: () => void): void;
   breakOff(): void;
 }
@@ -34,16 +36,16 @@ const NOTHING = (): void => undefined;
 export class H2Exchange implements Exchange {
   readonly request: UpstreamRequest;
   readonly #handlers: UpstreamHandlers;
-  /** It needs a session: no sandbox has processed it. */
+  /** Is called when the call needs another session, because no sandbox has processed it. */
   readonly #onWaiting: (exchange: H2Exchange) => void;
   readonly #upload: CallBody | undefined;
   #phase: Phase = 'waiting';
   #carrier: Carrier | undefined = undefined;
   #queue: Set<H2Exchange> | undefined = undefined;
-  /** Resets the stream that it is sent on. */
+  /** Resets the call's current stream. */
   #reset: (code: number) => void = NOTHING;
   #answer: BodyPipe = new BodyPipe(NOTHING, NOTHING);
-  /** Those of the answer; empty if its head was all of it. */
+  /** The response's trailers. The list is empty if the head was the whole response. */
   #trailers: Trailers | undefined = undefined;
   #isRepeated = false;
   #error: Error | undefined = undefined;
@@ -65,19 +67,19 @@ export class H2Exchange implements Exchange {
     return this.#phase === 'waiting';
   }
 
-  /** It leaves the queue by itself if it is given up. */
+  /** Adds the call to a pool's queue. It removes itself if it is given up. */
   waitIn(queue: Set<H2Exchange>): void {
     this.#queue = queue.add(this);
   }
 
-  /** The session has room for it. */
+  /** Sends the call on a session that has room for it. */
   begin(carrier: Carrier): ClientHttp2Stream {
     const { method, target, headers } = this.request;
     const { host = '', ...fields } = fieldsOf(headers);
     const stream = carrier.client.request(
       // Servers take `te` as the sign that no proxy on the way drops trailers.
       { ':method': method, ':path': target, ':authority': host, ...fields, te: 'trailers' },
-      // Each call that might have trailers costs another frame.
+      // Waiting for trailers costs another frame, so only a call that announces some does it.
       { endStream: this.#upload === undefined, waitForTrailers: fields['trailer'] !== undefined },
     );
     this.#phase = 'head';
@@ -111,7 +113,10 @@ export class H2Exchange implements Exchange {
     return stream;
   }
 
-  /** No sandbox has processed it, and its session takes it no more. */
+  /**
+   * Queues the call again, after its session has ended or refused it without processing it. The second time,
+   * the call fails instead.
+   */
   again(): void {
     this.#disarm();
     this.#phase = 'waiting';
@@ -135,12 +140,15 @@ export class H2Exchange implements Exchange {
     this.#carrier?.breakOff();
   }
 
-  /** There is no connection for it, or it cannot go on. */
+  /**
+   * Gives the call up, and reports the failure: as a gRPC status if the response has begun, else to
+   * `onFailure`.
+   */
   fail(failure: UpstreamFailure, error: Error): void {
     const phase = this.#phase;
     this.#giveUp();
     if (phase === 'body') this.#answer.end(statusTrailers(UNAVAILABLE, error.message));
-    // HX2: what was read of its body is gone, so it cannot be sent elsewhere.
+    // The part of the body that was read is gone, so the call cannot be sent elsewhere (HX2).
     else if (phase === 'waiting')
       this.#handlers.onFailure(this.#upload?.isStarted === true ? 'lost' : failure, error);
     else if (phase === 'head') this.#handlers.onFailure(failure, error);
@@ -192,7 +200,7 @@ export class H2Exchange implements Exchange {
   // ---- ends ---------------------------------------------------------------------------------------------------------
 
   #complete(stream: ClientHttp2Stream): void {
-    // The sandbox may answer before it has read everything, and does not want the rest.
+    // The sandbox may respond before it has read the whole request, and then does not want the rest.
     if (!stream.writableFinished)
       this.#reset(stream.writableEnded ? constants.NGHTTP2_CANCEL : constants.NGHTTP2_NO_ERROR);
     this.#upload?.stop();
@@ -212,7 +220,10 @@ export class H2Exchange implements Exchange {
     queueMicrotask(() => this.#done(true));
   }
 
-  /** Its stream is closed. When the sandbox stops working on it cannot be seen, only that it has read that it should. */
+  /**
+   * Ends a call that was given up, after its stream has closed. Nothing shows when the sandbox stops working
+   * on it, so this waits, for at most `lingerMs`, until the sandbox has read the reset.
+   */
   #linger(carrier: Carrier): void {
     const { lingerMs } = this.request;
     if (lingerMs === 0) return this.#done(false);
@@ -228,7 +239,10 @@ export class H2Exchange implements Exchange {
     this.#handlers.onDone(finished);
   }
 
-  /** A call may take as long as its caller wants, and be silent. Given up is only a sandbox that does not even read. */
+  /**
+   * Checks every `headTimeoutMs` that the sandbox still reads its connection, and fails the call if not.
+   * There is no other timeout: a call may be silent, and take as long as its caller wants.
+   */
   #watch(carrier: Carrier): void {
     const { headTimeoutMs } = this.request;
     if (headTimeoutMs === 0) return;
@@ -257,5 +271,6 @@ export class H2Exchange implements Exchange {
   }
 }
 
+/** Returns the gRPC status for a stream that the sandbox has reset with this HTTP/2 error code. */
 const trailersOfReset = (code: number): Trailers =>
   statusTrailers(statusOfReset(code), 'the function reset the stream');

@@ -1,6 +1,7 @@
 /**
- * The HTTP/2 sessions with one address, and the calls that wait for a stream. A server's limit of concurrent
- * streams is meant for one client, so the pool opens another session when all are full.
+ * The HTTP/2 sessions with one address, and the gRPC calls that wait for a stream. h2-upstream.ts has one
+ * pool for each address. A server's limit of concurrent streams is meant for one client, so the pool opens
+ * another session when all are full.
  *
  * Calls go to the oldest session with room, which lets the others become idle and close. A session has room
  * only after the server's SETTINGS, so sessions open one at a time, and a burst opens no more than it needs.
@@ -13,7 +14,7 @@ import { H2Session, type SessionFailure, type SessionOptions } from './h2-sessio
 const RETRY_MS = 1_000;
 
 export interface PoolOptions extends SessionOptions {
-  /** Further calls to the same address wait for a stream. */
+  /** The most sessions that a pool uses at a time. When all are full, further calls wait for a stream. */
   readonly sessionsPerAddress: number;
 }
 
@@ -28,7 +29,7 @@ export class H2Pool {
   readonly #address: SandboxAddress;
   readonly #options: PoolOptions;
   readonly #events: PoolEvents;
-  /** Oldest first. */
+  /** The sessions that are not retired, oldest first. */
   #sessions: H2Session[] = [];
   readonly #waiting = new Set<H2Exchange>();
   #retry: NodeJS.Timeout | undefined = undefined;

@@ -1,6 +1,10 @@
 /**
- * An HTTP/2 session with a sandbox, or with another data plane: with prior knowledge (RFC 9113, section 3.3), and never with more
- * streams than the other side allows. Calls are sent after its SETTINGS have come, which show that it speaks HTTP/2.
+ * An HTTP/2 session with a sandbox or another data plane, which carries gRPC calls (h2-exchange.ts).
+ * h2-pool.ts opens it and assigns the calls. It starts HTTP/2 with prior knowledge (RFC 9113, section 3.3),
+ * and never has more streams than the other side allows.
+ *
+ * Calls are sent only after the greeting: the other side's first SETTINGS, which show that it supports
+ * HTTP/2. A retired session takes no new calls, but those that run continue.
  */
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { connect as connectSocket, type Socket } from 'node:net';
@@ -16,13 +20,15 @@ import { connectFailure, socketAddress } from './sandbox-socket.ts';
 import { dialTls, isTls } from './tls-dial.ts';
 
 /**
- * In MiB. Each stream is bounded by its window and its buffer, and `node:http2` would reset streams in the middle of a call where the
- * whole session takes more.
+ * Node's memory limit for a session, in MiB. It is high, because `node:http2` would reset streams in the
+ * middle of a call if the session took more. Each stream is already bounded by its window and its buffer.
  */
 const SESSION_MEMORY = 2_048;
 /**
- * Servers on nghttp2, such as Node's, break a session off after 1,000 resets, and then 33 a second (`nghttp2_option_set_stream_reset_rate_limit`).
- * Cancelled calls and those whose deadline is over are resets. A session that closes by itself before that lets its other calls finish.
+ * The number of reset streams after which a session is closed gracefully, which lets its other calls finish.
+ * Servers on nghttp2, such as Node's, break a session off after 1,000 resets, and then 33 a second
+ * (`nghttp2_option_set_stream_reset_rate_limit`). A call that is cancelled or exceeds its deadline is a
+ * reset.
  */
 export const MOST_RESETS = 900;
 
@@ -36,7 +42,7 @@ export type SessionOptions = Pick<
   readonly windows: H2Windows;
 };
 
-/** Why a session did not open. */
+/** The reason why a session did not open. */
 export interface SessionFailure {
   readonly kind: UpstreamFailure;
   readonly error: Error;
@@ -45,21 +51,24 @@ export interface SessionFailure {
 export interface SessionEvents {
   /** A stream has ended, or SETTINGS have arrived. */
   onRoom(): void;
-  /** It takes no more calls. Those that run go on. @param failure undefined if it was open */
+  /**
+   * The session takes no more calls. Those that run continue.
+   * @param failure is undefined if the session had opened
+   */
   onRetired(failure: SessionFailure | undefined): void;
   onClosed(): void;
 }
 
 export class H2Session implements Carrier {
   lastStreamId: number = Number.POSITIVE_INFINITY;
-  /** It has carried a call. */
+  /** Whether the session has carried a call. */
   wasUsed = false;
   readonly #socket: Socket | EntrySocket;
   readonly #options: SessionOptions;
   readonly #events: SessionEvents;
   #phase: 'connecting' | 'greeting' | 'open' | 'retired' = 'connecting';
   #client: ClientHttp2Session | undefined = undefined;
-  /** Read before HTTP/2 began: the answer of a worker's entry. */
+  /** The bytes that the socket had read before HTTP/2 began. They are no sign of a server without HTTP/2. */
   #bytesBefore = 0;
   #isLate = false;
   #isForgotten = false;
@@ -68,7 +77,10 @@ export class H2Session implements Carrier {
   #error: Error = new Error('the connection closed');
   #idleSinceMs = 0;
   #timer: NodeJS.Timeout | undefined = undefined;
-  /** They wait for the acknowledgement that is under way, and for the next one. */
+  /**
+   * The callbacks of `afterReading`. `#asked` wait for the acknowledgement of the SETTINGS frame that is
+   * under way, and `#toAsk` for that of the next one.
+   */
   #asked: (() => void)[] = [];
   #toAsk: (() => void)[] = [];
 
@@ -78,7 +90,7 @@ export class H2Session implements Carrier {
     this.#events = events;
     const { names, identity, entries, connectTimeoutMs } = options;
     const onOpen = (): void => this.#greet(greetingMs);
-    // Not from within a read: HTTP/2 takes the socket's reading over.
+    // HTTP/2 takes over the reading of the socket, so it must not start from within a read.
     const onSecure = (): void => void setImmediate(onOpen);
     this.#socket = isTls(address)
       ? (entries?.dial(address, onSecure) ?? dialTls(address, identity, names.lookup, 'h2', onSecure))
@@ -155,7 +167,8 @@ export class H2Session implements Carrier {
   }
 
   reset(stream: ClientHttp2Stream, code: number): void {
-    // Node keeps a stream with unread data or an unfinished write for ever, even a closed one. In the next turn the reset has been sent.
+    // Node never frees a stream with unread data or an unfinished write, even a closed one. So the stream is
+    // destroyed in the next turn, when the reset has been sent.
     if (stream.closed) return void setImmediate(() => stream.destroy());
     stream.close(code);
     setImmediate(() => stream.destroy());
@@ -173,7 +186,10 @@ export class H2Session implements Carrier {
     this.#ask();
   }
 
-  /** SETTINGS are acknowledged in order (RFC 9113, section 6.5.3). Of PINGs gRPC servers take only a few. */
+  /**
+   * Sends empty SETTINGS to learn when the other side has read this far: they are acknowledged in order (RFC
+   * 9113, section 6.5.3). A PING would not do, because gRPC servers accept only a few.
+   */
   #ask(): void {
     if (this.#asked.length > 0 || this.#toAsk.length === 0 || this.client.destroyed) return;
     this.#asked = this.#toAsk;
@@ -188,7 +204,7 @@ export class H2Session implements Carrier {
     this.#ask();
   }
 
-  /** No call will come: it closes as soon as it is idle. */
+  /** Makes the session close as soon as it is idle, because no further call will come. */
   forget(): void {
     this.#isForgotten = true;
     this.#rest();
@@ -208,11 +224,12 @@ export class H2Session implements Carrier {
 
   // ---- ends ---------------------------------------------------------------------------------------------------------
 
-  /** Not by `client.destroy()`: with unsent bytes, Node 20 may never return from that. */
+  /** Destroys the socket. With unsent bytes, Node 20 may never return from `client.destroy()`. */
   breakOff(): void {
     this.#socket.destroy();
   }
 
+  /** Breaks the session off if it is still connecting or greeting after `limitMs`. 0 sets no limit. */
   #expect(limitMs: number): void {
     clearTimeout(this.#timer);
     // After a pause of this process, timers run before sockets are read.
@@ -224,7 +241,7 @@ export class H2Session implements Carrier {
     if (limitMs > 0) this.#timer = setTimeout(() => setImmediate(judge), limitMs);
   }
 
-  /** One timer for many short idle times. */
+  /** Notes that the session has become idle, if it has. One timer serves many short idle periods. */
   #rest(): void {
     if (this.#phase !== 'open' || this.#streams > 0) return;
     if (this.#isForgotten) return this.client.close();

@@ -1,4 +1,8 @@
-/** The upstream client for gRPC: a pool of HTTP/2 sessions for each address. */
+/**
+ * The client for gRPC calls, which need HTTP/2. upstream.ts passes it those requests, and serves all others
+ * by HTTP/1.1. It has a pool of sessions (h2-pool.ts) for each address, and implements the same port as
+ * upstream.ts.
+ */
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
 import { H2Windows } from '../common/h2-windows.ts';
@@ -22,6 +26,7 @@ export class H2Upstream implements Upstream {
 
   send(request: UpstreamRequest, handlers: UpstreamHandlers): Exchange {
     const exchange = new H2Exchange(request, handlers, (waiting) => this.#enter(waiting));
+    // The port promises that no handler is called from within `send`.
     queueMicrotask(() => this.#enter(exchange));
     return exchange;
   }

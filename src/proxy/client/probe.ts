@@ -1,4 +1,10 @@
-/** Probes of peers. They take the same way as requests, so they also find closed ports and bad certificates. */
+/**
+ * Sends one probe to a peer: a worker or another data plane. It implements `Upstream.probe` for upstream.ts.
+ * Probes take the same way as requests, so they also find closed ports and bad certificates.
+ *
+ * The result is evidence about the peer's host. A response, and even a refusal, is an `answer`. A timeout or
+ * an unreachable network is `silence`. A failure of this process, or of the name lookup, is `none`.
+ */
 import type { ConnectionCheck } from '../../core/model/condition.ts';
 import { explain } from '../../lib/errors.ts';
 import { readUptime, UPTIME_HEADER } from '../../lib/uptime.ts';
@@ -44,7 +50,10 @@ function resultOf(error: NodeJS.ErrnoException): ProbeResult {
   return { evidence: NO_ANSWER.has(error.code ?? '') ? 'silence' : 'answer', error: explain(error) };
 }
 
-/** With TLS, the entry refuses a stream on the connection that requests use. Without, the worker closes a new connection. */
+/**
+ * Probes a worker, and returns a function that gives the probe up. With TLS, the worker's listener refuses a
+ * stream on the connection that requests use. Without TLS, the worker closes a new connection.
+ */
 function probeWorker(
   { id, address }: ConnectionCheck,
   options: ConnectionOptions,
@@ -54,7 +63,7 @@ function probeWorker(
     socket.destroy();
     end({ evidence: 'answer', uptime: readUptime(text, id) });
   };
-  // After a half-close, another program on that port closes too.
+  // Without TLS, the probe closes its own side, so that another program on that port closes too.
   const onOpen = isTls(address) ? answer : (): void => void socket.once('end', answer).end();
   const socket = dial(isTls(address) ? `${address}/${PROBE_ID}` : address, options, onOpen, (bytes) =>
     answer(bytes.toString()),
@@ -69,6 +78,7 @@ function probeWorker(
   return () => socket.destroy();
 }
 
+/** Probes a data plane with a HEAD request, and returns a function that gives the probe up. */
 function probeDataPlane(address: string, upstream: Upstream, end: OnResult): () => void {
   const exchange = upstream.send(
     {

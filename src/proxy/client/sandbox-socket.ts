@@ -1,6 +1,10 @@
 /**
- * The client's side of a TCP or unix connection. A server that refuses an upload answers and closes while the upload still comes. The next
- * write then fails, and Node would destroy the socket with the answer unread: this socket reads what has arrived first.
+ * The client's side of a TCP or unix connection without TLS, usually to a sandbox. Data planes use it
+ * (dial.ts), and so does the worker's TLS listener when it relays a stream (tls-listener/entry.ts).
+ *
+ * It corrects Node's socket where that loses data or hides a reset. For example, a server that rejects an
+ * upload responds and closes while the upload is still being sent. The next write then fails, and Node would
+ * destroy the socket with the response unread. This socket first reads what has arrived.
  */
 import { readSync } from 'node:fs';
 import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
@@ -13,19 +17,19 @@ import { reset } from '../common/reset.ts';
 import type { HandedSocket } from '../mux/handover.ts';
 import { PROBE_MS } from './tls-dial.ts';
 
-/** One for all sockets: what is kept of it must be copied. */
+/** The read buffer that all sockets share. A reader must copy any bytes that it needs later. */
 const RECEIVED = Buffer.allocUnsafe(65_536);
 
-/** Failures of this process or host, not of the sandbox; those of name servers are, too. */
+/** The errors of a connect for which this process or host is to blame, and not the sandbox. */
 const LOCAL_FAILURES = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOTAVAIL', 'EAGAIN']);
 
 export class SandboxSocket extends Socket {
   readonly #isTcp: boolean;
   #hasFailed = false;
 
-  /** @param onBytes gets a buffer that is overwritten after the call */
+  /** @param onBytes receives a buffer that is overwritten after the call */
   constructor(target: SandboxAddress | HandedSocket, names: HostNames, onBytes: (bytes: Buffer) => void) {
-    // Unlike `data` events, this goes on after a failed write.
+    // Unlike `data` events, `onread` continues after a failed write.
     const onread = {
       buffer: RECEIVED,
       callback: (count: number): boolean => {
@@ -43,19 +47,20 @@ export class SandboxSocket extends Socket {
     this.connect({ lookup: names.lookup, ...socketAddress(target) });
   }
 
-  /** For another process, once it is connected. */
+  /** Returns the descriptor of the connected socket, for handing it to another process. */
   forHandover(): HandedSocket {
     return { fd: this.#descriptor, isTcp: this.#isTcp };
   }
 
-  /** Node has no public accessor for it. */
+  /** The socket's file descriptor, for which Node has no public accessor. */
   get #descriptor(): number {
     return (Reflect.get(this, '_handle') as { readonly fd: number }).fd;
   }
 
   /**
-   * libuv reports a reset that arrives together with the last bytes as an orderly end (`uv__stream_io` in src/unix/stream.c), which would
-   * complete a response without a length. One more read tells them apart.
+   * Turns a false end into an error. libuv reports a reset that arrives together with the last bytes as an
+   * orderly end (`uv__stream_io` in src/unix/stream.c), which would complete a response without a length. One
+   * more read tells the two apart.
    */
   override push(chunk: unknown, encoding?: BufferEncoding): boolean {
     try {
@@ -83,21 +88,25 @@ export class SandboxSocket extends Socket {
     });
   }
 
-  /** Unlike an end, a reset says that something is missing. Unix sockets have none. */
+  /** Resets a TCP connection, which shows the other side that data is missing. Unix sockets have no reset. */
   breakOff(): void {
     if (this.#isTcp) reset(this);
     else this.destroy();
   }
 
   /**
-   * Call it at the event `end`: whether the server has closed a new TCP connection before any request reached it. Either nothing was sent, or
-   * its kernel has refused the late bytes with a reset (RFC 1122, section 4.2.2.13). A reset socket has no peer's address.
+   * Whether the server has closed a new TCP connection before any request reached it. Call this at the event
+   * `end`. Either nothing was sent, or the server's kernel has refused the late bytes with a reset (RFC 1122,
+   * section 4.2.2.13). A socket that was reset has no remote address.
    */
   endedBeforeRequest(): boolean {
     if (!this.#isTcp || this.bytesRead > 0 || this.writableEnded) return false;
     return this.bytesWritten === 0 || this.remoteAddress === undefined;
   }
 
+  /**
+   * Delays the destruction after a failed write, so that a response that has already arrived is still read.
+   */
   override destroy(error?: Error): this {
     const isWriteFailure = error !== undefined && 'syscall' in error && error.syscall === 'write';
     if (!isWriteFailure || this.#hasFailed) return super.destroy(error);
@@ -108,7 +117,9 @@ export class SandboxSocket extends Socket {
   }
 }
 
-/** What it means that no connection came about. */
+/**
+ * Classifies a failed connect: `unsent` if this host or a name lookup is to blame, and otherwise `refused`.
+ */
 export function connectFailure(error: Error): UpstreamFailure {
   const { code = '', syscall } = error as NodeJS.ErrnoException;
   return LOCAL_FAILURES.has(code) || syscall === 'getaddrinfo' ? 'unsent' : 'refused';

@@ -1,7 +1,9 @@
 /**
- * A connection to `tls:host:port`, another data plane, or to `tls:host:port/sandbox`, a sandbox behind its worker's entry
- * (sandbox/tls-listener/entry.ts). The entry is sent the sandbox's id in a line. It answers an empty line once it is connected, or one with a reason.
- * Requests reach an entry this way only if it has no multiplexing (entries.ts).
+ * Parses `tls:` addresses, and opens TLS connections to other processes of the cluster.
+ *
+ * `tls:host:port` is another data plane, to which dial.ts and h2-session.ts connect with `dialTls`.
+ * `tls:host:port/sandbox` is a sandbox behind its worker's TLS listener, the entry (tls-listener/entry.ts),
+ * to which entry-connection.ts connects. This file also has the reasons with which an entry refuses a stream.
  */
 import { Socket, type LookupFunction } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -11,35 +13,48 @@ import { readUptime } from '../../lib/uptime.ts';
 import { connectTo } from '../../tls/connect.ts';
 import type { Identity } from '../../tls/identity.ts';
 
-/** After this long without a byte, TCP asks whether the other host is still there. An answer may say nothing for hours. */
+/**
+ * After this long without a byte, TCP's keep-alive checks whether the other host is still there. A response
+ * may be silent for hours.
+ */
 export const PROBE_MS = 30_000;
 
-/** No sandbox has this id, so an entry refuses it once it has accepted the certificate. The reason is its uptime. */
+/**
+ * The sandbox id that probes ask for. No sandbox has it, so an entry refuses it once it has accepted the
+ * certificate. The entry sends its uptime as the reason.
+ */
 export const PROBE_ID = 'probe';
 
-/** The reason that is no fault: the sandbox has ended. */
+/** An entry's reason for a refusal if the sandbox has ended. That is no fault, so it is not logged. */
 export const NO_SANDBOX = 'the sandbox does not accept connections';
 
 /**
- * The sandbox is not to blame: its backlog is full, or its worker has no descriptor left.
- * Data planes of other releases compare this text, so it must not be reworded.
+ * An entry's reason for a refusal if the sandbox's backlog is full, or the worker has no descriptor left. The
+ * sandbox is not to blame. Data planes of other releases compare this text, so it must not be reworded.
  */
 export const OVERLOADED = 'there is no room for a connection';
 
-/** Begins TLS on a connection, and logs failures. */
+/**
+ * The part of this process's TLS identity that a client needs: it begins TLS on a connection, and logs
+ * failures.
+ */
 export type TlsClient = Pick<Identity, 'secure' | 'tell'> & Partial<Pick<Identity, 'context'>>;
 
 export const isTls = (address: SandboxAddress): boolean => address.startsWith('tls:');
 
-/** The `host:port` of a `tls:` address; undefined for any other. */
+/** Returns the `host:port` of a `tls:` address, and undefined for any other address. */
 export const listenerOf = (address: SandboxAddress): string | undefined =>
   isTls(address) ? address.slice('tls:'.length).split('/', 1)[0] : undefined;
 
-/** The id in the address of a sandbox behind an entry; undefined for any other. */
+/** Returns the sandbox id in an address behind an entry, and undefined for any other address. */
 export const sandboxOf = (address: SandboxAddress): string | undefined =>
   isTls(address) ? address.split('/')[1] : undefined;
 
-/** @param listener `host:port` @param protocol its name in ALPN */
+/**
+ * Opens a TLS connection with this process's identity.
+ * @param listener the server's `host:port`
+ * @param protocol the protocol's name in ALPN
+ */
 export function connectTls(
   listener: string,
   identity: TlsClient,
@@ -58,14 +73,21 @@ export function connectTls(
   return identity.secure(plain, host, { ALPNProtocols: [protocol] });
 }
 
-/** The error for an entry's refusal, which is logged unless the sandbox has just ended or it answers a probe. */
+/**
+ * Returns the error for an entry's refusal, and logs it unless the sandbox has ended or it responds to a
+ * probe.
+ */
 export function refusalError(reason: string, listener: string, identity: TlsClient): Error {
   if (reason !== NO_SANDBOX && readUptime(reason) === undefined)
     identity.tell(`the worker at ${listener} rejected this data plane: ${reason}`);
   return Object.assign(new Error(reason), { code: reason === OVERLOADED ? 'EAGAIN' : 'ECONNREFUSED' });
 }
 
-/** Connects to a data plane. @param onOpen nothing has reached it if the socket closes before. */
+/**
+ * Connects to another data plane.
+ * @param onOpen is called after the handshake. If the socket closes before that, no request has reached the
+ * peer.
+ */
 export function dialTls(
   address: SandboxAddress,
   identity: TlsClient | undefined,

@@ -1,6 +1,12 @@
 /**
- * The upstream client over plain sockets: one pool of keep-alive connections per sandbox address, never shared. It retries nothing itself:
- * it reports how an exchange failed (see the port), and the role decides. gRPC goes by HTTP/2 (h2-upstream.ts).
+ * The HTTP client with which a data plane sends requests to sandboxes and to other data planes. It implements
+ * ports/upstream.ts over plain sockets (ADR 26). Workers also use it, to relay calls between functions
+ * (call-relay.ts).
+ *
+ * Each address has its own pool of keep-alive connections (h1-connection.ts). gRPC calls go by HTTP/2 instead
+ * (h2-upstream.ts). The client does not retry a failed exchange: it reports how it failed, and the role
+ * decides. A request is lost if its server closes the connection at that moment, so each pool learns whether,
+ * and for how long, its server leaves idle connections open.
  */
 import { limits } from '../../lib/limits.ts';
 import type { ConnectionCheck } from '../../core/model/condition.ts';
@@ -20,11 +26,11 @@ import { H1Connection, type ConnectionOptions } from './h1-connection.ts';
 import { H2Upstream } from './h2-upstream.ts';
 
 export interface UpstreamOptions extends ConnectionOptions {
-  /** Further exchanges with the same address wait for one to end. */
+  /** The most HTTP/1.1 connections to one address. Further exchanges wait for one of them. */
   readonly connectionsPerAddress: number;
-  /** The same for gRPC calls, once all of these HTTP/2 connections are full. */
+  /** The most HTTP/2 connections to one address. Further gRPC calls wait once all of them are full. */
   readonly sessionsPerAddress: number;
-  /** Asks the workers of this host for connected sockets, which saves the TLS hop (ADR 87). */
+  /** Whether to ask the workers of this host for connected sockets, which saves the TLS hop (ADR 87). */
   readonly takesSockets: boolean;
 }
 
@@ -39,15 +45,22 @@ export const UPSTREAM_DEFAULTS: UpstreamOptions = {
   takesSockets: false,
 };
 
-/** The shortest wait for a sweep. Few connections expire in this time, and requests wait while they are closed. */
+/**
+ * The shortest wait for a sweep, which closes expired connections. Few connections expire in this time, and
+ * requests wait while they are closed.
+ */
 const SWEEP_MS = 50;
-/** A connection that is still open this long after its answer was not closed because of it. */
+/** A connection that is still open this long after its response was not closed because of that response. */
 const STAYS_MS = 25;
-/** Shorter than any idle timeout. Frequent requests with `avoidsIdle` share connections, or they would use up the ports. */
+/**
+ * A request with `avoidsIdle` still takes a connection that has been idle for at most this time, which is
+ * shorter than any idle timeout. Otherwise frequent requests of that kind would use up the ports.
+ */
 const JUST_USED_MS = 50;
 /** A connection that is opened this soon after a reuse takes the place of a reused one. */
 const FOLLOWS_REUSE_MS = 2_000;
 
+/** An exchange from `send` until its end. It has no connection while it waits for one. */
 interface Waiting {
   readonly request: UpstreamRequest;
   readonly handlers: UpstreamHandlers;
@@ -57,27 +70,31 @@ interface Waiting {
 
 interface Pool {
   readonly address: SandboxAddress;
-  /** Most recently used last, so that the others can expire. */
+  /**
+   * The idle connections. The most recently used one is last and is taken first, so that the others can
+   * expire.
+   */
   readonly idle: H1Connection[];
   readonly all: Set<H1Connection>;
   waiting: Waiting[];
   /**
-   * It keeps connections open after its answers. Some servers close them without having said so, and a request that is written meanwhile is
-   * lost. So the first idle connection is watched for a moment, and requests wait for that.
+   * Whether the server is known to keep connections open after its responses. Some servers close them without
+   * notice, and a request that is written meanwhile is lost. So the first idle connection is watched for
+   * `STAYS_MS`, and requests wait for that.
    */
   keepsOpen: boolean;
-  /** When a request last got an idle connection. */
+  /** The time at which a request last got an idle connection. */
   reusedMs: number;
-  /** Half the shortest time after which it has closed an idle connection. Older ones are not used. */
+  /** Half the shortest time after which the server has closed an idle connection. Older ones are not used. */
   provenIdleMs: number;
-  /** No request will come: connections close as they become idle. */
+  /** Whether the endpoint is gone. No request is expected, so connections close as they become idle. */
   forgotten: boolean;
 }
 
 export class SocketUpstream implements Upstream {
   readonly #options: UpstreamOptions;
   readonly #pools = new Map<SandboxAddress, Pool>();
-  /** Those with idle connections. */
+  /** The pools that have idle connections. */
   readonly #resting = new Set<Pool>();
   readonly #http2: H2Upstream;
   #sweeper: NodeJS.Timeout | undefined = undefined;
@@ -91,7 +108,7 @@ export class SocketUpstream implements Upstream {
     this.#http2 = new H2Upstream(this.#options);
   }
 
-  /** Connections open now, for tests and metrics. */
+  /** The number of open connections, for tests and metrics. */
   get connections(): number {
     let count = this.#http2.connections;
     for (const pool of this.#pools.values()) count += pool.all.size;
@@ -179,6 +196,7 @@ export class SocketUpstream implements Upstream {
       }
       idle.destroy();
     }
+    // An idle connection is still being watched (see `keepsOpen`), and no earlier request waits for it.
     const isWatched = idle === undefined && pool.idle.length > pool.waiting.length;
     if (isWatched || pool.all.size >= this.#options.connectionsPerAddress) {
       pool.waiting.push(waiting);
@@ -236,6 +254,7 @@ export class SocketUpstream implements Upstream {
     }
   }
 
+  /** Notes that the server keeps connections open, and gives the idle ones to waiting requests. */
   #onStays(pool: Pool): void {
     pool.keepsOpen = true;
     for (let idle = pool.idle.length; idle > 0; idle--) {
@@ -299,12 +318,14 @@ export class SocketUpstream implements Upstream {
   }
 }
 
-/** From then on, the sandbox may be closing it. */
+/** Returns the time from which an idle connection must not be used, because the sandbox may be closing it. */
 function expiryMs({ provenIdleMs }: Pool, { idleSinceMs, idleMs }: H1Connection): number {
   return idleSinceMs + Math.min(idleMs, provenIdleMs);
 }
 
-/** Closes those that are too old. */
+/**
+ * Takes the most recently used idle connection that is still usable, and closes the unusable ones on the way.
+ */
 function takeIdle(pool: Pool): H1Connection | undefined {
   const now = performance.now();
   for (let idle = pool.idle.pop(); idle !== undefined; idle = pool.idle.pop()) {

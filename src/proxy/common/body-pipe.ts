@@ -1,8 +1,15 @@
-/** A body between the connection that reads it and the sink that takes it, with backpressure. */
+/**
+ * Carries a request or response body from the connection that reads it to the sink that consumes it, with
+ * backpressure. The connection calls `push`, `end` and `fail`. The consumer sees a `ByteSource`
+ * (ports/byte-stream.ts), which it may start late, so the pipe buffers the first bytes. Both the server and
+ * the client of the proxy use it.
+ */
 import { assert } from '../../lib/assert.ts';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 
-/** Bytes that are read before anybody takes them, so that the connection's end is still noticed. */
+/**
+ * The bytes that may be buffered before a sink has started. Reading on lets the connection notice its end.
+ */
 const UNSTARTED_BYTES = 65_536;
 
 type End =
@@ -20,8 +27,8 @@ export class BodyPipe implements ByteSource {
   #over = false;
 
   /**
-   * @param onFlow whether more may be read
-   * @param onCancel the consumer wants no more of it
+   * @param onFlow is called when the connection may read more
+   * @param onCancel is called when the consumer wants no more of the body
    */
   constructor(onFlow: (flowing: boolean) => void, onCancel: () => void) {
     this.#onFlow = onFlow;
@@ -54,7 +61,7 @@ export class BodyPipe implements ByteSource {
     this.#onCancel();
   }
 
-  /** False: nothing more should be read for now. */
+  /** Passes on or buffers a chunk. Returns false if the connection should stop reading for now. */
   push(chunk: Uint8Array): boolean {
     if (this.#over) return true;
     if (this.#blocked || this.#sink === undefined) {
@@ -88,7 +95,7 @@ export class BodyPipe implements ByteSource {
     else this.#sink?.fail(end.error);
   }
 
-  /** A method, because the compiler would assume that calls to the sink change nothing. */
+  /** This is a method, because the compiler would assume that calls to the sink leave the field unchanged. */
   #isOver(): boolean {
     return this.#over;
   }

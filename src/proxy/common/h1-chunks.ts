@@ -1,4 +1,8 @@
-/** The chunked coding (RFC 9112, section 7.1), read strictly, as a machine from bytes to slices of bytes. */
+/**
+ * Decodes the chunked transfer coding of HTTP/1.1 (RFC 9112, section 7.1), for request bodies (upload.ts) and
+ * response bodies (h1-connection.ts). It is a strict state machine that accepts its input split at any byte,
+ * and yields slices of it without copying.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { Trailers } from '../../ports/byte-stream.ts';
 import { passableTrailers } from './h1-fields.ts';
@@ -10,11 +14,14 @@ type State = 'size' | 'extension' | 'size-lf' | 'data' | 'data-cr' | 'data-lf' |
 
 export class ChunkedDecoder {
   #state: State = 'size';
-  /** Of the chunk. */
+  /**
+   * The bytes of the current chunk that are still to come. While the size line is read, it is the size so
+   * far.
+   */
   #left = 0;
   #lineBytes = 0;
   #trailerParser: HeadParser | undefined = undefined;
-  /** Those that may be passed on; known when it is done. */
+  /** The trailers that may be forwarded. They are known once `done` is true. */
   trailers: Trailers | undefined = undefined;
 
   get done(): boolean {
@@ -22,8 +29,9 @@ export class ChunkedDecoder {
   }
 
   /**
-   * Gives every slice of payload to `emit`. Extensions are checked and dropped.
-   * @returns the index behind the last byte that was read; before the end only if the message is complete
+   * Passes every slice of payload to `emit`. Chunk extensions are checked and dropped.
+   * @returns the index after the last byte that was read, which is before the end only if the message is
+   * complete
    * @throws ProtocolError
    */
   read(bytes: Buffer, from: number, emit: (slice: Buffer) => void): number {
@@ -88,7 +96,8 @@ export class ChunkedDecoder {
     if (!parser.isComplete) return at;
     const { headers } = parser.take();
     for (const [name] of headers) {
-      // RFC 9110, section 6.5.1: whoever merges trailers into the head would frame the message anew.
+      // A recipient that merges trailers into the head would frame the message anew (RFC 9110, section
+      // 6.5.1).
       if (name === 'transfer-encoding' || name === 'content-length')
         throw new ProtocolError(`${name} in a trailer`);
     }
@@ -98,7 +107,7 @@ export class ChunkedDecoder {
   }
 }
 
-/** -1: it is none. */
+/** Returns the value of a hexadecimal digit, or -1 for any other byte. */
 function hexDigit(byte: number): number {
   if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
   const lower = byte | 0x20;

@@ -1,7 +1,10 @@
 /**
- * The head of an HTTP/1 message, read strictly and byte by byte, however it is split: lines end in CRLF, no folding, no space before the
- * colon, no control characters (RFC 9112, sections 2.2 and 5). Callers and sandboxes may be hostile, so whatever could be read in two ways
- * is an error. Requests, responses and trailers are read by the same parser.
+ * Splits the head of an HTTP/1 message into its start line and headers, however the bytes arrive. The same
+ * parser reads requests (caller-connection.ts), responses (h1-connection.ts) and trailers (h1-chunks.ts).
+ *
+ * Callers and sandboxes may be hostile, so anything that could be read in two ways is an error. Lines must
+ * end in CRLF, and folded lines, a space before the colon and control characters are rejected (RFC 9112,
+ * sections 2.2 and 5).
  */
 import { limits } from '../../lib/limits.ts';
 
@@ -40,13 +43,13 @@ export class ProtocolError extends Error {
 export interface Head {
   /** The request line or the status line; empty for trailers. */
   readonly startLine: string;
-  /** Names in lower case, in arrival order, bytes as latin1. */
+  /** The headers in their order of arrival. Names are in lower case, and bytes are decoded as latin1. */
   readonly headers: [name: string, value: string][];
 }
 
 const TOKEN = 1;
 const TEXT = 2;
-/** What each byte may be part of: a name, or a value and the start line. */
+/** The flags of each byte: `TOKEN` if a name may contain it, and `TEXT` if a value or the start line may. */
 const KINDS = new Uint8Array(256);
 for (let byte = 0; byte < 256; byte++) {
   const inToken = /[!#$%&'*+\-.^_`|~0-9A-Za-z]/.test(String.fromCharCode(byte));
@@ -64,7 +67,10 @@ const TAB = 0x09;
 const SPACE = 0x20;
 const COLON = 0x3a;
 
-/** Numbers, because they are compared for every piece of a line. */
+/**
+ * The parser's states. They are numbers, because they are compared for every piece of a line. `BEFORE` skips
+ * empty lines, `LINE` reads the start line or a value, and a state that ends in `_LF` expects a line feed.
+ */
 const BEFORE = 0;
 const BEFORE_LF = 1;
 const LINE = 2;
@@ -75,13 +81,16 @@ const LAST_LF = 6;
 const DONE = 7;
 
 export class HeadParser {
-  /** State and number of marks at the beginning. */
+  /** The state, and below it the number of marks, with which each message begins. */
   readonly #first: number;
   readonly #firstMarks: number;
   #state: number;
   #text = '';
   #size = 0;
-  /** Positions in the text: start and end of the start line, then the colon and the end of each header line. */
+  /**
+   * The marks are positions in the text: the start and end of the start line, then the colon and the end of
+   * each header line. Trailers have no start line, and its end at -2 makes their first name begin at 0.
+   */
   readonly #marks: number[] = [0, -2];
   #markCount: number;
 
@@ -97,13 +106,14 @@ export class HeadParser {
     return this.#state === DONE;
   }
 
-  /** Its first line has begun, and its end has not arrived. */
+  /** Whether the first line of a head has begun, and the head has not been taken yet. */
   get isBegun(): boolean {
     return this.#state > BEFORE_LF && this.#size > 0;
   }
 
   /**
-   * @returns the index behind the last byte that was read: behind the head if it is complete, else the end
+   * Reads bytes until the head is complete.
+   * @returns the index after the head if it is complete, and otherwise the length of `bytes`
    * @throws ProtocolError
    */
   read(bytes: Buffer, from: number): number {
@@ -128,7 +138,7 @@ export class HeadParser {
     return at;
   }
 
-  /** The complete head. The parser is ready for the next one. */
+  /** Returns the complete head, and makes the parser ready for the next one. */
   take(): Head {
     const text = this.#text;
     const marks = this.#marks;
@@ -153,7 +163,7 @@ export class HeadParser {
     this.#state = next;
   }
 
-  /** Between lines. @returns whether the byte was read */
+  /** Handles a byte at the beginning or end of a line. Returns whether it has consumed the byte. */
   #onEdge(byte: number, position: number): boolean {
     switch (this.#state) {
       case BEFORE:
@@ -193,7 +203,10 @@ export class HeadParser {
   }
 }
 
-/** Not trim(): to that 0xA0 is a space, and it may be the last byte of a UTF-8 character. */
+/**
+ * Removes spaces and tabs at both ends. `trim()` would also remove 0xA0, which may be the last byte of a
+ * UTF-8 character.
+ */
 function withoutPadding(text: string, from: number, to: number): string {
   let start = from;
   let end = to;

@@ -1,8 +1,12 @@
-/** Header lists as `node:http2` takes them. It throws on what HTTP/2 cannot say, and the headers are those of strangers. */
+/**
+ * Converts between baton's header lists and the forms that `node:http2` takes and gives, for both the server
+ * and the client of the proxy. Node throws on headers that HTTP/2 does not allow, and these headers come from
+ * callers and sandboxes. So such headers are dropped or joined first.
+ */
 import { constants, type OutgoingHttpHeaders } from 'node:http2';
 import type { HeaderList } from '../../ports/http-front.ts';
 
-/** They are about a connection of HTTP/1.1 (RFC 9113, section 8.2.2). */
+/** The headers that concern an HTTP/1.1 connection, and are dropped in HTTP/2 (RFC 9113, section 8.2.2). */
 const OF_CONNECTION: ReadonlySet<string> = new Set([
   'connection',
   'http2-settings',
@@ -20,9 +24,12 @@ const JOINED: ReadonlySet<unknown> = new Set(
     .map(([, name]) => name),
 );
 
-/** Repeated standard headers are joined (RFC 9110, section 5.3). Others stay apart: to gRPC servers each line is one value of the metadata. */
+/**
+ * Returns the headers as an object for `node:http2`. Repeated standard headers are joined (RFC 9110, section
+ * 5.3). Others stay apart, because to a gRPC server each line is one value of the metadata.
+ */
 export function fieldsOf(headers: HeaderList): OutgoingHttpHeaders {
-  // Without a prototype, because a header may be called `constructor`.
+  // The object has no prototype, because a header may be called `constructor`.
   const fields = Object.create(null) as Record<string, string | string[]>;
   for (const [name, value] of headers) {
     if (OF_CONNECTION.has(name)) continue;
@@ -33,7 +40,10 @@ export function fieldsOf(headers: HeaderList): OutgoingHttpHeaders {
   return fields;
 }
 
-/** From the names and values that `node:http2` gives beside its object, in which repeated headers are lost or joined. */
+/**
+ * Returns the headers without pseudo-headers, from the raw list of names and values that `node:http2` gives.
+ * In its object of headers, repeated ones are lost or joined.
+ */
 export function listOf(raw: readonly string[]): [string, string][] {
   const headers: [string, string][] = [];
   for (let i = 0; i + 1 < raw.length; i += 2) {

@@ -1,11 +1,17 @@
 /**
- * Receive windows of HTTP/2 (RFC 9113, section 6.9). A stream carries one window per round trip, and a stream whose reader has paused holds
- * up to one window in memory. The connection's window does not bound that memory: `node:http2` replenishes it on receipt.
+ * Sizes the receive windows of HTTP/2 (RFC 9113, section 6.9), so that large bodies are fast and memory is
+ * bounded. Each listener (front.ts) and each gRPC client (h2-upstream.ts) has one instance for all its
+ * sessions.
  *
- *   HW1  a few sessions are wide from their start. Others keep the default window of 64 KiB until they receive a large body, which costs
- *        that body one round trip;
- *   HW2  large bodies share what is free of one budget: their windows shrink when there are many, or when their readers are slow;
- *   HW3  a peer that keeps sending instead of acknowledging a smaller window is disconnected.
+ * A stream carries one window per round trip, and a stream whose reader has paused buffers up to one window.
+ * The connection's window does not bound that memory, because `node:http2` replenishes it on receipt. A
+ * session is called wide while this class manages its windows.
+ *
+ *   HW1  A few sessions are wide from their start. Others keep the default window of 64 KiB until they
+ *        receive a large body, which costs that body one round trip.
+ *   HW2  Large bodies share the free part of one budget. So their windows shrink when there are many, or
+ *        when their readers are slow.
+ *   HW3  A peer that keeps sending instead of acknowledging a smaller window is disconnected.
  */
 import type { Http2Session, Http2Stream } from 'node:http2';
 import { limits } from '../../lib/limits.ts';
@@ -14,23 +20,25 @@ import type { BodyPipe } from './body-pipe.ts';
 const DEFAULT_WINDOW_BYTES = 65_535;
 const LARGE_BODY_BYTES = 32_768;
 const ADJUST_MS = 100;
-/** If there are many wide sessions, one stays so for this long after its last large body. */
+/** If there are many wide sessions, each stays wide for this long after its last large body. */
 const KEPT_MS = 5_000;
 
 interface WideSession {
   readonly breakOff: () => void;
   readonly onClose: () => void;
-  /** Streams with a large body that is not read to its end. */
+  /** The streams with a large body that has not been read to its end. */
   readonly bodies: Set<Http2Stream>;
   windowBytes: number;
   usedMs: number;
-  /** Bytes held when the last SETTINGS frame was sent. Undefined: it is acknowledged. */
+  /**
+   * The bytes that were buffered when the last SETTINGS frame was sent, or undefined once it is acknowledged.
+   */
   heldAtChange: number | undefined;
 }
 
 export class H2Windows {
   readonly #budgetBytes: number;
-  /** HW1. They leave half of the budget to others. */
+  /** The number of sessions that are wide from their start (HW1). They leave half of the budget to others. */
   readonly #fewSessions: number;
   readonly #sessions = new Map<Http2Session, WideSession>();
   #bodies = 0;
@@ -43,8 +51,8 @@ export class H2Windows {
   }
 
   /**
-   * Creates a session, which is wide if there are few.
-   * @param breakOff closes its connection
+   * Creates a session, which is wide from its start if there are few.
+   * @param breakOff closes the session's connection
    */
   open<Session extends Http2Session>(
     create: (initialWindowSize: number) => Session,
@@ -105,14 +113,20 @@ export class H2Windows {
     return wide;
   }
 
-  /** HW2. A power of two, so that it seldom changes. */
+  /**
+   * Returns the window that each wide session gets now (HW2). It is rounded to a power of two, so that it
+   * seldom changes.
+   */
   #share(): number {
     const freeBytes = Math.max(1, this.#budgetBytes - this.#heldBytes);
     const share = 2 ** Math.floor(Math.log2(freeBytes / Math.max(1, this.#bodies, this.#sessions.size)));
     return Math.max(DEFAULT_WINDOW_BYTES, Math.min(share, limits.http2WindowBytes));
   }
 
-  /** One change at a time: Node destroys a session with more than ten unacknowledged ones. */
+  /**
+   * Changes a session's window, unless the last change is unacknowledged. Node destroys a session with more
+   * than ten unacknowledged changes.
+   */
   #resize(session: Http2Session, wide: WideSession, windowBytes: number): void {
     if (wide.windowBytes === windowBytes || wide.heldAtChange !== undefined || session.destroyed) return;
     wide.windowBytes = windowBytes;
@@ -137,7 +151,7 @@ export class H2Windows {
         continue;
       }
       isSettled = false;
-      // HW3: the acknowledgement follows at most one connection window of data.
+      // The acknowledgement should follow at most one connection window of data (HW3).
       if (heldBy(wide) - wide.heldAtChange > 2 * limits.http2WindowBytes) wide.breakOff();
     }
     if (!isSettled) return;
@@ -146,6 +160,7 @@ export class H2Windows {
   }
 }
 
+/** Returns the unread bytes that the session's large bodies have buffered. */
 function heldBy({ bodies }: WideSession): number {
   let bytes = 0;
   for (const stream of bodies) bytes += stream.readableLength;

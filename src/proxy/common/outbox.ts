@@ -1,6 +1,7 @@
 /**
- * Joins what is written to a socket within one turn of the event loop: a head and a small body are one system call. Large pieces are not
- * copied. Whoever ends the socket calls `flush` first.
+ * Joins everything that is written to a socket within one turn of the event loop, so that a head and a small
+ * body take one system call. Large pieces are not copied. Each HTTP/1.1 connection, to a caller or to a
+ * sandbox, writes through one. Code that ends the socket must call `flush` first.
  */
 import type { Writable } from 'node:stream';
 import { atTurnEnd } from './turn-end.ts';
@@ -10,7 +11,7 @@ const COPIED_BYTES = 16_384;
 
 export class Outbox {
   readonly #socket: Writable;
-  /** Text is latin1. */
+  /** The parts that are not written yet. Strings are encoded as latin1. */
   #parts: (string | Uint8Array)[] = [];
   #bytes = 0;
   #isScheduled = false;
@@ -28,7 +29,10 @@ export class Outbox {
     this.#bytes += part.length;
   }
 
-  /** Sends what was added at the end of this turn, or at once if it is much. @returns false if the socket asks for a pause */
+  /**
+   * Writes the added parts at the end of this turn, or at once if they are large.
+   * @returns false if the socket asks for a pause
+   */
   send(): boolean {
     if (this.#bytes >= COPIED_BYTES) return this.flush();
     if (!this.#isScheduled) {
@@ -38,7 +42,10 @@ export class Outbox {
     return !this.#socket.writableNeedDrain;
   }
 
-  /** Sends it now, unless the socket is closing. @returns false if the socket asks for a pause */
+  /**
+   * Writes the added parts now, or drops them if the socket is closing.
+   * @returns false if the socket asks for a pause
+   */
   flush(): boolean {
     const parts = this.#parts;
     const bytes = this.#bytes;
@@ -65,7 +72,10 @@ export class Outbox {
   }
 }
 
-/** Node writes a string of this size from its stack, without a buffer (`StreamBase::WriteString` in src/stream_base.cc). */
+/**
+ * Joins the parts into a string. Node writes a string of up to `COPIED_BYTES` from its stack, without a
+ * buffer (`StreamBase::WriteString` in src/stream_base.cc).
+ */
 function joined(parts: readonly (string | Uint8Array)[]): string {
   let text = '';
   for (const part of parts) text += typeof part === 'string' ? part : asBuffer(part).toString('latin1');

@@ -1,8 +1,14 @@
-/** Closes a TCP connection so that the other side knows that something is missing. */
+/**
+ * Closes a TCP connection with a reset, so that the other side sees that data is missing. The proxy and the
+ * worker's relays use it where an orderly close would make a truncated message look complete.
+ */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 
-/** Node takes a connection that closes without TLS's own end for whole, and cannot reset a TLS socket: the one below it is reset. */
+/**
+ * Resets the connection. Under TLS, it resets the TCP socket below: Node cannot reset a TLS socket, and
+ * treats a connection that closes without TLS's own end as complete.
+ */
 export function reset(socket: Socket): void {
   const plain = tcpSocketOf(socket);
   // libuv refuses a reset during a shutdown (uv_tcp_close_reset).
@@ -11,7 +17,7 @@ export function reset(socket: Socket): void {
   socket.destroy();
 }
 
-/** The socket itself, or the one below its TLS. Null: it has none. */
+/** Returns the socket itself or, for a TLS socket, the one below it. Returns null if there is none below. */
 export function tcpSocketOf(socket: Socket): Socket | null {
   return socket instanceof TLSSocket ? (Reflect.get(socket, '_parent') as Socket | null) : socket;
 }

@@ -1,6 +1,7 @@
 /**
- * Runs writes after all reads of this turn of the event loop. A write wakes its reader, which may take the core at once: written together,
- * the requests and responses of a turn cost far fewer context switches.
+ * Defers writes until all reads of this turn of the event loop are done, for outbox.ts, upstream.ts and
+ * tls-session.ts. A write wakes its reader, which may take the core at once. So the requests and responses of
+ * a turn cost far fewer context switches if they are written together.
  */
 let tasks: (() => void)[] = [];
 
@@ -8,7 +9,7 @@ export function atTurnEnd(task: () => void): void {
   if (tasks.push(task) === 1) setImmediate(runTasks);
 }
 
-/** Also runs the tasks that these add. */
+/** Runs the queued tasks, and also those that they add. */
 function runTasks(): void {
   try {
     for (const task of tasks) task();

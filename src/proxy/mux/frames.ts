@@ -1,6 +1,7 @@
 /**
- * The frames of a multiplexed connection between a data plane and a worker (docs/internals/protocol.md). Each has a header of eight bytes,
- * in network order: type (1), length of the payload (3), and stream (4).
+ * Encodes and parses the frames of a multiplexed connection between a data plane and a worker, for
+ * session.ts. docs/internals/protocol.md describes their meaning. Each frame has a header of eight bytes, in
+ * network order: the type (1 byte), the length of the payload (3) and the number of the stream (4).
  */
 
 /** The protocol's name in ALPN (RFC 7301). A change of the frames needs a new one. */
@@ -22,16 +23,20 @@ export type FrameType = (typeof FRAME)[keyof typeof FRAME];
 
 const HEADER_BYTES = 8;
 export const MAX_DATA_BYTES = 65_536;
-/** Larger payloads are not copied: V8 starts a full garbage collection after some tens of megabytes of new buffers. */
+/**
+ * Payloads above this size are not copied, because V8 starts a full garbage collection after some tens of
+ * megabytes of new buffers.
+ */
 const COPIED_BYTES = 2_048;
-/** Of a sandbox id or a reason. */
+/** The longest text in a frame, such as a sandbox id or a reason. */
 const MAX_TEXT_BYTES = 512;
 export const EMPTY: Buffer = Buffer.alloc(0);
 
+/** The payload lengths that a type of frame allows, and whether it belongs to a stream. */
 interface Shape {
   readonly minBytes: number;
   readonly maxBytes: number;
-  /** Otherwise it applies to the connection, and its stream is 0. */
+  /** A frame without a stream applies to the connection, and its stream number is 0. */
   readonly hasStream: boolean;
 }
 
@@ -61,7 +66,9 @@ export interface Frame {
 
 export const textPayload = (text: string): Buffer => Buffer.from(text).subarray(0, MAX_TEXT_BYTES);
 
-/** @returns the parts of one write */
+/**
+ * Returns the buffers of one write. Headers and small payloads share a buffer, and large payloads stay apart.
+ */
 export function encodeFrames(frames: readonly Frame[]): Buffer[] {
   let total = 0;
   for (const { payload } of frames)
@@ -85,7 +92,10 @@ export function encodeFrames(frames: readonly Frame[]): Buffer[] {
   return parts;
 }
 
-/** Passes on the payload of a data frame in pieces, as they arrive. So it buffers one header or one short frame at most. */
+/**
+ * Splits received bytes into frames. It passes on the payload of a data frame in pieces, as they arrive. So
+ * it buffers at most one header or one short frame.
+ */
 export class FrameParser {
   readonly #onFrame: (type: FrameType, stream: number, payload: Buffer) => void;
   #incomplete = EMPTY;
@@ -115,7 +125,10 @@ export class FrameParser {
     return end;
   }
 
-  /** @returns `at` if more bytes are needed */
+  /**
+   * Returns the index after the frame, or after the header of a data frame. Returns `at` if more bytes are
+   * needed.
+   */
   #readFrame(bytes: Buffer, at: number): number {
     const start = at + HEADER_BYTES;
     if (start > bytes.length) return at;

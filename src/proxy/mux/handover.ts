@@ -1,10 +1,15 @@
 /**
- * The unix socket beside a multiplexed connection, over which a worker hands a data plane of its host connected sockets to sandboxes (ADR 87).
+ * Lets a worker hand connected sockets to a data plane on the same host, so that their bytes need no TLS and
+ * no relay (ADR 87). The descriptors travel over the channel: a unix socket beside the multiplexed TLS
+ * connection. The data plane offers the channel's name and a secret over that connection
+ * (entry-connection.ts), and the worker connects to it (tls-listener/entry.ts).
  *
- *   HK1  the channel belongs to one TLS connection. The data plane listens before it sends the name, and accepts only the connection that
- *        repeats the secret of its offer;
- *   HK2  the channel carries no requests. The worker sends a socket only for a stream that asks for one, after the checks of every stream;
- *   HK3  a socket is sent before its stream's accept frame, and the channel is read before the frames. Without a message, the stream is relayed.
+ *   HK1  The channel belongs to one TLS connection. The data plane listens before it sends the name, and
+ *        accepts only the connection that repeats the secret of its offer.
+ *   HK2  The channel carries no requests. The worker sends a socket only for a stream that asks for one,
+ *        after the checks that every stream passes.
+ *   HK3  A socket is sent before its stream's accept frame, and the channel is read before the frames. If
+ *        no message has come for a stream, it is relayed.
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync } from 'node:fs';
@@ -17,7 +22,10 @@ import {
   sendMessage,
 } from '../../os/descriptor-channel.ts';
 
-/** The texts of open frames begin with these. No sandbox id has a space. */
+/**
+ * The prefixes of an open frame's text that offer the channel, and that ask for a sandbox's socket. They
+ * cannot be mistaken for a sandbox id, which has no space.
+ */
 export const OFFER = 'channel ';
 export const DIRECT = 'direct ';
 
@@ -29,10 +37,13 @@ export interface HandedSocket {
 }
 
 const randomWord = (): string => randomBytes(16).toString('hex');
-/** A listener on all addresses sees those of IPv4 as mapped ones. */
+/**
+ * Names one end of a TCP connection. A listener on all addresses sees IPv4 addresses as mapped ones, so that
+ * prefix is removed.
+ */
 const endOf = (address = '', port = 0): string => `${address.replace(/^::ffff:/, '')}:${port}`;
 
-/** The data plane's end. */
+/** The data plane's end of the channel. */
 export class SocketReceiver {
   readonly offer: string;
   readonly #secret = randomWord();
@@ -45,7 +56,10 @@ export class SocketReceiver {
     this.offer = `${OFFER}${name} ${this.#secret} ${endOf(localAddress, localPort)}`;
   }
 
-  /** Undefined: the connection leaves this host, or this process cannot receive sockets. */
+  /**
+   * Starts to listen for a channel. Returns undefined if the connection leaves this host, or this process
+   * cannot receive sockets.
+   */
   static beside(connection: Socket): SocketReceiver | undefined {
     const { localAddress, remoteAddress = '' } = connection;
     if (localAddress !== remoteAddress && !remoteAddress.startsWith('127.')) return undefined;
@@ -64,7 +78,10 @@ export class SocketReceiver {
     return this.#channel !== undefined;
   }
 
-  /** Call it when the worker has responded to the offer. It stops listening. */
+  /**
+   * Accepts the connection that has sent the secret, if any, and stops listening (HK1). Call this when the
+   * worker has responded to the offer.
+   */
   accept(): void {
     if (this.#listener === undefined) return;
     for (const channel of acceptWaiting(this.#listener)) {
@@ -79,7 +96,10 @@ export class SocketReceiver {
     this.#listener = undefined;
   }
 
-  /** The sockets that have arrived, by stream. Undefined: the kernel has dropped it, as when this process has no descriptor left. */
+  /**
+   * Returns the sockets that have arrived, by the number of their stream. A value is undefined if the kernel
+   * has dropped the descriptor, for example because this process has none left.
+   */
   take(): Map<number, HandedSocket | undefined> {
     const sockets = new Map<number, HandedSocket | undefined>();
     if (this.#channel === undefined) return sockets;
@@ -90,7 +110,7 @@ export class SocketReceiver {
     return sockets;
   }
 
-  /** The kernel closes the sockets of unread messages. */
+  /** Closes the channel. The kernel then closes the sockets in unread messages. */
   close(): void {
     for (const fd of [this.#listener, this.#channel]) if (fd !== undefined) closeSync(fd);
     this.#listener = undefined;
@@ -98,11 +118,14 @@ export class SocketReceiver {
   }
 }
 
-/** The worker's end. */
+/** The worker's end of the channel. */
 export class SocketSender {
   #channel: number | undefined = undefined;
 
-  /** @param connection has brought the offer */
+  /**
+   * Connects to the channel that an offer names, and sends its secret.
+   * @param connection the TLS connection on which the offer arrived
+   */
   connect(offer: string, connection: Socket): void {
     const [name = '', secret = '', origin] = offer.slice(OFFER.length).split(' ');
     // Behind a proxy or a tunnel, the data plane may be on another host, and a stranger may have the name on this one.

@@ -1,10 +1,14 @@
-/** Received bytes whose reader has paused. They are copied into blocks: a slice would keep the data of other streams in memory too. */
+/**
+ * Buffers the bytes that a multiplexed stream (stream.ts) receives while its reader is paused. They are
+ * copied into blocks, because a slice of the connection's buffer would keep the data of other streams in
+ * memory too.
+ */
 
 const BLOCK_BYTES = 16_384;
 
 export class HeldBytes {
   readonly #blocks: Buffer[] = [];
-  /** Of the last block. */
+  /** The number of bytes in the last block. */
   #usedBytes = 0;
 
   get isEmpty(): boolean {

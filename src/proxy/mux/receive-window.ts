@@ -1,21 +1,25 @@
 /**
- * The bytes that a peer may send on one stream beyond those that were consumed. A stream carries one window per round trip, and holds up to
- * one window in memory when its reader pauses. So a window grows only while it limits a fast reader, and within its connection's budget.
+ * The flow control of one multiplexed stream (stream.ts), on its receiving side. The window is the number of
+ * bytes that the peer may send beyond those that were consumed. Credit is the part of it that the peer has
+ * not used, and a grant gives the peer more.
+ *
+ * A stream carries one window per round trip, and buffers up to one window when its reader pauses. So a
+ * window grows only while it limits a fast reader, and within its connection's budget.
  */
 import { limits } from '../../lib/limits.ts';
 import { MuxError } from './frames.ts';
 
-/** Part of the protocol: the credit of a new stream, in each direction. */
+/** The credit of a new stream, in each direction. This value is part of the protocol. */
 export const INITIAL_WINDOW_BYTES = 65_536;
 /** A window takes at most this part of the free budget, so that stalled streams leave some for others. */
 const SHARE = 1 / 8;
-/** Added to a round trip, for the event loops at both ends. */
+/** The time that is added to a round trip for the event loops at both ends. */
 const TURNS_MS = 5;
 /** A window needs no more than this, plus what 2 Gbit/s carry in a round trip. More would only fill memory when the reader stalls. */
 const LOCAL_BYTES = 262_144;
 const BYTES_PER_MS = 250_000;
 
-/** Shared by the windows of one connection, for their growth beyond the initial size. */
+/** The bytes that the windows of one connection share for their growth beyond the initial size. */
 export class WindowBudget {
   freeBytes: number = limits.muxWindowBytes;
 }
@@ -24,7 +28,7 @@ export class ReceiveWindow {
   readonly #budget: WindowBudget;
   #sizeBytes = INITIAL_WINDOW_BYTES;
   #creditBytes = INITIAL_WINDOW_BYTES;
-  /** Since the last grant. */
+  /** The bytes that the reader has consumed since the last grant. */
   #consumedBytes = 0;
   #grantedMs: number;
 
@@ -45,10 +49,12 @@ export class ReceiveWindow {
     return 2 * this.#consumedBytes >= this.#sizeBytes;
   }
 
-  /** @returns the new credit for the peer, which is 0 or more */
+  /** Resizes the window, and returns the additional credit for the peer, which is 0 or more. */
   grant(nowMs: number, roundTripMs: number): number {
     const before = this.#sizeBytes;
     const roundTrips = (nowMs - this.#grantedMs) / (roundTripMs + TURNS_MS);
+    // The window doubles if half of it was consumed within two round trips, and shrinks if that took eight or
+    // more.
     const wanted = roundTrips < 2 ? 2 * before : roundTrips < 8 ? before : 0;
     const useful = LOCAL_BYTES + Math.floor(roundTripMs * BYTES_PER_MS);
     this.release();
@@ -67,7 +73,7 @@ export class ReceiveWindow {
     return credit;
   }
 
-  /** Returns its share to the budget. */
+  /** Returns the window's share to the budget. */
   release(): void {
     this.#budget.freeBytes += this.#sizeBytes - INITIAL_WINDOW_BYTES;
     this.#sizeBytes = INITIAL_WINDOW_BYTES;

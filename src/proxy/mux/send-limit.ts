@@ -1,30 +1,36 @@
 /**
- * Limits the data that is in flight on a connection. Kernel buffers and routers would queue megabytes of a large transfer, and a small
- * response would wait behind them. Pings follow the data, and the peer answers each on receipt. The limit grows while they return promptly,
- * and shrinks when they are delayed by a queue.
+ * Limits the data that is in flight on a multiplexed connection, for session.ts. Without a limit, kernel
+ * buffers and routers would queue megabytes of a large transfer, and a small response would wait behind them.
+ *
+ * Pings follow the data, and the peer responds to each on receipt. Data is in flight until that pong arrives.
+ * The limit grows while pongs return promptly, and shrinks when a queue delays them.
  */
 import { MuxError } from './frames.ts';
 
+/** A ping follows whenever this much data has been sent since the last one. */
 const PING_BYTES = 32_768;
 const MIN_BYTES = 262_144;
 const MAX_BYTES = 16_777_216;
 /** The target for a ping's round trip is this factor times the shortest one, plus `QUEUE_MS`. */
 const TARGET_FACTOR = 1.5;
-/** It includes a busy turn of the event loop at each end. With less, a fast path carries many small writes, which cost more CPU. */
+/**
+ * The tolerated delay, which includes a busy turn of the event loop at each end. With less, a fast path
+ * carries many small writes, which cost more CPU.
+ */
 const QUEUE_MS = 10;
 /** After this time the shortest round trip is measured again, because the route may have changed. */
 const ROUND_TRIP_KEPT_MS = 10_000;
 
 interface Ping {
   readonly sentMs: number;
-  /** Data that was sent since the previous ping. */
+  /** The data that was sent since the previous ping. */
   readonly bytes: number;
-  /** No other ping was in flight, so it waited in no queue of this connection. */
+  /** Whether no other ping was in flight, so that this one waited in no queue of this connection. */
   readonly isAlone: boolean;
 }
 
 export class SendLimit {
-  /** The shortest recent one; 0 until the first pong. */
+  /** The shortest recent round trip. It is 0 until the first pong. */
   roundTripMs = 0;
   readonly #pings: Ping[] = [];
   #limitBytes = MIN_BYTES;
@@ -66,7 +72,8 @@ export class SendLimit {
       this.roundTripMs = tookMs;
       this.#measuredMs = nowMs;
     }
-    // Once per round trip: an earlier ping does not show the effect of the last adjustment.
+    // The limit changes once per round trip, because an earlier ping does not show the effect of the last
+    // change.
     if (ping.sentMs < this.#adjustedMs) return;
     const ratio = (TARGET_FACTOR * this.roundTripMs + QUEUE_MS) / tookMs;
     const factor = Math.max(0.5, Math.min(ratio, this.#wasReached ? 2 : 1));

@@ -1,11 +1,15 @@
 /**
- * One end of a multiplexed connection, without its socket: bytes come in by `receive`, and leave by one write per turn of the event loop.
- * The data plane opens the streams (stream.ts).
+ * One end of the multiplexed connection between a data plane and a worker, which carries many connections to
+ * sandboxes as streams (ADR 56). The data plane opens the streams (entry-connection.ts), and the worker
+ * accepts them (tls-listener/entry.ts). stream.ts has the rules MX1 to MX4.
  *
- *   MX5  the connection is always read, whatever the readers of its streams do;
- *   MX6  streams with little to send go first, and the others take turns within the limit of send-limit.ts. If the small ones
- *        fill that limit, the others still send as much as they do;
- *   MX7  the number of a stream is used once, so a late frame never reaches another sandbox or caller.
+ * The session has no socket of its own (see tls-session.ts). Bytes come in by `receive`, and leave in one
+ * write per turn of the event loop.
+ *
+ *   MX5  The connection is always read, whatever the readers of its streams do.
+ *   MX6  Streams with little to send go first, and the others take turns within the limit of send-limit.ts.
+ *        If the small ones fill that limit, the large ones still send as much as the small ones do.
+ *   MX7  The number of a stream is used once, so a late frame never reaches another sandbox or caller.
  */
 import { assert } from '../../lib/assert.ts';
 import {
@@ -25,13 +29,13 @@ import { MuxStream, type Carrier, type StreamEvents } from './stream.ts';
 
 /** A stream with at most this much to send goes before the large ones (MX6). */
 const SMALL_BYTES = 16_384;
-/** Of large transfers in one write. Encrypting more would delay the next turn. */
+/** Large transfers stop adding to a write at this size. Encrypting more would delay the next turn. */
 const TURN_BYTES = 262_144;
 const LAST_STREAM = 0x3f_ff_ff_ff;
 
 export interface SessionPorts {
   readonly now: () => number;
-  /** Runs it after the other work of this turn. */
+  /** Calls `run` after the other work of this turn of the event loop. */
   readonly atTurnEnd: (run: () => void) => void;
   readonly inNextTurn: (run: () => void) => void;
   readonly write: (parts: readonly Buffer[]) => void;
@@ -40,14 +44,17 @@ export interface SessionPorts {
 export type SessionRole =
   | {
       readonly side: 'data-plane';
-      /** The worker accepts no more streams. @param reason empty: it accepts them on a new connection */
+      /**
+       * The worker accepts no more streams on this connection.
+       * @param reason is empty if it accepts them on a new connection
+       */
       readonly onGoAway: (reason: string) => void;
       /** The last stream has ended, and all frames are written. */
       readonly onIdle: () => void;
     }
   | {
       readonly side: 'worker';
-      /** Accepts or resets the stream, now or later. */
+      /** The data plane has opened a stream. The worker must accept or reset it, now or later. */
       readonly onOpen: (stream: MuxStream, sandbox: string) => void;
     };
 
@@ -58,12 +65,18 @@ export class MuxSession {
   readonly #parser = new FrameParser((type, stream, payload) => this.#onFrame(type, stream, payload));
   readonly #limit = new SendLimit();
   readonly #streams = new Map<number, MuxStream>();
-  /** Streams that have become ready, and those that were found to have much to send. */
+  /**
+   * The streams that can send. Each enters `#small`, and moves to `#large` if it has much to send in its
+   * turn.
+   */
   readonly #small = new Set<MuxStream>();
   readonly #large = new Set<MuxStream>();
   #frames: Frame[] = [];
   #lastStream = 0;
-  /** MX6: sent by small streams while large ones were waiting. */
+  /**
+   * The bytes that small streams have sent while large ones waited. Those may send as much beyond the limit
+   * (MX6).
+   */
   #owedBytes = 0;
   #isScheduled = false;
   #isClosed = false;
@@ -91,7 +104,7 @@ export class MuxSession {
     this.ping();
   }
 
-  /** It has no stream, and no frame to write. */
+  /** Whether the session has no stream, and no frame to write. */
   get isIdle(): boolean {
     return this.#streams.size === 0 && this.#frames.length === 0;
   }
@@ -123,7 +136,7 @@ export class MuxSession {
     this.#parser.read(bytes);
   }
 
-  /** The connection is lost. */
+  /** Aborts all streams. Call this when the connection is lost. */
   close(): void {
     this.#isClosed = true;
     this.#frames = [];
@@ -177,7 +190,7 @@ export class MuxSession {
     if (this.#role.side === 'data-plane' && this.isIdle) this.#role.onIdle();
   };
 
-  /** MX6 @returns the streams that have sent a frame */
+  /** Lets the streams send in the order of MX6. Returns those that have sent all that they can. */
   #serveStreams(): MuxStream[] {
     const served: MuxStream[] = [];
     for (const stream of this.#small) {

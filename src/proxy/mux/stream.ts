@@ -1,11 +1,14 @@
 /**
- * One stream of a multiplexed connection. It stands for one connection to a sandbox.
+ * One stream of the multiplexed connection between a data plane and a worker (session.ts). It stands for one
+ * connection to a sandbox. Its user is an `EntrySocket` in the data plane, and tls-listener/relay.ts in the
+ * worker. Credit is the number of bytes that the receiver still allows (receive-window.ts).
  *
- *   MX1  no data is sent before the worker has accepted the stream, so a stream that fails earlier can be opened elsewhere;
- *   MX2  data is sent only within the peer's credit, so a paused reader stops its own stream and no other;
- *   MX3  each direction ends by itself, after its data. A stream is complete when both have ended;
- *   MX4  a data plane gets all received data before an abort, because a response may precede a reset. A worker gets an abort at once,
- *        because a sandbox that does not read must not keep the stream.
+ *   MX1  No data is sent before the worker has accepted the stream, so a stream that fails earlier can be
+ *        opened elsewhere.
+ *   MX2  Data is sent only within the peer's credit, so a paused reader stops its own stream and no other.
+ *   MX3  Each direction ends by itself, after its data. A stream is complete when both have ended.
+ *   MX4  A data plane gets all received data before an abort, because a response may precede a reset. A
+ *        worker gets an abort at once, because a sandbox that does not read must not keep the stream open.
  */
 import { assert } from '../../lib/assert.ts';
 import { EMPTY, FRAME, MAX_DATA_BYTES, MuxError, textPayload, type FrameType } from './frames.ts';
@@ -18,23 +21,26 @@ const QUEUE_BYTES = 65_536;
 export type Abort =
   /** The data plane needs the stream no longer. */
   | { readonly kind: 'close' }
-  /** Data may be missing. Before an accept: the worker has refused the stream. */
+  /** Data may be missing. Before an accept, this means that the worker has refused the stream. */
   | { readonly kind: 'reset'; readonly reason: string }
+  /** The connection that carried the stream is lost. */
   | { readonly kind: 'lost' };
 
 export interface StreamEvents {
-  /** Only for the side that has opened the stream. */
+  /** The worker has accepted the stream. Only the side that opened it gets this event. */
   onAccept?(): void;
   /** @returns false to pause until `resume` */
   onData(bytes: Buffer): boolean;
   onEnd(): void;
-  /** After `write` returned false, or after `end`: all data was sent, or an abort has discarded it. */
+  /**
+   * All data was sent, or an abort has discarded it. This follows `end`, and a `write` that returned false.
+   */
   onDrain(): void;
-  /** The last event. */
+  /** The stream was aborted. No event follows. */
   onAbort(abort: Abort): void;
 }
 
-/** The connection, as its streams see it. */
+/** The part of the session that its streams use. */
 export interface Carrier {
   readonly side: 'data-plane' | 'worker';
   readonly budget: WindowBudget;
@@ -50,7 +56,7 @@ export interface Carrier {
 export class MuxStream {
   readonly id: number;
   readonly #carrier: Carrier;
-  /** Undefined: it is closed or aborted. */
+  /** The user's handlers. They are undefined after a close or an abort, and in a worker until `listen`. */
   #events: StreamEvents | undefined;
   #isAccepted = false;
   #isRemoved = false;
@@ -78,7 +84,10 @@ export class MuxStream {
 
   // ---- for its user -------------------------------------------------------------------------------------------------
 
-  /** A worker passes the events of a new stream before it returns to the event loop, unless it resets the stream at once. */
+  /**
+   * Sets the handlers of a new stream. A worker must call this before it returns to the event loop, unless it
+   * resets the stream at once.
+   */
   listen(events: StreamEvents): void {
     this.#events = events;
   }
@@ -88,7 +97,10 @@ export class MuxStream {
     if (!this.#isRemoved) this.#carrier.send(FRAME.accept, this.id);
   }
 
-  /** @param bytes must not change afterwards @returns false: wait for `onDrain` */
+  /**
+   * Queues data, and returns false if the writer should wait for `onDrain`.
+   * @param bytes must not change afterwards
+   */
   write(bytes: Buffer): boolean {
     assert(this.#isAccepted && this.#last === undefined, 'MX1, MX3: data is between the accept and the end');
     if (this.#isRemoved || bytes.length === 0) return true;
@@ -109,12 +121,12 @@ export class MuxStream {
     this.#finishWith(FRAME.reset);
   }
 
-  /** Discards all data. No event follows. */
+  /** Closes the stream, and discards all its data. No event follows. */
   close(): void {
     this.#stop(FRAME.close, EMPTY);
   }
 
-  /** Like `close`, but the peer treats the data as incomplete. */
+  /** Closes the stream like `close`, but the peer treats the data as incomplete. */
   reset(reason = ''): void {
     this.#stop(FRAME.reset, textPayload(reason));
   }
@@ -165,7 +177,7 @@ export class MuxStream {
     return this.#queuedBytes > 0 ? this.#creditBytes > 0 : this.#last !== undefined && !this.#hasSentEnd;
   }
 
-  /** Sends one frame. @returns the bytes of data in it */
+  /** Sends one frame, and returns the number of data bytes in it. */
   sendNext(): number {
     const [first] = this.#queue;
     if (first === undefined) {
@@ -181,7 +193,7 @@ export class MuxStream {
     return count;
   }
 
-  /** Called after the frames of `sendNext` were written. */
+  /** Emits `onDrain` if it is due. The session calls this after it has written the frames of `sendNext`. */
   onWritten(): void {
     if (!this.#needsDrain || this.#queuedBytes > 0 || this.isReady) return;
     this.#needsDrain = false;

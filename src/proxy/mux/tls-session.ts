@@ -1,4 +1,7 @@
-/** A multiplexed session on a TLS socket. */
+/**
+ * Runs a multiplexed session (session.ts), which does no I/O itself, on a TLS socket. Both ends use it: the
+ * data plane in entry-connection.ts, and the worker in tls-listener/entry.ts.
+ */
 import type { TLSSocket } from 'node:tls';
 import type { Identity } from '../../tls/identity.ts';
 import { inNextTurn } from '../common/fairness.ts';
@@ -6,7 +9,10 @@ import { atTurnEnd } from '../common/turn-end.ts';
 import { MuxError } from './frames.ts';
 import { MuxSession, type SessionRole } from './session.ts';
 
-/** The caller closes the session when the socket has closed. */
+/**
+ * Creates the session, and destroys the socket if the peer violates the protocol. The caller must close the
+ * session when the socket has closed.
+ */
 export function sessionOn(
   socket: TLSSocket,
   role: SessionRole,
@@ -32,8 +38,9 @@ export function sessionOn(
 }
 
 /**
- * A new stream must not gain access that a new connection would be denied.
- * @returns a test of whether the handshake is still valid: this process has not reloaded its files, and the peer's certificate has not expired
+ * Returns a test of whether the handshake is still valid: this process has not reloaded its TLS files, and
+ * the peer's certificate has not expired. A new stream must not gain access that a new connection would be
+ * denied.
  */
 export function handshakeCheck(
   socket: TLSSocket,

@@ -1,7 +1,9 @@
 /**
- * One answer on its way to the caller: its head, its body, and how the body is framed (RFC 9112, section 6).
+ * Writes one HTTP/1.1 response to a caller: its head, its body, and the framing of that body (RFC 9112,
+ * section 6). inbound.ts creates it, and starts it when all earlier responses of the connection have been
+ * sent.
  *
- *   AN1  the body is as long as its head says, or the connection is broken off.
+ *   AN1  The body is as long as its head declares, or the connection is broken off.
  */
 import { STATUS_CODES } from 'node:http';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
@@ -9,17 +11,18 @@ import type { HeaderList } from '../../ports/http-front.ts';
 import { fieldLine, lastChunk } from '../common/h1-fields.ts';
 import type { Outbox } from '../common/outbox.ts';
 
-/** The connection, when it is this answer's turn. */
+/** The part of the caller's connection that a response uses while it is being sent. */
 export interface AnswerChannel {
   readonly outbox: Outbox;
-  /** The caller reads trailers. */
+  /** Whether the caller reads trailers. */
   readonly takesTrailers: boolean;
   /**
-   * Decides whether the connection ends after this answer, and says so in the front's own headers.
-   * @param isLast it has to end
+   * Decides whether the connection ends after this response, and returns the header lines that the listener
+   * adds.
+   * @param isLast whether the connection has to end
    */
   ownHeaders(isLast: boolean, hasDate: boolean): string;
-  /** The answer is complete. */
+  /** Is called when the response is complete. */
   onAnswered(): void;
   breakOff(): void;
 }
@@ -30,12 +33,12 @@ export class Answer implements ByteSink {
   readonly #headers: HeaderList;
   readonly #bytes: Uint8Array | undefined;
   #source: ByteSource | undefined;
-  /** Bytes of the body that are still to come; infinite if nobody knows. */
+  /** The bytes of the body that are still to come. It is infinite if the length is unknown. */
   #left = 0;
   #isChunked = false;
   #hasBody = true;
   #isOver = false;
-  /** The end of the connection ends the body. */
+  /** Whether only the end of the connection marks the end of the body, as for a stream in HTTP/1.0. */
   endsWithConnection = false;
 
   constructor(
@@ -97,12 +100,12 @@ export class Answer implements ByteSink {
     return `${text}${this.#channel.ownHeaders(this.endsWithConnection, hasDate)}\r\n`;
   }
 
-  /** The socket takes more. */
+  /** Resumes the body, because the socket takes more. */
   resume(): void {
     if (!this.#isOver) this.#source?.resume();
   }
 
-  /** Nobody reads it. */
+  /** Cancels the body, because the caller will not read it. */
   cancel(): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -1,6 +1,10 @@
 /**
- * Node accepts one connection of a listener in a turn of its loop, and a turn takes as long as all requests that have arrived. Callers that
- * connect together would wait for seconds. So while connections come, what has been read waits: then a turn is short.
+ * Postpones the handling of requests for a few milliseconds while new connections keep arriving. front.ts
+ * reports each accepted connection, and caller-connection.ts postpones the bytes that it reads meanwhile.
+ *
+ * Node accepts only one connection of a listener per turn of its event loop, and a turn lasts until all
+ * requests that have arrived are handled. So callers that connect together would wait for seconds. Postponing
+ * the requests keeps the turns short.
  */
 
 /** Requests wait no longer than this. */
@@ -10,7 +14,7 @@ export class Arrivals {
   #count = 0;
   #waiting: (() => void)[] | undefined = undefined;
 
-  /** A connection was accepted. */
+  /** Notes an accepted connection. Reads are postponed until a turn passes without one, or for `LIMIT_MS`. */
   accepted(): void {
     this.#count++;
     if (this.#waiting !== undefined) return;
@@ -29,7 +33,7 @@ export class Arrivals {
     return this.#waiting !== undefined;
   }
 
-  /** Calls it when no more come. */
+  /** Calls `read` when the wait is over. Call this only while `areComing` is true. */
   postpone(read: () => void): void {
     this.#waiting?.push(read);
   }

@@ -1,10 +1,14 @@
 /**
- * One connection of a caller.
+ * One HTTP/1 connection of a caller. front.ts creates it for an accepted socket, and calls `check` regularly
+ * for its timeouts. It parses requests, passes each to the role as an `Inbound`, and sends the responses. It
+ * gives the socket away if the caller starts HTTP/2 (h2-connection.ts) or is granted an upgrade
+ * (caller-tunnel.ts).
  *
- *   CN1  answers are sent in the order of their requests;
- *   CN2  requests run at the same time only if all of them are safe (RFC 9112, section 9.3.2);
- *   CN3  after the answer that says `connection: close` nothing is carried out (RFC 9112, section 9.6);
- *   CN4  a caller that still sends can read its last answer: closing a socket with unread bytes resets it.
+ *   CN1  Responses are sent in the order of their requests.
+ *   CN2  Pipelined requests run at the same time only if all of them are safe (RFC 9112, section 9.3.2).
+ *   CN3  No request is carried out after the response with `connection: close` (RFC 9112, section 9.6).
+ *   CN4  A caller that still sends can read its last response. Closing a socket with unread bytes would
+ *        reset it, so they are read and discarded for a while.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -26,34 +30,44 @@ import { Upload } from './upload.ts';
 import { reset } from '../common/reset.ts';
 
 export interface CallerOptions {
-  /** The component's name in the answers by which the front itself refuses. */
+  /** The component that the listener names in the responses with which it rejects a request itself. */
   readonly component: string;
-  /** From the first byte (or the accepted connection) to the end of the head. */
+  /**
+   * The longest time from a request's first byte, or from the accepted connection, to the end of its head.
+   */
   readonly headerTimeoutMs: number;
-  /** Between two requests on a connection. */
+  /** The longest time between two requests on a connection. */
   readonly idleTimeoutMs: number;
-  /** Longest pause within a request body that is being read, and of a caller that does not read its response. */
+  /**
+   * The longest pause within a request body that is being read, and of a caller that does not read its
+   * response.
+   */
   readonly bodyIdleMs: number;
 }
 
-/** What all connections of a listener share. */
+/** The state and the callbacks that all connections of a listener share. */
 export interface Callers {
   readonly options: CallerOptions;
   readonly clock: CoarseClock;
   readonly arrivals: Arrivals;
   readonly windows: H2Windows;
   readonly handler: (request: InboundRequest) => void;
-  /** The caller speaks HTTP/2, and its connection is to be served as such. */
+  /** Takes over a connection whose caller uses HTTP/2. */
   readonly onHttp2: (socket: Socket) => void;
-  /** The connection has changed to another protocol. */
+  /** Takes over a connection that has changed to another protocol. */
   readonly onTunnel: (socket: Socket, tunnel: CallerTunnel) => void;
-  /** Another process serves the port after this one, so callers keep sending while it stops. */
+  /**
+   * Whether another process serves the port after this one, so that callers keep sending while this one
+   * stops.
+   */
   readonly hasSuccessor: boolean;
-  /** No new connection is accepted. */
+  /** Whether the listener has stopped accepting connections. */
   isShut: boolean;
 }
 
-/** The rest of an unread request is discarded for as long as it keeps coming. */
+/**
+ * The rest of an unread request is discarded until it pauses for this time, and at most for the limit below.
+ */
 const DISCARD_IDLE_MS = 1_000;
 const DISCARD_LIMIT_MS = 30_000;
 const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
@@ -66,28 +80,37 @@ export class CallerConnection implements Carrier {
   readonly #callers: Callers;
   readonly #socket: Socket;
   readonly #parser = new HeadParser('request');
-  /** Requests that are not answered yet, in order. */
+  /** The requests whose responses are not complete yet, in order. */
   readonly #open: Inbound[] = [];
-  /** The request whose answer ends the connection. */
+  /** The request whose response ends the connection. */
   #last: Inbound | undefined = undefined;
   /** The body that is arriving. */
   #upload: Upload | undefined = undefined;
-  /** Bytes behind the last request that may be open. */
+  /** The bytes that arrived when no further request could be opened. They are parsed later. */
   #unread: Buffer | undefined = undefined;
   #isPaused = false;
-  /** What came last is no HTTP, and more of it may come. */
+  /** Whether the latest bytes were not valid HTTP. More of them may come. */
   #isUnreadable = false;
-  /** The last answer was sent, or the caller has left. */
+  /**
+   * Whether no more requests are parsed: the last response was sent, the caller has left, or the socket was
+   * given away.
+   */
   #isEnding = false;
   #isUsed = false;
-  /** When the last answer was complete. */
+  /** The time at which the last response was complete. */
   #usedMs: number = performance.now();
-  /** By the coarse clock: when the last bytes came; since when the head is waited for, the answer is not read, and what comes is discarded. */
+  /**
+   * The time at which bytes last arrived. Like `#headMs`, `#blockedMs` and `#discardingMs`, it is read from
+   * the coarse clock.
+   */
   #readMs: number;
+  /** The time since which the current head has been awaited. */
   #headMs: number;
+  /** The time since which the caller has not read its response. */
   #blockedMs: number | undefined = undefined;
   #remoteAddress: string | undefined = undefined;
   #isRetired = false;
+  /** The time since which the caller's bytes have been discarded. */
   #discardingMs: number | undefined = undefined;
 
   constructor(callers: Callers, socket: Socket) {
@@ -103,7 +126,7 @@ export class CallerConnection implements Carrier {
     socket.on('drain', () => this.#onDrain());
     // A caller that closes its side has left.
     socket.on('end', () => this.#onLeft());
-    // Node's own listener rejects later writes.
+    // Node's own listener for `end` makes later writes fail, so this one runs before it.
     socket.prependListener('end', () => this.outbox.flush());
     socket.on('close', () => this.#onLeft());
     socket.on('error', () => undefined);
@@ -144,7 +167,10 @@ export class CallerConnection implements Carrier {
     }
   }
 
-  /** Nothing more is read for now. What comes behind a request for another protocol may be in that one. */
+  /**
+   * Whether no further request may be parsed for now. The bytes after an upgrade request may be in the other
+   * protocol.
+   */
   get #isFull(): boolean {
     return this.#open.length >= limits.pipelinedRequests || this.#open.at(-1)?.tunnel !== undefined;
   }
@@ -181,7 +207,10 @@ export class CallerConnection implements Carrier {
     return at;
   }
 
-  /** The caller knows that we speak HTTP/2 (RFC 9113, section 3.3). @returns that nothing is left to read here */
+  /**
+   * Gives the socket to HTTP/2, which the caller has begun with prior knowledge (RFC 9113, section 3.3).
+   * @returns the length of `bytes`, because nothing is left to read here
+   */
   #handOver(bytes: Buffer, at: number): number {
     this.#isEnding = true;
     const socket = this.#socket;
@@ -201,7 +230,7 @@ export class CallerConnection implements Carrier {
     return at;
   }
 
-  /** CN2: passes requests to the role. */
+  /** Passes to the role each request that may run now (CN2). */
   #begin(): void {
     for (let next = this.#startable(); next !== undefined; next = this.#startable()) {
       next.isBegun = true;
@@ -218,13 +247,13 @@ export class CallerConnection implements Carrier {
     return undefined;
   }
 
-  /** Bytes that are no HTTP. The error is answered in its turn, and earlier requests before it. */
+  /** Handles bytes that are not valid HTTP. The error response is sent after those to earlier requests. */
   #onUnreadable(error: ProtocolError): void {
     const upload = this.#upload;
     const broken = this.#open.at(-1);
     if (upload !== undefined) {
       this.#upload = undefined;
-      // Its request was answered before, so nobody waits for another answer.
+      // The broken body's request already has its response, so the caller waits for no other.
       if (broken?.upload !== upload) return this.#end(true);
       const isAnswering = broken.answer !== undefined && broken === this.#open[0];
       broken.leave('left', error);
@@ -245,7 +274,7 @@ export class CallerConnection implements Carrier {
   /** Sends a response only when those of all earlier requests have been sent (CN1). */
   onAnswer(inbound: Inbound): void {
     if (inbound === this.#open[0]) inbound.send();
-    // What comes later is not carried out, however long earlier answers take.
+    // The listener is closing. Later requests are not carried out, however long the earlier responses take.
     else if (this.#callers.isShut && inbound === this.#open.at(-1)) this.#last = inbound;
   }
 
@@ -279,7 +308,7 @@ export class CallerConnection implements Carrier {
       : `${date}connection: keep-alive\r\nkeep-alive: timeout=${Math.floor(options.idleTimeoutMs / 1_000)}\r\n`;
   }
 
-  /** The rest of its body is too large to be read, or may never come. */
+  /** Whether the rest of the request's body stays unread, because it is too large or may never come. */
   #leavesRest({ upload, isStalled }: Inbound): boolean {
     return upload !== undefined && !upload.isComplete && (isStalled || !upload.isWorthReading);
   }
@@ -292,7 +321,7 @@ export class CallerConnection implements Carrier {
       this.#upload.body.cancel();
     }
     if (answered === this.#last) return this.#end(this.#isUnreadable || this.#upload !== undefined);
-    // The caller has left, which `close` will say.
+    // The caller has left, and the event `close` will follow.
     if (!this.#socket.writable) return;
     this.#sendContinue();
     this.#open[0]?.send();
@@ -303,7 +332,9 @@ export class CallerConnection implements Carrier {
     this.#readOn(unread);
   }
 
-  /** To the caller whose turn it is, if it waits for that and somebody reads its body. */
+  /**
+   * Sends `100 Continue` for the first open request, if its caller waits for that and its body has a reader.
+   */
   #sendContinue(): void {
     const [inbound] = this.#open;
     const upload = inbound?.upload;
@@ -321,7 +352,10 @@ export class CallerConnection implements Carrier {
 
   // ---- ends ---------------------------------------------------------------------------------------------------------
 
-  /** CN3, CN4 @param mayStillSend what comes is read and discarded for a while */
+  /**
+   * Ends the connection after its last response (CN3).
+   * @param mayStillSend whether to read and discard the caller's bytes for a while first (CN4)
+   */
   #end(mayStillSend: boolean): void {
     this.#isEnding = true;
     this.outbox.flush();
@@ -333,7 +367,7 @@ export class CallerConnection implements Carrier {
 
   breakOff(): void {
     this.outbox.flush();
-    // Where the end of the connection ends the answer, only a reset shows that it is incomplete.
+    // If the end of the connection marks the end of the response, only a reset shows that it is incomplete.
     const isLost = this.#open[0]?.answer?.endsWithConnection === true;
     if (isLost) reset(this.#socket);
     else this.#socket.destroy();
@@ -345,7 +379,7 @@ export class CallerConnection implements Carrier {
     for (const inbound of this.#open.splice(0)) inbound.leave('left', error);
   }
 
-  /** The last request is to come within this time. */
+  /** Closes the connection if it has had no request for `unusedMs`. */
   closeIfIdle(unusedMs: number): void {
     const isWithin = this.#open.length > 0 || this.#upload !== undefined || this.#parser.isBegun;
     if (isWithin || this.#isPaused || this.#isEnding) return;
@@ -358,12 +392,14 @@ export class CallerConnection implements Carrier {
     return performance.now() - this.#usedMs < ms;
   }
 
-  /** The next response is the last. Closing it now could fail a request that is on its way. */
+  /**
+   * Makes the next response the last one. Closing the connection now could fail a request that is on its way.
+   */
   retire(): void {
     this.#isRetired = true;
   }
 
-  /** Ends what has taken too long. Called in regular intervals. */
+  /** Enforces the connection's timeouts. front.ts calls this at regular intervals. */
   check(): void {
     const { clock, options } = this.#callers;
     const socket = this.#socket;
@@ -387,13 +423,13 @@ export class CallerConnection implements Carrier {
 
   #onStalled(): void {
     const inbound = this.#open.at(-1);
-    // The caller cannot get another answer, and the one that has begun cannot be completed.
+    // The caller cannot get another response, and the one that has begun cannot be completed.
     if (inbound === undefined || inbound.answer !== undefined) return this.breakOff();
     inbound.leave('stalled', new Error('timed out reading the request body'));
   }
 
   #onHeadTimeout(): void {
-    // Earlier requests are answered, and the connection ends after them.
+    // Earlier requests still get their responses, and the connection ends after them.
     if (this.#open.length > 0) this.#last ??= this.#open.at(-1);
     else this.#onUnreadable(new ProtocolError('timed out reading the request headers', REFUSALS.tooSlow));
   }

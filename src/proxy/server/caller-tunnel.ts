@@ -1,9 +1,12 @@
 /**
- * The connection of a caller that has changed to another protocol (RFC 9110, section 7.8): bytes both ways until both sides have ended.
+ * A caller's connection after an upgrade to another protocol, such as WebSocket (RFC 9110, section 7.8). It
+ * passes bytes both ways until both sides have ended. caller-connection.ts creates it for an upgrade request,
+ * and gives it the socket if the sandbox responds with 101.
  *
- *   TU1  silence ends nothing while both sides are open; a host that is gone is noticed by TCP;
- *   TU2  the end of one side is passed on as that, and a failure as a failure;
- *   TU3  a listener that closes, or `abort`, ends a WebSocket with 1001, between two frames. The caller's reply then closes the sandbox's side.
+ *   TU1  Silence ends nothing while both sides are open. TCP notices a host that is gone.
+ *   TU2  The end of one side is passed on as an end, and a failure as a failure.
+ *   TU3  `abort`, or a listener that closes, ends a WebSocket with the code 1001, between two frames. The
+ *        caller's reply then closes the sandbox's side.
  */
 import type { Socket } from 'node:net';
 import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
@@ -14,13 +17,13 @@ import type { Outbox } from '../common/outbox.ts';
 import { reset } from '../common/reset.ts';
 import { GOING_AWAY, WebSocketFrames } from './web-socket-frames.ts';
 
-/** TU3: for the rest of a frame, and the caller's reply. */
+/** The time for the rest of a frame and the caller's reply, before a closing WebSocket is reset (TU3). */
 const CLOSE_MS = 500;
 
 export class CallerTunnel implements ByteSink {
-  /** It counts as one request. */
+  /** The listener counts a tunnel as one running request. */
   readonly running: readonly { abort(): void }[] = [{ abort: () => this.breakOff() }];
-  /** What the caller sends. */
+  /** The bytes that the caller sends. */
   readonly body: BodyPipe = new BodyPipe(
     (flowing) => this.#flow(flowing),
     () => {
@@ -32,22 +35,25 @@ export class CallerTunnel implements ByteSink {
   readonly #outbox: Outbox;
   readonly #clock: CoarseClock;
   readonly #idleMs: number;
-  /** What the sandbox sends, once it has answered 101 with this head. */
+  /**
+   * The bytes that the sandbox sends, once it has responded with 101. `#head` is the head of that response.
+   */
   #source: ByteSource | undefined = undefined;
   #head = '';
-  /** Undefined: it is no WebSocket. */
+  /** The tracker of frame boundaries, which is undefined unless the protocol is WebSocket. */
   #frames: WebSocketFrames | undefined = undefined;
   #isGoingAway = false;
   #isOpen = false;
-  /** Somebody wants what the caller sends. */
+  /** Whether the caller's bytes are still wanted. They are not after `body` was cancelled. */
   #isHeard = true;
   #hasCallerEnded = false;
   #hasSandboxEnded = false;
-  /** By the coarse clock: when the last bytes came that somebody wanted, and since when the caller takes nothing. */
+  /** The time, by the coarse clock, at which wanted bytes last arrived. */
   #readMs = 0;
+  /** The time, by the coarse clock, since which the caller has read nothing. */
   #blockedMs: number | undefined = undefined;
 
-  /** @param idleMs how long a caller may take nothing, or say nothing when the sandbox has ended */
+  /** @param idleMs how long a caller may read nothing, or send nothing after the sandbox has ended */
   constructor(socket: Socket, outbox: Outbox, clock: CoarseClock, idleMs: number) {
     this.#socket = socket;
     this.#outbox = outbox;
@@ -55,7 +61,7 @@ export class CallerTunnel implements ByteSink {
     this.#idleMs = idleMs;
   }
 
-  /** The sandbox agrees. */
+  /** Stores the sandbox's 101 response, which `open` sends in its turn. */
   accept(head: string, source: ByteSource, protocol: string): void {
     if (protocol.toLowerCase() === 'websocket') this.#frames = new WebSocketFrames();
     this.#head = head;
@@ -72,8 +78,8 @@ export class CallerTunnel implements ByteSink {
 
   /**
    * Takes over the connection.
-   * @param early what has come behind the request
-   * @param onLeft the caller is gone, and one side had not ended
+   * @param early the bytes that have already arrived after the request
+   * @param onLeft is called if the connection closes before both sides have ended
    */
   open(early: Buffer | undefined, onLeft: (error: Error) => void): void {
     const socket = this.#socket;
@@ -134,7 +140,7 @@ export class CallerTunnel implements ByteSink {
     this.#reset();
   }
 
-  /** Nobody reads what the sandbox sends. */
+  /** Cancels the sandbox's bytes, because the caller will not read them. */
   cancel(): void {
     this.#source?.cancel();
   }
@@ -172,6 +178,9 @@ export class CallerTunnel implements ByteSink {
     if (takesNothing || saysNothing) this.#reset();
   }
 
-  /** It is never idle: when the listener closes, it lasts until the grace is over. */
+  /**
+   * Does nothing, because a tunnel is never idle. When the listener closes, it lasts until the grace period
+   * ends.
+   */
   closeIfIdle(): void {}
 }

@@ -1,8 +1,12 @@
-/** Time for timeouts that may be late: read once per sweep over all connections, so that a request needs neither a timer nor the time. */
+/**
+ * A clock for timeouts that may be late. front.ts advances it once per sweep over all its connections, which
+ * then check their timeouts against it. So a request needs no timer, and no reading of the system's clock,
+ * for them.
+ */
 export class CoarseClock {
   readonly #stepMs: number;
   nowMs: number = performance.now();
-  /** As a header line. */
+  /** The `date` header of responses, as a whole line. */
   date = '';
 
   constructor(stepMs: number) {
@@ -15,7 +19,10 @@ export class CoarseClock {
     this.date = `date: ${new Date().toUTCString()}\r\n`;
   }
 
-  /** Never too early: what is noted may be as old as one step. */
+  /**
+   * Whether `limitMs` has passed since `sinceMs`. That time may have been one step old when it was noted, so
+   * a step is added to avoid ending too early.
+   */
   isOver(sinceMs: number, limitMs: number): boolean {
     return this.nowMs - sinceMs >= limitMs + this.#stepMs;
   }

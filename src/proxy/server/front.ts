@@ -1,13 +1,19 @@
 /**
- * The listener for callers, over plain sockets. Closing a listener resets what the kernel has accepted and the process has not; closing an
- * idle connection resets a request that has arrived and was not read; and a caller that is about to use one cannot know that it is closed.
- * Therefore:
+ * The HTTP listener of a data plane, which implements ports/http-front.ts over plain sockets (ADR 26). It
+ * accepts connections, with or without TLS, and gives each to caller-connection.ts (HTTP/1) or
+ * h2-connection.ts (HTTP/2). A regular sweep over all connections enforces their timeouts. Workers also use
+ * it, for calls between functions (call-relay.ts).
  *
- *   HC1  requests that had arrived when closing began are served;
- *   HC2  once no new connection is accepted, each answer is the last on its connection and says so;
- *   HC3  a recently used connection waits for its next request (the `keepalive_min_timeout` of nginx). Some callers use their
- *        connections in turn, so the others wait too while connections keep ending, for half of the grace at most;
- *   HC4  when the grace is over, all connections are closed.
+ * Closing takes care to lose no request. Closing a listener resets the connections that the kernel has
+ * accepted and the process has not. Closing an idle connection resets a request that has arrived and was not
+ * read. And a caller that is about to use a connection cannot know that it is closed. Therefore:
+ *
+ *   HC1  Requests that had arrived when closing began are served.
+ *   HC2  Once no new connection is accepted, each response is the last on its connection, and announces it.
+ *   HC3  A recently used connection waits for its next request (like `keepalive_min_timeout` of nginx). Some
+ *        callers use their connections in turn, so the others wait too while connections keep ending, for
+ *        at most half of the grace period.
+ *   HC4  When the grace period is over, all connections are closed.
  */
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type ServerOpts, type Socket } from 'node:net';
@@ -32,22 +38,27 @@ export interface FrontOptions extends CallerOptions {
   /** The setting to name when the port is taken. */
   readonly portSetting: string;
   readonly maxConnections: number;
-  /** What one HTTP/2 connection may ask for at a time; browsers use up to 100. */
+  /** The most concurrent requests on one HTTP/2 connection. Browsers use up to 100. */
   readonly streamsPerConnection: number;
-  /** For TLS, which is not spoken without them. */
+  /** The certificates from files. Without these or one of the next two options, the listener has no TLS. */
   readonly certificates: Certificates | undefined;
-  /** Instead of them, for the public port. */
+  /** The certificates of the public port, which take the place of `certificates`. */
   readonly publicCertificates?: PublicCertificates | undefined;
-  /** Instead of them, for TLS with other data planes and nobody else. */
+  /**
+   * This process's identity in the cluster. With it, the listener accepts TLS from other data planes only.
+   */
   readonly identity?: Identity | undefined;
-  /** The peers whose connections may begin with a PROXY header. */
+  /** Selects the peers whose connections may begin with a PROXY header. */
   readonly proxyProtocolFrom?: ((address: string) => boolean) | undefined;
   readonly onMalformedProxyHeader?: (fields: { readonly from: string }) => void;
-  /** When it becomes true, callers are asked once to reconnect, so that their balancer can choose another host. */
+  /**
+   * Whether this data plane has lost its leader. When that happens, callers are asked once to reconnect, so
+   * that their balancer can choose another host.
+   */
   readonly isCutOff?: () => boolean;
-  /** Its socket outlives this process. */
+  /** Is set if the listening socket is shared with other processes, and so outlives this one. */
   readonly shared?: SharedSockets | undefined;
-  /** When the front closes: how long an idle connection waits for its last request. */
+  /** The time for which an idle connection waits for a last request while the listener closes (HC3). */
   readonly lastCallMs: number;
 }
 
@@ -71,14 +82,23 @@ export const FRONT_DEFAULTS: FrontOptions = {
 
 const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_MS };
 const PROTOCOLS = ['h2', 'http/1.1'];
-/** Connections that wait to be accepted, one in a turn of the loop; the system may allow less. */
+/**
+ * The number of connections that may wait to be accepted, which happens one per turn of the event loop. The
+ * system may allow fewer.
+ */
 const BACKLOG = 4_096;
-/** Between two looks for what has taken too long. */
+/** The longest interval between two checks of the connections' timeouts. */
 const SWEEP_MS = 500;
 const CLOSING_SWEEP_MS = 25;
-/** The loop accepts one connection in a turn. After this time new callers are refused, even if they keep coming. */
+/**
+ * The longest time for which a closing listener keeps accepting, one connection per turn of the event loop.
+ * After it new callers are refused, even if they keep coming.
+ */
 const QUIET_LIMIT_MS = 1_000;
-/** Two, because the first may be the rest of a turn that had already begun. */
+/**
+ * The turns without a new connection after which a closing listener stops accepting. There are two, because
+ * the first may be the rest of a turn that had already begun.
+ */
 const QUIET_TURNS = 2;
 
 export class SocketFront implements HttpFront {
@@ -91,14 +111,14 @@ export class SocketFront implements HttpFront {
   #listening: { readonly server: Server; readonly callers: Callers } | undefined = undefined;
   #sweeping: NodeJS.Timeout | undefined = undefined;
   #accepted = 0;
-  /** When a connection last ended. */
+  /** The time at which a connection last ended. */
   #endedMs = 0;
   #closed: Promise<void> | undefined = undefined;
-  /** The requests of {@link markRunning}. */
+  /** The requests that were running at {@link markRunning}. `close` gives them no grace period. */
   #earlier: ReadonlySet<Running> = new Set();
-  /** The grace is over. */
+  /** Whether the grace period is over. */
   #isOver = false;
-  /** A process starts without a leader. */
+  /** This is true at first, because a process starts without a leader. */
   #wasCutOff = true;
 
   constructor(options: Partial<FrontOptions> = {}) {
@@ -108,7 +128,7 @@ export class SocketFront implements HttpFront {
     this.#clock = new CoarseClock(this.#sweepMs);
   }
 
-  /** Connections open now, for tests. */
+  /** The number of open connections, for tests. */
   get connections(): number {
     return this.#connections.size;
   }
@@ -142,7 +162,10 @@ export class SocketFront implements HttpFront {
     return { port: (server.address() as AddressInfo).port };
   }
 
-  /** Instead of {@link listen}: serves a connection that another listener has accepted. No timer runs while there is none. */
+  /**
+   * Serves a connection that another listener has accepted, as an alternative to {@link listen}. No timer
+   * runs while there is no connection.
+   */
   adopt(socket: Socket, handler: (request: InboundRequest) => void): void {
     if (this.#connections.size === 0) {
       this.#clock.tick();
@@ -204,7 +227,10 @@ export class SocketFront implements HttpFront {
     return server;
   }
 
-  /** The header precedes the TLS handshake, so another server listens, and passes each connection on after it. */
+  /**
+   * Returns a server that reads the PROXY header of trusted peers, and then passes each connection to
+   * `inner`. It takes a second server, because the header precedes the TLS handshake.
+   */
   #withProxyProtocol(inner: Server): Server {
     const { proxyProtocolFrom, headerTimeoutMs } = this.#options;
     if (proxyProtocolFrom === undefined) return inner;
@@ -238,7 +264,10 @@ export class SocketFront implements HttpFront {
     else this.#connections.set(socket, new CallerConnection(callers, socket));
   }
 
-  /** Timers run before sockets are read, so after a pause of this process judgement waits for what has arrived. */
+  /**
+   * Calls `judge` regularly for every connection. Timers run before sockets are read, so the call is
+   * deferred: after a pause of this process, the bytes that have arrived must count.
+   */
   #sweep(everyMs: number, judge: (connection: Connection) => void): void {
     clearInterval(this.#sweeping);
     const judgeAll = (): void => {
@@ -252,7 +281,10 @@ export class SocketFront implements HttpFront {
     }, everyMs);
   }
 
-  /** Only once: the last surviving host needs its keep-alive connections. */
+  /**
+   * Asks callers to reconnect when this data plane becomes cut off. It does so only once, because the last
+   * surviving host needs its keep-alive connections.
+   */
   #retireIfCutOff(): void {
     const isCutOff = this.#options.isCutOff?.() ?? false;
     if (isCutOff && !this.#wasCutOff)
@@ -269,7 +301,10 @@ export class SocketFront implements HttpFront {
     return [...this.#connections.values()].flatMap(({ running = [] }) => [...running]);
   }
 
-  /** A second call may shorten the grace of the first. */
+  /**
+   * Stops accepting, and resolves when all connections have ended. A second call may shorten the grace period
+   * of the first.
+   */
   async close(graceMs: number): Promise<void> {
     const limit = setTimeout(() => this.#breakOff(), graceMs);
     await (this.#closed ??= this.#close(performance.now() + graceMs / 2));
@@ -283,7 +318,7 @@ export class SocketFront implements HttpFront {
     this.#options.shared?.handOn();
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     callers.isShut = true;
-    // Not earlier, or their callers would reconnect to this process.
+    // The marked requests are aborted only now, or their callers would reconnect to this process.
     for (const request of this.#running()) if (this.#earlier.has(request)) request.abort();
     this.#endedMs = performance.now();
     const { lastCallMs } = this.#options;
@@ -296,7 +331,9 @@ export class SocketFront implements HttpFront {
     clearInterval(this.#sweeping);
   }
 
-  /** HC1: resolves after a whole turn of the event loop without a new connection. */
+  /**
+   * Resolves after a whole turn of the event loop without a new connection (HC1), or after `QUIET_LIMIT_MS`.
+   */
   async #untilQuiet(): Promise<void> {
     const limitMs = performance.now() + QUIET_LIMIT_MS;
     for (let quiet = 0; quiet < QUIET_TURNS && performance.now() < limitMs;) {

@@ -1,26 +1,30 @@
-/** What a caller's request head means: framing, authority, and whether its connection goes on. */
+/**
+ * Validates and interprets the head of a caller's request: its target and host, the framing of its body, and
+ * whether the connection continues. caller-connection.ts calls it with a head from h1-head.ts.
+ * h2-connection.ts applies it to HTTP/2 requests too, so that both versions follow the same rules.
+ */
 import { METHODS } from 'node:http';
 import type { HeaderList } from '../../ports/http-front.ts';
 import { type Head, ProtocolError, REFUSALS } from '../common/h1-head.ts';
 
 export interface RequestHead {
   readonly method: string;
-  /** Origin form. */
+  /** The path and query (the origin form), even if the caller has sent an absolute URL. */
   readonly target: string;
   readonly host: string;
   readonly headers: HeaderList;
   readonly isChunked: boolean;
   readonly contentLength: number | undefined;
   readonly isHttp10: boolean;
-  /** The caller wants to send another request. */
+  /** Whether the caller wants to send another request on the connection. */
   readonly keepAlive: boolean;
-  /** The caller waits for `100 Continue` before it sends the body. */
+  /** Whether the caller waits for `100 Continue` before it sends the body. */
   readonly expectsContinue: boolean;
-  /** The protocol that it asks to change to. */
+  /** The protocol to which the caller asks to change. */
   readonly upgrade: string | undefined;
 }
 
-/** Stands for a request that could not be read. */
+/** The head that stands in for a request that could not be parsed, so that it can get an error response. */
 export const UNREADABLE: RequestHead = {
   method: '',
   target: '',
@@ -38,13 +42,16 @@ const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([\x21-\x7e]+) HTTP\/([0-9]\.[0-9]
 const HOST = /^(?:[a-z0-9_.~-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/;
 const LENGTH = /^[0-9]{1,15}$/;
 const ABSOLUTE = /^http(s?):\/\/([^/?#]+)([/?].*)?$/i;
-/** Those that sandboxes on Node can read. */
+/** The accepted methods, which are those that sandboxes on Node can parse. */
 const KNOWN: ReadonlySet<string> = new Set(METHODS);
 const PROTOCOL = /^[!#$%&'*+\-./^_`|~0-9A-Za-z]+$/;
-/** A caller could speak HTTP to a sandbox through these, past every check. */
+/**
+ * Upgrades to these protocols are ignored. Through them, a caller could send HTTP requests to a sandbox past
+ * every check.
+ */
 const MORE_HTTP = /^(?:h2|h3|http|tls)/i;
 
-/** The headers that the front itself acts on. */
+/** The headers that the listener itself acts on. */
 interface Own {
   host: string | undefined;
   length: string | undefined;
@@ -120,7 +127,9 @@ function ownHeaders(headers: HeaderList): Own {
   return own;
 }
 
-/** One way to frame the body, or none (RFC 9112, section 6.3). @returns the declared length */
+/**
+ * Checks that the body is framed in at most one way (RFC 9112, section 6.3), and returns its declared length.
+ */
 function checkFraming({ length, encoding }: Own, isHttp10: boolean): number | undefined {
   if (encoding !== undefined) {
     if (encoding !== 'chunked') throw new ProtocolError('Transfer-Encoding must be chunked');
@@ -132,7 +141,10 @@ function checkFraming({ length, encoding }: Own, isHttp10: boolean): number | un
   return Number(length);
 }
 
-/** The authority of an absolute target counts, whatever Host says (RFC 9112, section 3.2.2). */
+/**
+ * Returns the target in origin form, and the authority. The authority of an absolute target overrides `Host`
+ * (RFC 9112, section 3.2.2), and replaces it in `headers`.
+ */
 function locate(
   method: string,
   target: string,
@@ -144,7 +156,7 @@ function locate(
   const [, secure = '', named = '', rest = '/'] = ABSOLUTE.exec(target) ?? [];
   const authority = named.toLowerCase();
   if (!HOST.test(authority)) throw new ProtocolError('malformed request target');
-  // RFC 9110, section 7.4.
+  // RFC 9110, section 7.4, requires this rejection.
   if (secure !== '' && !isEncrypted) throw new ProtocolError('an https target requires TLS');
   const at = headers.findIndex(([name]) => name === 'host');
   headers.splice(Math.max(0, at), at === -1 ? 0 : 1, ['host', authority]);
@@ -161,7 +173,10 @@ function optionsOf(connection: string): ReadonlySet<string> {
   return new Set(connection.split(',').map((option) => option.trim()));
 }
 
-/** The first that may be passed on. An upgrade may always be ignored (RFC 9110, section 7.8), and is beside a body: that would have to be sent first. */
+/**
+ * Returns the first protocol in `Upgrade` that may be passed on. A server may always ignore an upgrade (RFC
+ * 9110, section 7.8). This one does so if the request has a body, which would have to be sent first.
+ */
 function otherProtocol({ upgrade, connection, encoding, length }: Own): string | undefined {
   const hasBody = encoding !== undefined || Number(length ?? 0) > 0;
   if (hasBody || !optionsOf(connection).has('upgrade')) return undefined;
@@ -170,7 +185,7 @@ function otherProtocol({ upgrade, connection, encoding, length }: Own): string |
 }
 
 function expectsContinue(expect: string, isHttp10: boolean): boolean {
-  // RFC 9110, section 10.1.1: HTTP/1.0 has no expectations.
+  // HTTP/1.0 has no expectations (RFC 9110, section 10.1.1).
   if (expect === '' || isHttp10) return false;
   if (expect !== '100-continue')
     throw new ProtocolError('Expect: only 100-continue is supported', REFUSALS.expectation);

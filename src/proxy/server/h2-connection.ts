@@ -1,6 +1,7 @@
 /**
- * One HTTP/2 connection of a caller (RFC 9113). Frames, flow control and header compression are `node:http2`'s; requests obey the rules of
- * HTTP/1.1 (h1-request-head.ts), because sandboxes are called by it, except for gRPC.
+ * One HTTP/2 connection of a caller (RFC 9113). front.ts creates it, and it passes each stream to the role as
+ * an `H2Inbound`. `node:http2` handles frames, flow control and header compression. Requests must obey the
+ * rules of HTTP/1.1 (h1-request-head.ts), because all but gRPC calls reach their sandbox by that version.
  */
 import {
   constants,
@@ -20,7 +21,10 @@ import { callerAddressOf } from './proxied-connection.ts';
 import { ReadAhead } from './read-ahead.ts';
 import { refusalOf } from './refusal.ts';
 
-/** For headers and unsent data. Received data is passed to JavaScript at once and does not count. */
+/**
+ * The streams that share one MiB of a session's memory limit, for headers and unsent data. Received data is
+ * passed to JavaScript at once and does not count.
+ */
 const STREAMS_PER_MIB = 8;
 
 export class H2Connection {
@@ -41,7 +45,7 @@ export class H2Connection {
     this.#remoteAddress = callerAddressOf(socket);
     const create = (initialWindowSize: number): ServerHttp2Session =>
       performServerHandshake(socket, {
-        // In MiB: all streams may be half read.
+        // The limit is in MiB, and allows for all streams being half read.
         maxSessionMemory: Math.ceil(maxConcurrentStreams / STREAMS_PER_MIB),
         maxHeaderListPairs: limits.requestHeaderCount,
         settings: { maxConcurrentStreams, maxHeaderListSize: limits.requestHeaderBytes, initialWindowSize },
@@ -73,7 +77,8 @@ export class H2Connection {
       stream.once('close', () => {
         this.#open.delete(inbound);
         this.#usedMs = performance.now();
-        // In the next turn: what is read just now may hold more of this session, and Node aborts if it is gone (nodejs/node#64850).
+        // The session closes in the next turn. The bytes that are being read may have more frames for it, and
+        // Node aborts if it is gone (nodejs/node#64850).
         if (stream.rstCode !== constants.NGHTTP2_NO_ERROR && ++this.#resets === MOST_RESETS)
           setImmediate(() => this.#session.close());
       });
@@ -96,7 +101,11 @@ export class H2Connection {
     this.closeIfIdle(this.#isUsed ? idleTimeoutMs : headerTimeoutMs);
   }
 
-  /** Says that no further request is taken; those that run are answered. */
+  /**
+   * Sends GOAWAY if the connection has been unused for `unusedMs`, or the listener is closing. Running
+   * requests still get their responses. If another process takes over the port, h2-farewell.ts chooses the
+   * moment.
+   */
   closeIfIdle(unusedMs: number): void {
     if (this.#session.closed || this.#farewell !== undefined) return;
     const { isShut, hasSuccessor } = this.#callers;
@@ -110,13 +119,16 @@ export class H2Connection {
     this.#session.close();
   }
 
-  /** Not by `session.destroy()`: with unsent bytes, Node 20 may never return from that. */
+  /** Destroys the socket. With unsent bytes, Node 20 may never return from `session.destroy()`. */
   breakOff(): void {
     this.#socket.destroy();
   }
 }
 
-/** As HTTP/1.1 says it. Cookies may come in pieces (RFC 9113, section 8.2.3). */
+/**
+ * Rewrites an HTTP/2 request head in the form of HTTP/1.1. Cookies may come in pieces, which are joined (RFC
+ * 9113, section 8.2.3).
+ */
 function headOf(raw: readonly string[]): { startLine: string; headers: [string, string][] } {
   const pseudo: Record<string, string> = {};
   const headers: [string, string][] = [];

@@ -1,13 +1,14 @@
 /**
- * Chooses the moment for the GOAWAY of a stopping server. A request that crosses it is refused, and not every client repeats that. Node
- * cannot send the warning GOAWAY of RFC 9113, section 6.8. So new requests are held back until the client, which waits for their
- * responses, has sent none for a round trip.
+ * Chooses the moment for the GOAWAY of a stopping server, for h2-connection.ts. A request that crosses the
+ * GOAWAY is refused, and not every client repeats it. Node cannot send the warning GOAWAY of RFC 9113,
+ * section 6.8. So new requests are postponed until the client, which waits for their responses, has sent none
+ * for a round trip. They are served after the GOAWAY.
  */
 import type { ServerHttp2Session } from 'node:http2';
 
-/** For a client that keeps sending, and for long responses. */
+/** The longest wait, which matters for a client that keeps sending, and for long responses. */
 const LIMIT_MS = 500;
-/** For the client's reaction to its last response. */
+/** The pause before each ping, in which the client can react to its last response. */
 const PAUSE_MS = 50;
 
 export class H2Farewell {
@@ -17,20 +18,24 @@ export class H2Farewell {
   #isQuiet = false;
   readonly #running: ReadonlySet<unknown>;
 
-  /** @param running the requests that are being served: each response may cause another request */
+  /** @param running the requests that are being served, each of whose responses may cause another request */
   constructor(session: ServerHttp2Session, running: ReadonlySet<unknown>) {
     this.#running = running;
     this.#session = session;
     this.#probe();
   }
 
-  /** @param serve runs after the GOAWAY */
+  /** Postpones a new request. `serve` is called after the GOAWAY. */
   onRequest(serve: () => void): void {
     this.#isQuiet = false;
     if (this.#held === undefined) serve();
     else this.#held.push(serve);
   }
 
+  /**
+   * Pings the client, and ends the wait if no request was running or arrived before the reply. Otherwise it
+   * repeats.
+   */
   #probe(): void {
     this.#isQuiet = this.#running.size === 0;
     const judge = (): void => (this.#isQuiet ? this.#end() : this.#probe());

@@ -1,4 +1,8 @@
-/** One request of an HTTP/2 connection, behind the port. */
+/**
+ * One request of a caller's HTTP/2 connection, and its response. h2-connection.ts creates it for each stream,
+ * and the role sees it as an `InboundRequest` (ports/http-front.ts). inbound.ts is its counterpart for
+ * HTTP/1. Several steps exist only to make `node:http2` free a stream that ends early.
+ */
 import { constants, sensitiveHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
@@ -12,12 +16,18 @@ import { fieldsOf, listOf } from '../common/h2-fields.ts';
 import type { ReadAhead } from './read-ahead.ts';
 
 const NO_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
-/** Above it a status is invalid, and means as much as a 500 (RFC 9110, section 15). `node:http2` throws for it. */
+/**
+ * A status above this one is invalid, and equivalent to 500 (RFC 9110, section 15). `node:http2` throws for
+ * it.
+ */
 const LAST_STATUS = 599;
-/** Each response has another call id. In HPACK's table, these would displace other headers and lengthen each search (RFC 7541, section 6.2.3). */
+/**
+ * Keeps the call id, which differs in each response, out of HPACK's table. There it would displace other
+ * headers and lengthen each search (RFC 7541, section 6.2.3).
+ */
 const NEVER_INDEXED = { [sensitiveHeaders]: ['x-call-id'] };
 
-/** One for all: a new one would note its stack for each request. */
+/** All requests share these errors, because a new one would capture a stack trace each time. */
 const CALLER_LEFT = new Error('the caller disconnected');
 const BROKEN_OFF = new Error('the response was broken off');
 
@@ -36,19 +46,23 @@ export class H2Inbound implements InboundRequest, ByteSink {
   readonly #stream: ServerHttp2Stream;
   readonly #callers: Callers;
   readonly #readAhead: ReadAhead;
-  /** The answer's head, until something follows it: a gRPC error is a head that ends the stream. */
+  /**
+   * The response's head until it is sent. It waits for what follows, because a gRPC error is a head that ends
+   * the stream.
+   */
   #head: OutgoingHttpHeaders | undefined;
   #hasTrailers = false;
   #trailers: Trailers = [];
-  /** The answer's body. */
+  /** The response's body. */
   #source: ByteSource | undefined;
-  /** Bytes of it that its content-length still promises. */
+  /** The bytes of that body that its `content-length` still promises. */
   #left = Number.POSITIVE_INFINITY;
   #onGone: ((how: 'left' | 'stalled') => void) | undefined;
   #gone: 'left' | 'stalled' | undefined;
   #isOver = false;
-  /** By the coarse clock: since when the caller is expected to send, and to read. */
+  /** The time, by the coarse clock, since which more of the request's body has been awaited. */
   #awaitedMs: number | undefined;
+  /** The time, by the coarse clock, since which the caller has not read the response. */
   #blockedMs: number | undefined;
 
   /** @param breakOff closes the connection */
@@ -83,7 +97,7 @@ export class H2Inbound implements InboundRequest, ByteSink {
     });
     stream.once('wantTrailers', () => {
       stream.sendTrailers(fieldsOf(this.#trailers));
-      // They are sent in the next turn.
+      // The trailers are sent in the next turn, so the stream must stay open until then.
       setImmediate(() => this.#dropRest());
     });
     // A stream that the caller has reset is only closed when its body has been read.
@@ -144,7 +158,8 @@ export class H2Inbound implements InboundRequest, ByteSink {
       if (!isBytes) body.cancel();
       return;
     }
-    // Clients reject a stream that ends before its length. That of HEAD or a 304 describes another response (RFC 9110, section 8.6).
+    // Clients reject a stream that ends before its `content-length`, so 204 and 205 lose that header. In a
+    // response to HEAD or a 304 it stays, because it describes another response (RFC 9110, section 8.6).
     const isEmpty = status === 204 || status === 205;
     const fields = fieldsOf(isEmpty ? headers.filter(([name]) => name !== 'content-length') : headers);
     fields[':status'] = status > LAST_STATUS ? 500 : status;
@@ -195,7 +210,10 @@ export class H2Inbound implements InboundRequest, ByteSink {
     this.#stream.end();
   }
 
-  /** The rest of an upload that was answered early is not wanted (RFC 9113, section 8.1). */
+  /**
+   * Closes the stream if the response has ended before the upload, whose rest is not wanted (RFC 9113,
+   * section 8.1).
+   */
   #dropRest(): void {
     if (this.#stream.readableEnded) return;
     this.#stream.close(constants.NGHTTP2_NO_ERROR);
@@ -215,7 +233,10 @@ export class H2Inbound implements InboundRequest, ByteSink {
     this.#stream.destroy(BROKEN_OFF);
   }
 
-  /** Ends what has taken too long. A gRPC stream may be silent, or wait for its reader, for as long as both sides want. */
+  /**
+   * Ends a request whose caller has not sent or read for `bodyIdleMs`. A gRPC stream may be silent, or wait
+   * for its reader, for as long as both sides want.
+   */
   check(): void {
     const { clock, options } = this.#callers;
     const sinceMs = Math.min(this.#awaitedMs ?? clock.nowMs, this.#blockedMs ?? clock.nowMs);
@@ -232,7 +253,7 @@ export class H2Inbound implements InboundRequest, ByteSink {
       this.#onGone?.(how);
     }
     this.body?.fail(CALLER_LEFT);
-    // Node keeps a stream until somebody has read what came on it.
+    // Node does not free a stream until its received data has been read.
     this.#stream.resume();
   }
 }

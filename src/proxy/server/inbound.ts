@@ -1,9 +1,10 @@
 /**
- * One request of a caller, behind the port.
+ * One request of a caller's HTTP/1 connection. caller-connection.ts creates it, and the role sees it as an
+ * `InboundRequest` (ports/http-front.ts). Requests may be pipelined, so it stores its response until the
+ * connection calls `send`. h2-inbound.ts is its counterpart for HTTP/2.
  *
- * Invariants:
- *   IN1  `onGone` fires at most once, and never after the response ended;
- *   IN2  the request body ends in exactly one `end` or `fail`, unless it is cancelled.
+ *   IN1  `onGone` fires at most once, and never after the response has ended.
+ *   IN2  The request body ends in exactly one `end` or `fail`, unless it is cancelled.
  */
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
@@ -15,15 +16,15 @@ import { fieldLine, interimHead } from '../common/h1-fields.ts';
 import type { RequestHead } from './h1-request-head.ts';
 import type { Upload } from './upload.ts';
 
-/** The request's connection. */
+/** The part of the connection that a request uses. */
 export interface Carrier extends AnswerChannel {
   readonly isEncrypted: boolean;
   readonly remoteAddress: string;
-  /** The answer is there. It is sent when all earlier ones are. */
+  /** The request has its response, which is sent after all earlier ones. */
   onAnswer(inbound: Inbound): void;
-  /** An interim answer is there. */
+  /** The request has an interim (1xx) response to send. */
   onInterim(inbound: Inbound): void;
-  /** It is the turn of an answer that changes the protocol. */
+  /** The response that changes the protocol is next, so the tunnel takes over the connection. */
   onSwitch(inbound: Inbound, tunnel: CallerTunnel): void;
 }
 
@@ -31,14 +32,14 @@ export class Inbound implements InboundRequest {
   readonly #head: RequestHead;
   readonly #carrier: Carrier;
   readonly upload: Upload | undefined;
-  /** For a request to change the protocol. */
+  /** The tunnel, if the request asks to change the protocol. */
   readonly tunnel: CallerTunnel | undefined;
-  /** The role has it. */
+  /** Whether the request has been passed to the role. */
   isBegun = false;
-  /** The answer, once there is one. */
+  /** The response, once the role has given one other than 101. */
   answer: Answer | undefined = undefined;
   #isAnswered = false;
-  /** Interim answers that are not sent yet. */
+  /** The interim responses that are not sent yet. */
   #interim = '';
   #onGone: ((how: 'left' | 'stalled') => void) | undefined = undefined;
   #gone: 'left' | 'stalled' | undefined = undefined;
@@ -99,7 +100,10 @@ export class Inbound implements InboundRequest {
     if (this.#gone !== undefined) handler(this.#gone);
   }
 
-  /** HTTP/1.0 has no interim answers (RFC 9110, section 15.2). Those for which a slow caller leaves no room are dropped. */
+  /**
+   * Queues an interim response. HTTP/1.0 has none (RFC 9110, section 15.2). They are also dropped while too
+   * many wait for a slow caller.
+   */
   inform(status: number, headers: HeaderList): void {
     if (this.#isAnswered || this.#head.isHttp10 || this.#interim.length > limits.requestHeaderBytes) return;
     this.#interim += interimHead(status, headers);
@@ -120,7 +124,9 @@ export class Inbound implements InboundRequest {
     this.#carrier.onAnswer(this);
   }
 
-  /** It is this request's turn. */
+  /**
+   * Sends the responses that are ready. The connection calls this when all earlier requests have had theirs.
+   */
   send(): void {
     if (this.#interim !== '') {
       this.#carrier.outbox.add(this.#interim);
@@ -136,7 +142,10 @@ export class Inbound implements InboundRequest {
     else this.#carrier.breakOff();
   }
 
-  /** IN1. The role first: the reader of the body would take this for a failure of the sandbox. */
+  /**
+   * Reports that the caller has left or stalled (IN1). The role is notified before the body fails, because
+   * the body's reader would take that for a failure of the sandbox.
+   */
   leave(how: 'left' | 'stalled', error: Error): void {
     if (this.#gone === undefined) {
       this.#gone = how;

@@ -1,6 +1,10 @@
 /**
- * A trusted proxy's connection, until its PROXY header is read. The header is optional: a balancer's host also calls data planes directly,
- * and a balancer can be switched over while it serves. That gives the proxy no new right, since its `X-Forwarded-For` is trusted too.
+ * A connection from a trusted proxy, until its PROXY header (proxy-header.ts) has been read. front.ts then
+ * serves it like any other, and `callerAddressOf` gives the caller's address from the header.
+ *
+ * The header is optional, because a balancer's host also calls data planes directly, and a balancer can be
+ * switched over while it serves. That gives the proxy no new right, since its `X-Forwarded-For` is trusted
+ * too.
  */
 import type { Socket } from 'node:net';
 import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
@@ -9,7 +13,7 @@ import { parseProxyHeader } from './proxy-header.ts';
 
 const sources = new WeakMap<Socket, string>();
 
-/** The address in the connection's PROXY header, or else that of its peer. */
+/** Returns the address in the connection's PROXY header, or else that of its peer. */
 export function callerAddressOf(socket: Socket): string {
   const address = sources.get(tcpSocketOf(socket) ?? socket) ?? socket.remoteAddress ?? '';
   // A listener on `::` reports an IPv4 caller in the form of IPv6.
@@ -21,7 +25,7 @@ export class ProxiedConnection {
   readonly #timeoutMs: number;
   readonly #acceptedMs = performance.now();
 
-  /** @param onRead the socket is paused then, at the first byte after the header */
+  /** @param onRead is called with the socket paused at the first byte after the header, if there is one */
   constructor(socket: Socket, timeoutMs: number, onRead: () => void, onMalformed: () => void) {
     this.#socket = socket;
     this.#timeoutMs = timeoutMs;
@@ -56,5 +60,8 @@ export class ProxiedConnection {
   }
 }
 
-/** A closure would keep the received bytes for as long as the connection lasts. */
+/**
+ * Ignores an error. A closure in the constructor would retain the received bytes for as long as the
+ * connection lasts.
+ */
 function ignore(): void {}

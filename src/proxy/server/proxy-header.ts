@@ -1,4 +1,8 @@
-/** Parses the header of the PROXY protocol, versions 1 and 2 (sections 2.1 and 2.2 of HAProxy's doc/proxy-protocol.txt). */
+/**
+ * Parses the header of the PROXY protocol, with which a load balancer passes on the caller's address at the
+ * start of a connection. It supports versions 1 and 2 (sections 2.1 and 2.2 of HAProxy's
+ * doc/proxy-protocol.txt). proxied-connection.ts calls it until enough bytes have arrived.
+ */
 import { isIP, SocketAddress } from 'node:net';
 import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
 
@@ -18,13 +22,13 @@ const MAX_PORT = 65_535;
 
 const V2_SIGNATURE = Buffer.from('\r\n\r\n\0\r\nQUIT\n');
 const V2_FIXED_BYTES = 16;
-/** With the version in the upper four bits. */
+/** The byte of each command, which has the version in its upper four bits. */
 const V2_COMMAND = { LOCAL: 0x20, PROXY: 0x21 } as const;
 const TCP_OVER_IPV4 = 0x11;
 const TCP_OVER_IPV6 = 0x21;
-/** By family: AF_UNSPEC, AF_INET, AF_INET6, AF_UNIX. */
+/** The length of the addresses for each family: AF_UNSPEC, AF_INET, AF_INET6 and AF_UNIX. */
 const V2_ADDRESS_BYTES = [0, 12, 36, 216];
-/** UNSPEC, STREAM and DGRAM. */
+/** The number of valid transports: UNSPEC, STREAM and DGRAM. */
 const V2_TRANSPORTS = 3;
 
 /** @param received all bytes of the connection so far */
@@ -48,7 +52,7 @@ function parseV1(received: Buffer): ProxyHeader {
   return { kind: 'complete', bytes, source: version === '4' ? source : canonicalIpv6(source) };
 }
 
-/** The extensions behind the addresses are skipped. */
+/** Parses the binary header of version 2, and skips the extensions after the addresses. */
 function parseV2(received: Buffer): ProxyHeader {
   if (received.length < V2_FIXED_BYTES) return INCOMPLETE;
   const command = received.readUInt8(12);
@@ -73,7 +77,7 @@ function sourceOf(protocol: number, addresses: Buffer): string | undefined {
   return canonicalIpv6(groups.join(':'));
 }
 
-/** As a socket reports it, so that a caller has one spelling in rate limits and logs. */
+/** Spells the address as a socket reports it, so that a caller has one spelling in rate limits and logs. */
 function canonicalIpv6(address: string): string {
   return new SocketAddress({ address, family: 'ipv6' }).address.replace(MAPPED_IPV4, '');
 }

@@ -1,15 +1,17 @@
 /**
- * The bytes that an HTTP/2 response may queue beyond Node's watermark. A larger queue is sent in fewer writes, which saves CPU. Only a caller
- * that reads promptly gets one, because a slow caller must empty the queue within its timeout.
+ * Decides how many bytes an HTTP/2 response (h2-inbound.ts) may queue beyond Node's high-water mark. A larger
+ * queue is sent in fewer writes, which saves CPU. Only a caller that reads promptly gets one, because a slow
+ * caller must empty the queue within its timeout.
  */
 
-/** For all responses of a connection together, so that they stay within its `maxSessionMemory`. */
+/** The limit for all responses of a connection together, so that they stay within its `maxSessionMemory`. */
 const MAX_BYTES = 262_144;
+/** A caller reads promptly if a full queue drains within this time. */
 const PROMPT_MS = 50;
 
 export class ReadAhead {
   readonly #openStreams: { readonly size: number };
-  /** Since the last slow drain. */
+  /** The bytes that have drained promptly since the last slow drain. */
   #promptBytes = 0;
   #queuedBytes = 0;
   #fullSinceMs: number | undefined = undefined;
@@ -18,7 +20,9 @@ export class ReadAhead {
     this.#openStreams = openStreams;
   }
 
-  /** Call it after a write that has passed the watermark. @returns whether a further write may follow */
+  /**
+   * Returns whether a further write may follow. Call this after a write that has passed the high-water mark.
+   */
   onFull(queuedBytes: number, nowMs: number): boolean {
     this.#fullSinceMs ??= nowMs;
     this.#queuedBytes = queuedBytes;

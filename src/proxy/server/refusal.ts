@@ -1,4 +1,8 @@
-/** The answer by which the listener itself refuses a request. */
+/**
+ * Builds the JSON error response for a request that is rejected before it reaches a data plane's role, for
+ * example because it is malformed. The listener's connections use it, and so does the worker's call-relay.ts.
+ * Such a request has no call id yet, so it gets a new one.
+ */
 import { randomUUID } from 'node:crypto';
 import type { HeaderList } from '../../ports/http-front.ts';
 

@@ -1,4 +1,8 @@
-/** Listening sockets that several processes use, together or one after the other. */
+/**
+ * Supports listening sockets that several data plane processes use, together or one after the other. front.ts
+ * listens through `SharedSockets`. It also uses the two helpers here, which let the processes resume each
+ * other's TLS sessions, and even out their connections.
+ */
 import { hkdfSync } from 'node:crypto';
 import type { Server } from 'node:net';
 import type { SecureContext, Server as TlsServer } from 'node:tls';
@@ -6,18 +10,26 @@ import { CallerConnection } from './caller-connection.ts';
 import type { Certificates } from './tls.ts';
 
 const TICKET_KEY_BYTES = 48;
+/** A connection counts as active if it has completed a response within this time. */
 const ACTIVE_MS = 250;
+/** A process is busy from this utilization of its event loop. */
 const BUSY_SHARE = 0.8;
-/** In each sweep. If all processes are busy, each costs a handshake in vain. */
+/**
+ * The most connections that are asked to reconnect in one sweep. If all processes are busy, each costs a
+ * handshake in vain.
+ */
 const SHED_CONNECTIONS = 3;
 
 export interface SharedSockets {
-  /** All the processes have the same one. It may change. */
+  /**
+   * The secret from which the keys of TLS tickets are derived. All the processes have the same one, and it
+   * may change.
+   */
   readonly secret: string | undefined;
-  /** Other processes accept from them at the same time. */
+  /** Whether other processes accept from these sockets at the same time. */
   readonly hasSiblings: () => boolean;
   listen(server: Server, address: { host: string; port: number; backlog: number }): Promise<void>;
-  /** Called before a server closes, so that its socket stays open. */
+  /** Is called before a server closes, so that its socket stays open. */
   handOn(): void;
 }
 
@@ -35,8 +47,10 @@ export function shareTickets(server: TlsServer, shared: SharedSockets, certifica
 }
 
 /**
- * A process that has just started, or has missed a burst of connections, would stay idle beside long-lived ones. So a busy process asks a
- * few callers to reconnect, and an idle one accepts sooner. Only over HTTP/1.1, where that cannot fail a request.
+ * Moves connections away from a busy process. One that has just started, or has missed a burst of
+ * connections, would otherwise stay idle while the connections of the others last. So a busy process asks a
+ * few callers to reconnect, and an idle one accepts sooner. It does so only over HTTP/1.1, where that cannot
+ * fail a request.
  */
 export class Shedding {
   #before = performance.eventLoopUtilization();

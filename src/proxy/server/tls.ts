@@ -1,4 +1,8 @@
-/** The certificates of the listener for callers: one for each name that they may use, read again when their files change. */
+/**
+ * The certificates that the setting `caller.tls` names for a data plane's listener. They are read again when
+ * their files change. front.ts and public-tls.ts choose among them by the host name in a caller's handshake
+ * (SNI).
+ */
 import type { X509Certificate } from 'node:crypto';
 import type { SecureContext, SecureContextOptions, Server } from 'node:tls';
 import type { Logger } from '../../ports/system.ts';
@@ -41,7 +45,10 @@ export class Certificates {
     return this.#loaded[0]?.context;
   }
 
-  /** Callers that name no host, or an unknown one, get the first certificate. */
+  /**
+   * Makes the first certificate the server's default, for callers that name no host or an unknown one. It is
+   * set again after each reload.
+   */
   serve(server: Server): void {
     this.#servers.add(server);
     const [first] = this.#loaded;
@@ -55,8 +62,9 @@ export class Certificates {
 }
 
 /**
- * Node adds the certificate that SNI has chosen beside a default one with another type of key, and OpenSSL then takes the type that it
- * prefers (https://github.com/nodejs/node/issues/54235). So the type of the default certificate comes last.
+ * Returns options that rank the default certificate's type of key last, if there are both RSA and EC keys.
+ * Node adds the certificate that SNI has chosen beside a default one with another type of key, and OpenSSL
+ * then takes the type that it prefers (https://github.com/nodejs/node/issues/54235).
  */
 function preferenceOf(all: readonly X509Certificate[]): SecureContextOptions {
   const types = all.map(({ publicKey }) => publicKey.asymmetricKeyType);
@@ -70,7 +78,10 @@ function preferenceOf(all: readonly X509Certificate[]): SecureContextOptions {
   };
 }
 
-/** @throws if the present certificate is valid, and the next is not */
+/**
+ * Returns the key pair to use after a reload.
+ * @throws if the present certificate is within its dates of validity, and the next is not
+ */
 function replacing(present: KeyPair | undefined, next: KeyPair): KeyPair {
   const problem = dateProblem(next.certificate);
   if (problem === undefined || present === undefined || dateProblem(present.certificate) !== undefined)

@@ -1,9 +1,13 @@
-/** The body of a caller's request, from the bytes of the connection to whoever reads it. */
+/**
+ * The body of a caller's HTTP/1 request. caller-connection.ts passes it the connection's bytes. It finds the
+ * end of the body by its length or its chunks, and passes the payload to the body's reader, with
+ * backpressure.
+ */
 import { BodyPipe } from '../common/body-pipe.ts';
 import { ChunkedDecoder } from '../common/h1-chunks.ts';
 import type { RequestHead } from './h1-request-head.ts';
 
-/** Reading a body below this size takes less time than a new connection. */
+/** Reading and discarding a body of up to this size takes less time than a new connection. */
 const SMALL_BODY_BYTES = 262_144;
 
 export class Upload {
@@ -12,9 +16,9 @@ export class Upload {
   readonly #decoder: ChunkedDecoder | undefined;
   #left: number;
   readonly #isSmall: boolean;
-  /** The caller waits for `100 Continue`. */
+  /** Whether the caller still waits for `100 Continue`. */
   isHeldBack: boolean;
-  /** Somebody waits for more of it. */
+  /** Whether the body's reader is waiting for more. */
   isWanted = false;
   readonly #emit = (slice: Buffer): void => {
     if (this.body.push(slice)) return;
@@ -23,8 +27,8 @@ export class Upload {
   };
 
   /**
-   * @param pause nothing more should be read for now
-   * @param resume its reader takes more, or nothing of it any more
+   * @param pause is called when the connection should stop reading for now
+   * @param resume is called when the reader takes more, or has cancelled the body
    */
   constructor(head: RequestHead, pause: () => void, resume: () => void) {
     this.#pause = pause;
@@ -42,13 +46,16 @@ export class Upload {
     return this.#decoder === undefined ? this.#left === 0 : this.#decoder.done;
   }
 
-  /** A caller that waits for `100 Continue` may never send the rest. */
+  /**
+   * Whether to read the rest of the body after an early response, so that the connection can be reused. A
+   * caller that waits for `100 Continue` may never send it.
+   */
   get isWorthReading(): boolean {
     return this.#isSmall && !this.isHeldBack;
   }
 
   /**
-   * @returns the index behind the last byte that belongs to it
+   * @returns the index after the last byte that belongs to the body
    * @throws ProtocolError
    */
   read(bytes: Buffer, from: number): number {

@@ -1,6 +1,9 @@
-/** Finds the boundaries of the frames that a WebSocket server sends (RFC 6455, section 5.2), so that a close frame can be inserted. */
+/**
+ * Finds the boundaries of the frames that a WebSocket server sends (RFC 6455, section 5.2). caller-tunnel.ts
+ * needs them to insert a close frame of its own between two frames. Payloads are skipped, not parsed.
+ */
 
-/** A close frame with the code 1001. */
+/** A close frame with the code 1001, "going away". */
 export const GOING_AWAY: Uint8Array = Uint8Array.of(0x88, 2, 0x03, 0xe9);
 
 const OPCODE_CLOSE = 8;
@@ -8,7 +11,7 @@ const OPCODE_CLOSE = 8;
 const LENGTH_BYTES: Readonly<Record<number, number>> = { 126: 2, 127: 8 };
 
 export class WebSocketFrames {
-  /** The server has begun its own close frame. */
+  /** Whether the server has begun its own close frame. */
   hasClose = false;
   #header: number[] = [];
   #payloadLeft = 0;
@@ -29,7 +32,10 @@ export class WebSocketFrames {
     return at + skipped;
   }
 
-  /** A server's frames have no mask. */
+  /**
+   * Adds a byte to the current frame's header. A server's frames have no mask, so the header ends with the
+   * length.
+   */
   #addToHeader(byte: number): void {
     this.#header.push(byte);
     const [first = 0, length, ...extended] = this.#header;
