@@ -1,4 +1,8 @@
-/** The settings and ports of a worker. */
+/**
+ * The settings of the worker role (worker.ts), their defaults, and the ports through which it reaches the
+ * outside world. The entry points in bin/processes supply them: worker.ts there for a cluster, and
+ * dev-cluster.ts for `baton dev`.
+ */
 import type { ClusterTime } from '../core/clock/cluster-time.ts';
 import type { ClusterId, WorkerId } from '../lib/ids.ts';
 import type { Label } from '../core/model/resources.ts';
@@ -17,16 +21,16 @@ export interface WorkerConfig {
   readonly cluster: ClusterId;
   readonly id: WorkerId;
   readonly capacity: WorkerCapacity;
-  /** Workers with the same one fail together. */
+  /** The id of the worker's machine. Workers with the same one fail together. */
   readonly hostId?: string | undefined;
   readonly labels: readonly Label[];
   readonly heartbeatMs: number;
   readonly trialLifetimeMs: number;
-  /** How long sandboxes may finish their requests when the worker ends; 0: they are killed at once. */
+  /** How long sandboxes may finish their requests when the worker stops. With 0, they are killed at once. */
   readonly drainGraceMs: number;
-  /** How long it first waits for the asynchronous calls in its sandboxes. */
+  /** How long a stopping worker first waits for the asynchronous calls in its sandboxes. */
   readonly callGraceMs: number;
-  /** When it stops, it drains itself and leaves the cluster. */
+  /** Whether the worker drains itself and leaves the cluster when it stops. */
   readonly isEphemeral?: boolean;
 }
 
@@ -40,24 +44,37 @@ export const workerDefaults: Omit<WorkerConfig, 'cluster' | 'id' | 'capacity'> =
 
 export interface WorkerPorts {
   readonly clock: Clock;
-  /** The source of `clock.wall`, which this role keeps current. Undefined: that is the machine's own time. */
+  /**
+   * The source of `clock.wall`, which this role keeps current. Without it, that is the machine's own time.
+   */
   readonly clusterTime?: ClusterTime;
   readonly bus: Bus;
   readonly driver: SandboxDriver;
   readonly artifacts: UnpackedArtifacts;
   readonly state: WorkerStateFile;
-  /** Undefined: the output of sandboxes goes with this process. */
+  /** Stores the output of sandboxes on disk. Without it, the output is lost when this process ends. */
   readonly output?: OutputFile;
   readonly logExporter?: LogExporter | undefined;
-  /** Undefined: a sandbox with secrets fails to start. */
+  /**
+   * Decrypts the data that the leader seals for this worker. Without it, a sandbox with secrets fails to
+   * start.
+   */
   readonly opener?: SecretOpener;
-  /** Undefined: no version and no certificate is reported. */
+  /**
+   * The facts about this process for its reports. Without them, no version and no certificate is reported.
+   */
   readonly facts?: ProcessFacts;
-  /** By function. `baton dev` has these instead of offers. */
+  /**
+   * The volumes of each function, by its name. `baton dev` sets these instead of volumes that the host
+   * offers.
+   */
   readonly projectVolumes?: ReadonlyMap<string, readonly GrantedVolume[]>;
   readonly logger: Logger;
-  /** Distinguishes two processes that claim the same incarnation. */
+  /** Distinguishes two processes that use the same incarnation, the number of one run under this id. */
   readonly nonce: number;
-  /** The worker cannot go on: its disk failed, or another process runs under its id. */
+  /**
+   * Is called when the worker cannot continue, for example because its disk failed or another process runs
+   * under its id.
+   */
   readonly onFatal: (error: Error) => void;
 }

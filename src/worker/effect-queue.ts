@@ -1,8 +1,11 @@
 /**
- * Carries out a worker's effects in order, each after the writes before it are durable. So nothing is done under a fence that a restart could forget.
+ * Carries out the effects of a worker's core in order, for worker.ts. Some effects write the worker's state
+ * file: a higher fence, or its cordon (whether it accepts new sandboxes). Each other effect waits until the
+ * writes before it are durable, so nothing is done under a fence that a restart could forget.
  *
- *   EQ1  reports pass an overdue write of a fence, because they change nothing here. Otherwise a worker whose disk hangs would count as dead
- *        under a new leader, and its processes would run twice. They never pass the write of a cordon, which they acknowledge.
+ *   EQ1  Reports pass an overdue write of a fence, because they change nothing on this worker. Otherwise a
+ *        worker whose disk hangs would count as dead under a new leader, and its processes would run twice.
+ *        Reports never pass the write of a cordon, because they acknowledge it.
  */
 import type { WorkerEffect } from '../core/worker/types.ts';
 import type { Clock } from '../ports/system.ts';
@@ -12,6 +15,7 @@ export type Action = Exclude<WorkerEffect, Write>;
 
 interface EffectQueueOptions {
   readonly clock: Clock;
+  /** A write that takes this long is overdue (EQ1). */
   readonly overdueMs: number;
   readonly save: (write: Write) => Promise<void>;
   readonly perform: (action: Action) => void;
@@ -20,7 +24,7 @@ interface EffectQueueOptions {
 
 export class EffectQueue {
   readonly #options: EffectQueueOptions;
-  /** A running write stays at the head. */
+  /** The effects that are not done yet. A write stays at the head while it runs. */
   #effects: WorkerEffect[] = [];
   #isWriting = false;
   #isStalled = false;
@@ -70,7 +74,7 @@ export class EffectQueue {
     save(write).then(onSaved, onFatal);
   }
 
-  /** Lets reports pass an overdue write of a fence, but never that of a cordon. Otherwise a worker whose disk hangs would count as dead (EQ1). */
+  /** Sends the queued reports in spite of an overdue write, up to the first write of a cordon (EQ1). */
   #sendReports(): void {
     const cordonAt = this.#effects.findIndex((one) => one.kind === 'persist' && one.change === 'cordon');
     const before = this.#effects.splice(0, cordonAt === -1 ? Infinity : cordonAt);

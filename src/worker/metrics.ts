@@ -1,4 +1,8 @@
-/** The metrics of a worker process. docs/reference/metrics.md is generated from them, as lib/exposition.ts describes. */
+/**
+ * Renders the metrics of a worker process in Prometheus' text format. worker-admin.ts serves them, with the
+ * figures that worker.ts collects. docs/reference/metrics.md is generated from the metrics and from their doc
+ * comments, as lib/exposition.ts describes.
+ */
 import type { SandboxState } from '../core/model/sandbox.ts';
 import type { WorkerCapacity } from '../core/model/worker-report.ts';
 import { family, type Sample } from '../lib/exposition.ts';
@@ -21,7 +25,7 @@ export interface WorkerFigures extends OutputFigures {
   readonly droppedMessages: number;
 }
 
-/** @param workers several only with the simulated driver; their figures are summed */
+/** @param workers has several entries only with the simulated driver, and their figures are combined */
 export function workerMetrics(workers: readonly WorkerFigures[]): string {
   const sum = (value: (worker: WorkerFigures) => number): number =>
     workers.reduce((total, worker) => total + value(worker), 0);

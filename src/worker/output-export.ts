@@ -1,4 +1,9 @@
-/** Exports the output of sandboxes, one batch at a time. A slow collector fills a bounded queue, and the noisiest function loses lines first. */
+/**
+ * Sends the output of a worker's sandboxes to an external log collector, one batch at a time.
+ * output-keeper.ts passes it each line. Lines wait in a bounded queue, and functions share the room in each
+ * batch. If the collector is slow, the function with the most output loses lines first. A batch that fails is
+ * dropped, and its lines are counted.
+ */
 import type { LogOwner } from '../core/model/query.ts';
 import { LineQueues, sizeOfLine } from '../core/worker/line-queues.ts';
 import { explain } from '../lib/errors.ts';
@@ -14,7 +19,7 @@ const WARN_EVERY_MS = 60_000;
 const BATCH_SIZE = 524_288;
 
 export class OutputExport {
-  /** Lines that did not reach the collector. */
+  /** The number of lines that did not reach the collector. */
   droppedLines = 0;
   readonly #exporter: LogExporter;
   readonly #clock: Clock;

@@ -1,4 +1,11 @@
-/** Stores, exports and searches the output of sandboxes. A second's lines are written at once, and no invocation waits for that. */
+/**
+ * Stores, exports and searches the output of a worker's sandboxes (ADR 49). worker.ts passes it each line,
+ * and each of the leader's queries for logs.
+ *
+ * A line first goes into a buffer in memory (log-buffer.ts). The lines of about a second are then written to
+ * the output file together, and no request waits for that. A search covers both the buffer and the file. If a
+ * collector is configured, output-export.ts gets each line too.
+ */
 import type { LogOwner, LogQuery, LogReply } from '../core/model/query.ts';
 import { discardedOf } from '../core/worker/discarded.ts';
 import { ENDED_WITH_WORKER } from '../core/worker/end-lines.ts';
@@ -14,9 +21,9 @@ import type { WorkerPorts } from './config.ts';
 import { OutputExport } from './output-export.ts';
 
 const EVERY_MS = 1_000;
-/** Without new lines, old ones still expire. */
+/** A write also runs after this long without one, so that old lines expire even if no new ones come. */
 const IDLE_MS = 60_000;
-/** More than this is written at once. */
+/** When the buffer has grown by this size, it is written without waiting for the timer. */
 const URGENT_SIZE = 1_048_576;
 /** A longer search continues on the next page, because the leader waits only briefly. */
 const SEARCH_MS = 300;
@@ -32,9 +39,9 @@ export class OutputKeeper {
   readonly #logs: LogBuffer;
   readonly #ports: Ports;
   readonly #export: OutputExport | undefined;
-  /** Undefined once the file is loaded. */
+  /** The load of the file, which is undefined once it has ended. */
   #loading: Promise<void> | undefined;
-  /** Changes of the file wait for each other. */
+  /** The latest change of the file. Each change waits for the one before it. */
   #changes: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
   #idleTimer: Timer | undefined;
@@ -78,17 +85,24 @@ export class OutputKeeper {
     else this.#soon();
   }
 
-  /** The trial or the release command belongs to this function now. */
+  /**
+   * Assigns the lines of a trial sandbox or a release command to the function that has now been created or
+   * updated.
+   */
   adopt(sandbox: SandboxId, uid: FunctionUid): void {
     this.#logs.belongsTo(sandbox, { ...this.#logs.sourceOf(sandbox), uid });
     this.#soon();
   }
 
-  /** A sandbox may have started or ended. */
+  /**
+   * Schedules a write, which also updates the file's list of open sandboxes. Call this when a sandbox may
+   * have started or ended.
+   */
   onSandboxes(): void {
     this.#soon();
   }
 
+  /** Adds a last line to the log of a sandbox that ended when this worker's previous process crashed. */
   #logLoss({ sandbox, ...source }: OpenSandbox): void {
     this.#logs.belongsTo(sandbox, source);
     this.add({ sandbox, text: ENDED_WITH_WORKER, stream: 'stderr', wallMs: this.#ports.clock.wall() });
@@ -103,7 +117,10 @@ export class OutputKeeper {
     });
   }
 
-  /** @throws an error of the system if a purge fails */
+  /**
+   * Returns one page of matching lines. If the query asks for it, the function's lines are purged first.
+   * @throws an error of the system if a purge fails
+   */
   async query(query: LogQuery): Promise<LogReply> {
     const { clock, output } = this.#ports;
     const endMs = clock.now() + SEARCH_MS;
@@ -111,12 +128,14 @@ export class OutputKeeper {
     if (this.#loading !== undefined) await within(clock, SEARCH_MS, this.#loading);
     const search = new LogSearch(query);
     if (this.#loading !== undefined) {
-      // The search has not moved, and the leader holds back the lines of other workers.
+      // The file is still loading. The reply shows that the search has not advanced, so the leader withholds
+      // the lines of other workers.
       const reachedMs = query.before === undefined ? 0 : clock.wall();
       const cursor = query.before ?? query.after;
       return { ...search.reply(), cursor, more: true, reachedMs, end: this.#logs.cursor };
     }
-    // No `await` between these two, so that no line passes from the buffer to the file unseen.
+    // There must be no `await` between these two calls, or a line could pass from the buffer to the file
+    // unseen.
     this.#logs.search(search);
     await output?.search(search, () => clock.now() >= endMs);
     return search.reply();
@@ -135,7 +154,10 @@ export class OutputKeeper {
     await Promise.all([this.#change(close), this.#export?.close()]);
   }
 
-  /** A host may start with a wrong clock, so no line expires before the cluster's time is known. */
+  /**
+   * Deletes old lines. A host may start with a wrong clock, so none expires before the cluster's time is
+   * known.
+   */
   #tidy(file: OutputFile): Promise<void> {
     const { clock, clusterTime } = this.#ports;
     return file.tidy(clusterTime?.isPending === true ? 0 : clock.wall());
@@ -163,7 +185,7 @@ export class OutputKeeper {
     this.#afterWrite();
   }
 
-  /** Functions take turns, until as much is saved as there was at the start. */
+  /** Saves batches of each function in turn, until as much is saved as the buffer had at the start. */
   async #saveAll(file: OutputFile): Promise<void> {
     for (let turns = Math.ceil(this.#logs.size / file.batchBytes); turns > 0; turns--) {
       const failures: unknown[] = [];
@@ -205,7 +227,10 @@ export class OutputKeeper {
     return purged;
   }
 
-  /** Never rejects. */
+  /**
+   * Runs `work` after the earlier changes of the file. It never rejects, and logs only the first failure of a
+   * series.
+   */
   #change(work: (file: OutputFile) => Promise<void>): Promise<void> {
     const { output, logger } = this.#ports;
     return (this.#changes = this.#changes

@@ -1,7 +1,9 @@
 /**
- * Fetches code before a sandbox needs it, one artifact at a time. The leader learns of a success from the next report, and of nothing else.
+ * Fetches code before a sandbox needs it, one artifact at a time. worker.ts passes it the leader's prefetch
+ * commands. The next report shows a success to the leader, and a failure is only logged.
  *
- * The leader has a worker on a second host, or else a second worker, fetch each serving image or large artifact, if that evicts nothing.
+ * The leader has each serving image or large artifact fetched by a worker on a second host, or else by a
+ * second worker, if that evicts nothing.
  */
 import type { Prefetch } from '../core/model/command.ts';
 import type { Code } from '../core/model/function.ts';
@@ -11,6 +13,9 @@ import { limits } from '../lib/limits.ts';
 import type { WantedArtifact, WantedCode, WantedImage } from '../ports/unpacked-artifacts.ts';
 import type { WorkerPorts } from './config.ts';
 
+/**
+ * Describes an artifact or image to the cache that fetches it. sandbox-runner.ts uses this for starts too.
+ */
 export function wantedOf(
   { parts, bytes, isImage, image }: Code,
   onProgress: WantedCode['onProgress'],
@@ -21,7 +26,7 @@ export function wantedOf(
 export class Prefetcher {
   readonly #ports: WorkerPorts;
   readonly #onFetched: (artifact: Digest) => void;
-  /** The first one is being fetched. */
+  /** The commands in order of arrival. The first one is being fetched. */
   readonly #queue = new Map<Digest, Prefetch>();
 
   constructor(ports: WorkerPorts, onFetched: (artifact: Digest) => void) {
@@ -36,7 +41,7 @@ export class Prefetcher {
     if (size === 0) void this.#work();
   }
 
-  /** Begins no further fetch. */
+  /** Drops the waiting commands. A fetch that has begun continues. */
   clear(): void {
     this.#queue.clear();
   }

@@ -1,4 +1,8 @@
-/** Adds a worker's version and certificate expiry to its reports. */
+/**
+ * Adds the facts about a worker's process, such as its version and the expiry of its certificates, to the
+ * reports that worker.ts sends. `InfoSchedule` adds them only every few seconds, so that other heartbeats
+ * stay small. A hello, the report that introduces the worker to a leader, always gets them.
+ */
 import type { InfoSchedule } from '../core/model/process-info.ts';
 import type { WorkerReport } from '../core/model/worker-report.ts';
 

@@ -1,6 +1,11 @@
 /**
- * One run or release command on its worker: the wait for `begin`, its timers, its input and output, and its end. All of that is here and not
- * in the leader, so a failover loses nothing.
+ * The worker's side of one command that runs in a sandbox of its own: a one-off run, or a deployment's
+ * release command (ADR 58). run-sessions.ts creates the session, and sandbox-runner.ts starts the sandbox.
+ *
+ * The command starts only when the leader sends `begin`. The session then enforces its timeout, passes on its
+ * input, and buffers its output and its end for the leader's requests (`exchange`). A run is attached if a
+ * client reads its output, and it is stopped if that client stops asking. All this state is here and not in
+ * the leader, so a failover loses nothing.
  */
 import type {
   InputChunk,
@@ -18,9 +23,9 @@ import { durationText } from '../lib/quantities.ts';
 import type { TaskStreams } from '../ports/sandbox-driver.ts';
 import type { Clock, Timer } from '../ports/system.ts';
 
-/** A request that finds nothing to do is answered after this long. */
+/** The longest time for which a request waits for one thing, such as output or the command's end. */
 const POLL_MS = 5_000;
-/** A call costs more than its bytes, so a reply with this much output waits briefly until it is full. */
+/** A request costs more than its bytes, so a reply with this much output waits briefly until it is full. */
 const BULK = { bytes: 16_384, waitMs: 10 } as const;
 const ENCODER = new TextEncoder();
 
@@ -30,23 +35,27 @@ export class RunSession {
   readonly #clock: Clock;
   readonly #stop: () => void;
   readonly #output = new TaskOutput();
-  /** Each is called after every change. */
+  /** The callbacks of `#until`. Each is called after every change. */
   readonly #waiters = new Set<() => void>();
   #phase: 'new' | 'held' | 'begun' = 'new';
   #streams: TaskStreams | undefined;
   #openOutputs = 0;
   #inputSeq = 0;
   #isWriting = false;
-  /** Nobody will read its output. */
+  /** Whether nobody will read the output any more. */
   #isAbandoned = false;
-  /** Why this worker has stopped it. */
+  /** The reason why this worker has stopped the command, if it has. */
   #verdict: Omit<TaskEnd, 'log'> | undefined;
   #end: TaskEnd | undefined;
   #wasRead = false;
   #timeout: Timer | undefined;
+  /**
+   * The timer that stops the command if the leader's `begin`, or an attached client's next read, does not
+   * come.
+   */
   #patience: Timer | undefined;
 
-  /** @param stop ends its sandbox, whether or not that has started */
+  /** @param stop ends the command's sandbox, whether or not that has started */
   constructor(task: Task, origin: TaskOrigin, clock: Clock, stop: () => void) {
     this.task = task;
     this.#origin = origin;
@@ -54,11 +63,12 @@ export class RunSession {
     this.#stop = stop;
   }
 
-  /** No client needs it any more, except for a retry. */
+  /** Whether no client needs the session any more, except for a retry. */
   get isDone(): boolean {
     return this.#wasRead || this.#isAbandoned || !this.#origin.isAttached;
   }
 
+  /** Whether the request is for this function and, for an attached run, from the token that started it. */
   admits({ function: name, token }: TaskRequest): boolean {
     return name === this.task.function && (!this.#origin.isAttached || token === this.#origin.token);
   }
@@ -71,7 +81,9 @@ export class RunSession {
     await this.#until(() => this.#phase !== 'held');
   }
 
-  /** The core no longer wants it, so it does not start. */
+  /**
+   * Ends the wait of `hold`, because the core no longer wants the sandbox. The command then does not start.
+   */
   cancel(): void {
     this.#phase = 'begun';
     this.#changed();
@@ -85,7 +97,10 @@ export class RunSession {
     this.#changed();
   }
 
-  /** A line for the logs. The client of a release command gets it too, but must not delay it. */
+  /**
+   * Takes a line of the sandbox's log. The client of a release command gets it too, but must not delay the
+   * command, so the oldest output is dropped when the buffer is full.
+   */
   onLine(stream: OutputChunk['stream'], text: string): void {
     if (this.task.kind !== 'release') return;
     if (this.#output.isFull) this.#output.discardOldest();
@@ -93,7 +108,10 @@ export class RunSession {
     this.#changed();
   }
 
-  /** @returns the end as the leader is to report it */
+  /**
+   * Records the command's end, and returns it as the leader is to report it: with this worker's reason, if it
+   * has stopped the command.
+   */
   ended(end: TaskEnd): TaskEnd {
     this.#timeout?.cancel();
     if (this.#streams === undefined) this.#patience?.cancel();
@@ -108,6 +126,7 @@ export class RunSession {
     this.#abandon();
   }
 
+  /** Carries out one request of the leader. This is a long poll: it may wait for output or for the end. */
   async exchange({ begin, readAt, awaitsEnd, input, size }: TaskRequest): Promise<TaskReply> {
     if (begin === true) this.#begin();
     if (size !== undefined && (await this.#until(() => this.#hasStarted(), POLL_MS)))
@@ -149,6 +168,7 @@ export class RunSession {
     this.#changed();
   }
 
+  /** Stops and abandons the command with this reason, unless the timer is restarted or cancelled in time. */
   #expect(reason: string): void {
     this.#patience?.cancel();
     this.#patience = this.#clock.after(limits.runClientMs, () => {
@@ -163,7 +183,9 @@ export class RunSession {
     this.#stop();
   }
 
-  /** The output is still read and discarded, so that the command can write during its shutdown. */
+  /**
+   * Gives up the output. It is still read and discarded, so that the command can write during its shutdown.
+   */
   #abandon(): void {
     this.#isAbandoned = true;
     this.#output.discardBefore(this.#output.end);
@@ -187,7 +209,9 @@ export class RunSession {
     this.#changed();
   }
 
-  /** Accepts the next chunk once the command has taken the one before. */
+  /**
+   * Accepts the next chunk of input once the command has taken the one before. A repeated chunk is ignored.
+   */
   async #write({ seq, data, isLast }: InputChunk): Promise<void> {
     await this.#until(() => seq <= this.#inputSeq || (this.#hasStarted() && !this.#isWriting), POLL_MS);
     if (seq !== this.#inputSeq + 1 || !this.#hasStarted() || this.#isWriting) return;
@@ -204,7 +228,7 @@ export class RunSession {
     for (const waiter of this.#waiters) waiter();
   }
 
-  /** @returns false: the time has passed */
+  /** Waits until the condition is true, and resolves to false if the time passes first. */
   #until(holds: () => boolean, timeoutMs?: number): Promise<boolean> {
     if (holds()) return Promise.resolve(true);
     return new Promise((resolve) => {

@@ -1,4 +1,8 @@
-/** The runs and release commands of a worker, and the leader's sealed requests for them. */
+/**
+ * The sessions (run-session.ts) of a worker's one-off runs and release commands. sandbox-runner.ts opens and
+ * ends them, and worker.ts passes on the leader's requests, which are sealed (encrypted) for this worker. A
+ * session outlives its sandbox for a while, so that a client can still read the output and the exit status.
+ */
 import type { CreateSandbox } from '../core/model/command.ts';
 import type { TaskEnd, TaskReply } from '../core/model/task.ts';
 import { BatonError } from '../lib/errors.ts';
@@ -9,7 +13,7 @@ import { decodeTaskRequest, encodeTaskReply, SEALED } from '../wire/task-codec.t
 import type { WorkerPorts } from './config.ts';
 import { RunSession } from './run-session.ts';
 
-/** A client that was cut off asks for the end of its command within this time. */
+/** An ended command is remembered for this time, in which a client that was cut off can ask for its end. */
 const REMEMBERED_MS = 600_000;
 const UNKNOWN: TaskReply = { isKnown: false, inputSeq: 0, outputAt: 0, output: [] };
 
@@ -17,7 +21,7 @@ export class RunSessions {
   readonly #ports: Pick<WorkerPorts, 'clock' | 'opener'>;
   readonly #stop: (sandbox: SandboxId) => void;
   readonly #sessions = new Map<SandboxId, RunSession>();
-  /** By function and kind: the expiries of the commands that have ended, oldest first. */
+  /** The expiry timers of the commands that have ended, grouped by function and kind, oldest first. */
   readonly #ended = new Map<string, Map<SandboxId, Timer>>();
 
   constructor(ports: Pick<WorkerPorts, 'clock' | 'opener'>, stop: (sandbox: SandboxId) => void) {
@@ -25,7 +29,7 @@ export class RunSessions {
     this.#stop = stop;
   }
 
-  /** Undefined: the sandbox is neither a run nor a release command. */
+  /** Creates a session, or returns undefined if the sandbox is neither a run nor a release command. */
   open({ sandbox, task }: CreateSandbox): RunSession | undefined {
     if (task?.request === undefined) return undefined;
     const session = new RunSession(task, task.request, this.#ports.clock, () => this.#stop(sandbox));
@@ -37,14 +41,15 @@ export class RunSessions {
     return this.#sessions.get(sandbox);
   }
 
-  /** @returns the end as the leader is to report it */
+  /** Notes the end of a sandbox, and returns that end as the leader is to report it. */
   ended(sandbox: SandboxId, end: TaskEnd): TaskEnd {
     const session = this.#sessions.get(sandbox);
     if (session === undefined) return end;
     const group = `${session.task.function} ${session.task.kind}`;
     const expiries = this.#ended.get(group) ?? new Map<SandboxId, Timer>();
     if (expiries.has(sandbox)) return session.ended(end);
-    // Each may hold `limits.runOutputBytes`.
+    // Each session may buffer `limits.runOutputBytes`, so their number is limited. One that no client needs
+    // goes first.
     if (expiries.size >= limits.rememberedRuns) {
       const ids = [...expiries.keys()];
       this.#forget(group, ids.find((id) => this.#sessions.get(id)?.isDone) ?? ids[0] ?? sandbox);
@@ -63,7 +68,10 @@ export class RunSessions {
     this.#sessions.delete(sandbox);
   }
 
-  /** @throws BatonError if the request cannot be read */
+  /**
+   * Carries out a sealed request of the leader, and returns the sealed reply.
+   * @throws BatonError if the request cannot be read
+   */
   async exchange(sealed: Uint8Array): Promise<Uint8Array> {
     const { opener } = this.#ports;
     if (opener === undefined) throw new BatonError('unsupported', 'this worker has no sealing key');

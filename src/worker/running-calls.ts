@@ -1,27 +1,40 @@
-/** The first step of a worker's stop: its sandboxes get no new requests, and keep running until their asynchronous calls have ended. */
+/**
+ * A step of a worker's stop, which worker.ts takes before it ends the sandboxes. The worker reports that it
+ * is leaving, so that its sandboxes get no new requests. They keep running until their asynchronous calls
+ * have ended. The leader's replies to the heartbeats give the number of sandboxes that may still run a call.
+ */
 import type { WorkerCore } from '../core/worker/worker-core.ts';
 import { sleep, until } from '../lib/waiting.ts';
 import type { WorkerPorts } from './config.ts';
 
-/** The report that the worker is leaving has to reach every data plane through the leader, also on a busy machine. */
+/**
+ * The time in which the report that the worker is leaving should reach every data plane through the leader,
+ * also on a busy machine.
+ */
 const NOTICE_MS = 100;
-/** The leader learns of a call with the next report of its data plane. */
+/**
+ * A count of zero is trusted only after this time, because the leader learns of a call with the next report
+ * of its data plane.
+ */
 const REPORT_MS = 300;
-/** There may be no leader. */
+/** The wait for the leader's first count is short, because there may be no leader. */
 const FIRST_ANSWER_MS = 1_000;
-/** Long enough for a failover. */
+/** The wait for each further count is long enough for a failover. */
 const NEXT_ANSWER_MS = 8_000;
 
 interface Stopping {
   readonly core: WorkerCore;
-  /** The longest wait. */
+  /** The longest time to wait for the calls. */
   readonly limitMs: number;
   readonly flush: () => void;
-  /** Gets the number of sandboxes with calls, about once a second. */
+  /** Is called with the number of sandboxes that have calls, about once a second. */
   readonly onWait: (sandboxes: number) => void;
 }
 
-/** @returns the last time at which a call ran, or else the start of the wait */
+/**
+ * Waits until no call runs, the leader is silent, no sandbox is left, or `limitMs` has passed.
+ * @returns the last time at which a call ran, or else the start of the wait
+ */
 export async function leaveAfterCalls(
   { clock, bus }: Pick<WorkerPorts, 'clock' | 'bus'>,
   { core, limitMs, flush, onWait }: Stopping,
@@ -29,7 +42,8 @@ export async function leaveAfterCalls(
   const startMs = clock.now();
   let busyMs: number | undefined;
   const announce = (): void => {
-    // The leader answers each heartbeat. Later ones come at their usual interval.
+    // The leader responds to each heartbeat, and `leave` hastens one. Later ones come at their usual
+    // interval.
     if (clock.now() - startMs < FIRST_ANSWER_MS) core.leave();
     flush();
   };

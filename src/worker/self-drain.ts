@@ -1,17 +1,25 @@
-/** The first step of an ephemeral worker's stop: it drains itself, as with `baton drain`, so that replacements are ready in advance. */
+/**
+ * The first step of the stop of an ephemeral worker, one that then leaves the cluster for good. worker.ts has
+ * it drain itself, as with `baton drain`, so that replacements for its sandboxes are ready in advance. This
+ * file waits for that drain, whose progress the leader sends.
+ */
 import type { WorkerCore } from '../core/worker/worker-core.ts';
 import { until } from '../lib/waiting.ts';
 import type { WorkerPorts } from './config.ts';
 
 const POLL_MS = 100;
-/** Long enough for a failover. */
+/** The longest wait for the leader's next count, which is long enough for a failover. */
 const ANSWER_MS = 8_000;
-/** Longer than a subscription may stay open after its withdrawal. */
+/**
+ * The longest wait for the drain. It is longer than a subscription may stay open after its sandbox's
+ * withdrawal.
+ */
 const LIMIT_MS = 600_000;
 
 /**
- * Ends when no sandbox is left, or when the leader cannot move the others.
- * @param onWait gets the number of sandboxes that are left, about once a second
+ * Resolves when no sandbox is left, or the leader cannot move the others. It also gives up if the leader is
+ * silent, and after `LIMIT_MS`.
+ * @param onWait is called with the number of sandboxes that can still move, about once a second
  */
 export async function untilDrained(
   { clock, bus }: Pick<WorkerPorts, 'clock' | 'bus'>,
