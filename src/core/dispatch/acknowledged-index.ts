@@ -1,7 +1,10 @@
 /**
- * The spec index that a data plane reports to the leader, which acknowledges a change once every live data plane has reported it. A revoked
- * key, or a change of a function's settings or tags, may shut callers out. It is reported only once it is in the table file, so that a restart
- * without a leader cannot undo it.
+ * The spec index that a data plane reports to the leader: the position in the Raft log up to which it has
+ * applied the changes of functions. The leader acknowledges a change once every live data plane has reported
+ * it. data-plane/tables/tables.ts calls this class.
+ *
+ * A revoked key, or a change of a function's settings or tags, may shut callers out. Such a change is
+ * reported only once it is in the table file, so that a restart without a leader cannot undo it.
  */
 import { canonical } from '../metadata/canonical.ts';
 import type { RoutedFunction } from '../model/function.ts';
@@ -9,7 +12,7 @@ import type { SpecReplica, SpecUpdate } from './spec-replica.ts';
 
 export class AcknowledgedIndex {
   readonly #specs: Pick<SpecReplica, 'specIndex'>;
-  /** The index before the first such change that is not in the file. */
+  /** The index before the first change that may shut callers out and is not in the file yet. */
   #heldAt: number | undefined = undefined;
   #holds = 0;
 
@@ -34,7 +37,10 @@ export class AcknowledgedIndex {
     this.#holds++;
   }
 
-  /** Call this when a write of the file begins. @returns the function to call when it has ended */
+  /**
+   * Call this when a write of the file begins.
+   * @returns the function to call when the write has ended
+   */
   onWrite(): () => void {
     const holds = this.#holds;
     const { specIndex } = this.#specs;

@@ -1,5 +1,6 @@
 /**
- * The policies of load balancing, which choose the endpoint for the next request. A function selects one by its name in `BALANCING`.
+ * The policies of load balancing, which choose the endpoint for the next request. A function selects one by
+ * its name in `BALANCING`, and revision-dispatch.ts calls it. A slot is room for one request at an endpoint.
  *
  * To add a policy, add an entry there. An older replica cannot decode the new name, so list it with a new capability under `laterValues` of
  * its key in ../model/revision-keys.ts. The golden test does not detect an omission, because names are strings on the wire. An older data
@@ -11,20 +12,20 @@ import type { Prng } from '../../lib/prng.ts';
 import type { EndpointState } from './endpoint.ts';
 
 export interface Candidates {
-  /** Endpoints with a free slot, in no particular order. A policy is only called with two or more. */
+  /** The endpoints with a free slot, in no particular order. A policy is only called with two or more. */
   readonly free: readonly EndpointState[];
   /** All endpoints that take requests, with or without a free slot. */
   readonly ready: readonly EndpointState[];
   readonly random: Prng;
   /** Returns a nearer endpoint with no more requests, if there is one (nearness.ts). */
   readonly nearer: (picked: EndpointState) => EndpointState;
-  /** Where round robin continues in `ready`. */
+  /** The position in `ready` at which round robin continues. */
   cursor: number;
 }
 
 /** The policies by the name that a specification uses. To add a policy, add an entry. */
 export const BALANCING = {
-  /** The less loaded of two random endpoints. */
+  /** Takes the less loaded of two random endpoints. */
   'two-choices'({ free, random, nearer }: Candidates): EndpointState {
     const i = random.below(free.length);
     const other = random.below(free.length - 1);
@@ -33,7 +34,7 @@ export const BALANCING = {
     return nearer(isBetter(b, a) ? b : a);
   },
 
-  /** In the order of `ready`, skipping endpoints without a free slot. */
+  /** Takes the endpoints in the order of `ready`, and skips those without a free slot. */
   'round-robin'(candidates: Candidates): EndpointState {
     const { free, ready, cursor } = candidates;
     for (let k = 0; k < ready.length; k++) {
@@ -61,15 +62,20 @@ export const BALANCING = {
     return nearer(best);
   },
 
-  /** For a caller without a sandbox (the others wait for theirs, in revision-dispatch.ts). Sessions are often idle, so the present load says little. */
+  /**
+   * Takes a random endpoint for a caller that has no sandbox yet. The others wait for theirs, in
+   * revision-dispatch.ts. Sessions are often idle, so the present load is a poor guide.
+   */
   cookie({ free, random }: Candidates): EndpointState {
     return at(free, random.below(free.length));
   },
 } as const;
 
 /**
- * At equal load, an untried endpoint goes before one that has kept failing since the untried one arrived: the leader may be comparing their
- * hosts. Other ties are random, so that a sandbox can show that its errors have ended, and a periodic caller's bad requests reach both.
+ * Whether `one` is preferred, usually because it has fewer requests. At equal load, an untried endpoint goes
+ * before one that has kept failing since the untried one arrived, because the leader may be comparing their
+ * hosts. Other ties are random, so that a sandbox can show that its errors have ended, and a periodic
+ * caller's bad requests reach both.
  */
 function isBetter(one: EndpointState, other: EndpointState): boolean {
   if (one.inFlight !== other.inFlight) return one.inFlight < other.inFlight;

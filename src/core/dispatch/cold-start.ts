@@ -1,8 +1,16 @@
+/**
+ * Measures the stages of a cold start, from the times of a request (its ticket) and those that the leader has
+ * sent with the new endpoint. sandbox-attempt.ts in the data plane calls it. Each start is measured once, for
+ * the first request that has waited for it.
+ */
 import type { ColdStart } from '../model/timing.ts';
 import { coldStartOf } from '../timing/cold-start.ts';
 import type { Ticket } from './ticket.ts';
 
-/** Call this when the ticket was dispatched. Undefined: it has not waited for the start of a sandbox, or the times of that are not known. */
+/**
+ * Call this when the ticket was dispatched. It returns undefined if the ticket has not waited for the start
+ * of a sandbox, or if the times of that start are not known.
+ */
 export function takeColdStart<T>(
   { arrivedMs, demandedMs, endpoint }: Ticket<T>,
   dispatchedMs: number,

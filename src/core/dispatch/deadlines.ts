@@ -1,4 +1,7 @@
-/** Deadlines without a timer per request. They are rounded up to a few milliseconds, so that one timer expires many tickets. */
+/**
+ * The deadlines of a dispatcher's queued requests (tickets), in a heap, so that no request needs a timer of
+ * its own. They are rounded up to buckets of a few milliseconds, so that one timer expires many tickets.
+ */
 import { assert } from '../../lib/assert.ts';
 import { Heap } from '../calls/heap.ts';
 import type { Ticket } from './ticket.ts';
@@ -12,7 +15,7 @@ export class Deadlines<T> {
     this.#bucketMs = bucketMs;
   }
 
-  /** Its deadline must not change until it is removed. */
+  /** Adds a ticket. Its deadline must not change until it is removed. */
   add(ticket: Ticket<T>): void {
     this.#tickets.add(ticket);
   }
@@ -21,7 +24,7 @@ export class Deadlines<T> {
     this.#tickets.delete(ticket);
   }
 
-  /** When the next ticket is due; Infinity if there is none. */
+  /** Returns when the next ticket is due, or Infinity if there is none. */
   nextMs(): number {
     return Math.ceil((this.#tickets.first?.deadlineMs ?? Infinity) / this.#bucketMs) * this.#bucketMs;
   }

@@ -1,20 +1,26 @@
-/** Effects of the dispatcher. Those of one call are carried out in order. */
+/**
+ * The effects that the dispatcher (dispatcher.ts) returns, and that effect-runner.ts in the data plane
+ * carries out in order. A ticket is the dispatcher's state of one request, and a slot is room for one request
+ * in a sandbox.
+ */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { RevisionOwner, SandboxAddress } from '../model/sandbox.ts';
 import type { EndpointState } from './endpoint.ts';
 import type { Ticket } from './ticket.ts';
 
 /**
- * `queue-full`: the queue is at its limit. `no-capacity`: the deadline passed while the request was queued. `rerouted`: the revision was deleted
- * or has no traffic any more, and the request must be routed again. `not-owner`: a peer forwarded the request here, but another data plane owns
- * the revision.
+ * - `queue-full`: the queue is at its limit.
+ * - `no-capacity`: the deadline passed while the request was queued.
+ * - `rerouted`: the revision was deleted or has no traffic any more, and the request must be routed again.
+ * - `not-owner`: another data plane forwarded the request here, but this one does not dispatch for the
+ *   revision.
  */
 export type RejectReason = 'queue-full' | 'no-capacity' | 'rerouted' | 'not-owner';
 
 export type DispatchEffect<T> =
-  /** Send the request to the endpoint. It holds the slot until `done`, `requeue` or `refused`. */
+  /** Send the request to the endpoint. It has the slot until `done`, `requeue` or `refused` is called. */
   | { readonly kind: 'dispatch'; readonly ticket: Ticket<T>; readonly endpoint: EndpointState }
-  /** Forward the request to the data plane that owns the revision. Ends with `done` or `requeue`. */
+  /** Forward the request to the data plane that owns the revision. Call `done` or `requeue` afterwards. */
   | { readonly kind: 'forward'; readonly ticket: Ticket<T>; readonly owner: RevisionOwner }
   | { readonly kind: 'reject'; readonly ticket: Ticket<T>; readonly reason: RejectReason }
   /** Close this subscription after this time: its client's other requests go to another sandbox (streams.ts). */

@@ -1,6 +1,8 @@
 /**
- * Endpoints that this data plane does not use, without an instruction from the leader. {@link EndpointPhase} has the reasons. All but
- * quarantined ones are tried again after a pause.
+ * The ejected endpoints are those that this data plane has stopped using by its own decision, without an
+ * instruction from the leader. {@link EndpointPhase} lists the reasons. All but quarantined ones are tried
+ * again after a pause. dispatcher.ts and health.ts decide when to eject, and this class changes the phases
+ * and times the pauses.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -18,7 +20,7 @@ export class EjectedEndpoints {
     this.#retryMaxMs = retryMaxMs;
   }
 
-  /** @returns false if the endpoint is already withdrawn or quarantined */
+  /** Ejects the endpoint. Returns false if it is already withdrawn or quarantined. */
   eject(state: EndpointState, phase: EjectedPhase, nowMs: number): boolean {
     if (state.phase === 'withdrawing' || state.phase === 'quarantined') return false;
     if (state.phase === 'serving' || state.phase === 'checking' || phase === 'failing') {
@@ -36,7 +38,10 @@ export class EjectedEndpoints {
     return Math.min(backoffMs === 0 ? this.#retryMs : backoffMs * 2, this.#retryMaxMs);
   }
 
-  /** The leader published the endpoint again. Its worker has confirmed that it runs, which says nothing about its responses. */
+  /**
+   * Call this when the leader has published the endpoint again. Its worker has confirmed that it runs, which
+   * proves nothing about its responses, so a silent or failing one stays ejected.
+   */
   putAgain(state: EndpointState): void {
     if (state.phase !== 'refused' && state.phase !== 'withdrawing') return;
     state.phase = state.isQuarantined ? 'quarantined' : 'serving';
@@ -44,7 +49,10 @@ export class EjectedEndpoints {
     else this.#states.delete(state);
   }
 
-  /** Resets its pause. @returns whether it was silent or being checked, and serves again */
+  /**
+   * Call this for each response, which resets the endpoint's pause.
+   * @returns whether it was silent or being checked, and now serves again
+   */
   answered(state: EndpointState): boolean {
     state.answers++;
     state.backoffMs = 0;
@@ -55,7 +63,7 @@ export class EjectedEndpoints {
     return true;
   }
 
-  /** @returns false if the endpoint needs no check, or may be blocked by a slow upload */
+  /** Begins a check. Returns false if the endpoint needs none, or may be blocked by a slow upload. */
   beginCheck(state: EndpointState): boolean {
     if ((state.phase !== 'serving' && state.phase !== 'outlier') || state.slowBodies > 0) return false;
     this.#states.delete(state);
@@ -63,7 +71,7 @@ export class EjectedEndpoints {
     return true;
   }
 
-  /** @returns whether it is ejected */
+  /** Ends a check, and returns whether the endpoint is ejected. */
   endCheck(state: EndpointState, isAlive: boolean, nowMs: number): boolean {
     if (!isAlive && state.slowBodies === 0) return this.eject(state, 'silent', nowMs);
     state.phase = 'serving';
@@ -74,7 +82,7 @@ export class EjectedEndpoints {
     this.#states.delete(state);
   }
 
-  /** When the next endpoint is tried again; Infinity if there is none. */
+  /** Returns when the next endpoint is tried again, or Infinity if there is none. */
   nextMs(): number {
     let next = Number.POSITIVE_INFINITY;
     for (const state of this.#states)

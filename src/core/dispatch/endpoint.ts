@@ -1,4 +1,8 @@
-/** A data plane's state of one endpoint. Only the dispatcher changes it. */
+/**
+ * A data plane's state of one endpoint: whether it gets requests, how many are in flight, and how earlier
+ * ones ended. The dispatcher (dispatcher.ts) creates it when the leader publishes the endpoint. A slot is
+ * room for one request, and a check is the data plane's test of a silent sandbox (health.ts).
+ */
 import { limits } from '../../lib/limits.ts';
 import { prng } from '../../lib/prng.ts';
 import type { Ending, Endpoint } from '../model/sandbox.ts';
@@ -7,11 +11,15 @@ import { Outcomes } from './outliers.ts';
 import type { Verdict } from './peer.ts';
 
 /**
- * `serving`: takes requests, unless it is surplus. `withdrawing`: takes no new requests; those in flight finish. `refused`: refused a connection and is tried again
- * later. `checking`: left a request unanswered for its timeout; others are used until its check ends. `silent`: failed the check; others are
- * used while its replacement starts. `outlier`: fails while its siblings succeed (outliers.ts); only its sessions reach it during a pause.
- * `failing`: an outlier that has not recovered; others are used while its replacement starts.
- * `quarantined`: has a slot that can never be freed and is not used again, even if it is withdrawn and published once more.
+ * - `serving`: it takes requests. With `isSurplus` it mostly takes only those of its sessions.
+ * - `withdrawing`: it takes no new requests, and those in flight finish.
+ * - `refused`: it refused a connection, and is tried again later.
+ * - `checking`: it left a request without a response for its timeout. Others are used until its check ends.
+ * - `silent`: it failed the check. Others are used while its replacement starts.
+ * - `outlier`: it fails while its siblings succeed (outliers.ts). Only its sessions reach it during a pause.
+ * - `failing`: it is an outlier that has not recovered. Others are used while its replacement starts.
+ * - `quarantined`: it has a slot that can never be freed. It is not used again, even if it is withdrawn and
+ *   published once more.
  */
 export type EndpointPhase =
   'serving' | 'withdrawing' | 'refused' | 'checking' | 'silent' | 'outlier' | 'failing' | 'quarantined';
@@ -19,46 +27,64 @@ export type EndpointPhase =
 export class EndpointState {
   endpoint: Endpoint;
   phase: EndpointPhase = 'serving';
-  /** On its worker. It takes requests only while that is sound. */
+  /** The verdict on its worker (peer.ts). The endpoint takes requests only while that is `sound`. */
   verdict: Verdict = 'sound';
   inFlight = 0;
-  /** How many of those in flight are streams ({@link Ticket.stream}). */
+  /** How many of the requests in flight are streams ({@link Ticket.stream}). */
   streams = 0;
-  /** How many wait for their caller ({@link Ticket.hasSlowBody}). A synchronous server responds to nothing else meanwhile. */
+  /**
+   * How many requests wait for their caller's upload ({@link Ticket.hasSlowBody}). A synchronous server
+   * responds to nothing else meanwhile.
+   */
   slowBodies = 0;
-  /** With session affinity: when its last request ended. */
+  /** When its last request ended. It is set only with session affinity. */
   sessionRequestMs: number = Number.NEGATIVE_INFINITY;
-  /** This data plane is the sandbox's owner: the only one that dispatches to it. Only used with a concurrency limit. */
+  /**
+   * Whether this data plane is the sandbox's owner, the only one that dispatches to it. It matters only with
+   * a concurrency limit.
+   */
   isOwn = false;
   /** How many requests it takes at a time. */
   slots: number = limits.requestsPerSandbox;
-  /** Without a concurrency limit: its slots while requests pile up inside it (throttle.ts). */
+  /**
+   * The reduced number of slots of a sandbox without a concurrency limit, while requests pile up inside it
+   * (throttle.ts).
+   */
   throttle: number | undefined = undefined;
-  /** Index in the revision's list of ready endpoints, and in that of endpoints with a free slot; -1: not in the list. */
+  /**
+   * Its indexes in the revision's list of ready endpoints, and in that of endpoints with a free slot. Each is
+   * -1 while it is not in that list.
+   */
   readyIndex = -1;
   freeIndex = -1;
   isQuarantined = false;
-  /** From its withdrawal. */
+  /** The details that came with its withdrawal. */
   ending: Ending | undefined = undefined;
-  /** Grows with each response, and with each counted timeout. */
+  /** A counter that grows with each response, and with each counted timeout. */
   answers = 0;
   /** When it last sent a response or a piece of its body, or reacted to a check or to an abandoned request. */
   activeMs: number = Number.NEGATIVE_INFINITY;
-  /** When the latest request or check was sent that it has responded to. Earlier ones do not block it. */
+  /**
+   * When the latest request or check was sent that it has responded to. Earlier requests do not block the
+   * sandbox.
+   */
   servedUntilMs: number = Number.NEGATIVE_INFINITY;
-  /** Timeouts since its last response, with those of concurrent requests counted once. */
+  /** The number of timeouts since its last response. Those of concurrent requests count once. */
   timeouts = 0;
   readonly outcomes: Outcomes = new Outcomes();
-  /** When a report last had its results. */
+  /** When a report to the leader last had its results (results.ts). */
   reportedMs: number = Number.NEGATIVE_INFINITY;
   retryAtMs = 0;
   backoffMs = 0;
 
-  /** When it arrived here. */
+  /** When the endpoint arrived at this data plane. */
   readonly sinceMs: number;
-  /** A request has waited for it, which was counted as one cold start. */
+  /** Whether a request has waited for it, which was counted as one cold start. */
   wasAwaited = false;
-  /** Of its start, until a request that waited for it is dispatched. Undefined: not known. */
+  /**
+   * The durations of its start, if they are known. They are cleared when a request that waited for it is
+   * dispatched (cold-start.ts).
+   */
   times: StartTimes | undefined;
   #token: string | undefined = undefined;
 
@@ -68,7 +94,10 @@ export class EndpointState {
     this.times = times;
   }
 
-  /** Names the sandbox in an affinity cookie or header. A hash of its id, so it is the same in all data planes. */
+  /**
+   * The name of the sandbox in an affinity cookie or header. It is a hash of its id, so it is the same in all
+   * data planes.
+   */
   get token(): string {
     return (this.#token ??= prng(this.endpoint.sandbox).uint32().toString(36));
   }

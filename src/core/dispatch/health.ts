@@ -1,5 +1,8 @@
 /**
- * The dispatcher's decisions about sandboxes that run but do not work: checks of silent ones, and the ejection of outliers.
+ * The dispatcher's decisions about sandboxes that run but do not work: checks of silent ones, and the
+ * ejection of outliers (outliers.ts). An ejected endpoint gets no requests for a while. Siblings are the
+ * other sandboxes of the same revision. sandbox-check.ts in the data plane sends the checks, and the leader
+ * replaces the sandboxes that are reported.
  *
  * A sandbox that leaves a request without a response for `timeoutMs`, and has responded to no other since, is checked, and gets no requests
  * meanwhile. It is replaced in two cases:
@@ -22,8 +25,10 @@ import { nextThrottle } from './throttle.ts';
 import type { Ticket } from './ticket.ts';
 
 /**
- * `responded`: it reacted to the check. `busy`: it did not, but has made progress with other requests, as a single-threaded server does.
- * `silent`: neither. `refused`: it accepted no connection, and has made no progress.
+ * - `responded`: the sandbox reacted to the check.
+ * - `busy`: it did not, but has made progress with other requests, as a single-threaded server does.
+ * - `silent`: it did neither.
+ * - `refused`: it accepted no connection, and has made no progress.
  */
 export type CheckResult = 'responded' | 'busy' | 'silent' | 'refused';
 
@@ -31,9 +36,9 @@ export type CheckResult = 'responded' | 'busy' | 'silent' | 'refused';
 const HEAD_START_MS = 1_000;
 
 interface Owner {
-  /** All endpoints of the same revision. */
+  /** Returns all endpoints of the same revision, this one included. */
   endpointsBeside(endpoint: EndpointState): Iterable<EndpointState>;
-  /** Its phase has changed. */
+  /** This is called when the endpoint's phase has changed. */
   refresh(endpoint: EndpointState, nowMs: number): void;
 }
 
@@ -47,7 +52,10 @@ export class Health {
     this.#owner = owner;
   }
 
-  /** Records the outcome of a dispatched request. @returns true: its endpoint is ejected for it */
+  /**
+   * Records the outcome of a dispatched request.
+   * @returns whether its endpoint is ejected because of it
+   */
   record({ endpoint, affinity }: Ticket<unknown>, outcome: Outcome, sentMs: number, nowMs: number): boolean {
     if (endpoint === undefined) return false;
     if (outcome === 'succeeded') {
@@ -69,7 +77,10 @@ export class Health {
     return true;
   }
 
-  /** The request timed out, and its endpoint has answered none since it was sent. @returns as {@link beginCheck} */
+  /**
+   * Call this when a request has timed out, and its endpoint has responded to none since it was sent.
+   * @returns whether a check begins, as with {@link beginCheck}
+   */
   timedOut(ticket: Ticket<unknown>, nowMs: number): boolean {
     const { endpoint } = ticket;
     ticket.setSlowBody(false);
@@ -80,14 +91,14 @@ export class Health {
     return true;
   }
 
-  /** @returns true: it gets no requests until {@link endCheck} is called */
+  /** Returns whether a check begins. The endpoint then gets no requests until {@link endCheck} is called. */
   beginCheck(endpoint: EndpointState, nowMs: number): boolean {
     const isDue = this.#ejected.beginCheck(endpoint);
     if (isDue) this.#owner.refresh(endpoint, nowMs);
     return isDue;
   }
 
-  /** @returns true: it is ejected */
+  /** Applies the result of a check, and returns whether the endpoint is ejected. */
   endCheck(endpoint: EndpointState, result: CheckResult, nowMs: number): boolean {
     if (endpoint.phase !== 'checking') return false;
     if (result === 'busy') endpoint.timeouts = 0;
@@ -115,22 +126,22 @@ export class Health {
     }
   }
 
-  /** Endpoints that are reported, so that the leader replaces them. They are tried again if it does not. */
+  /** Lists the endpoints to report, so that the leader replaces them. They are tried again if it does not. */
   refused(): SandboxId[] {
     return (['failing', 'silent', 'refused'] as const).flatMap((phase) => this.#ejected.ids([phase]));
   }
 
-  /** How many outliers {@link refused} begins with. */
+  /** Counts the outliers that have not recovered. They come first in {@link refused}. */
   failing(): number {
     return this.#ejected.ids(['failing']).length;
   }
 
-  /** How many follow those that accept connections, but do not respond. */
+  /** Counts the endpoints that accept connections but do not respond. They come next in {@link refused}. */
   silent(): number {
     return this.#ejected.ids(['silent']).length;
   }
 
-  /** Endpoints that are never used again. */
+  /** Lists the endpoints that are never used again, because one of their slots cannot be freed. */
   quarantined(): SandboxId[] {
     return this.#ejected.ids(['quarantined']);
   }
@@ -142,7 +153,10 @@ export class Health {
     this.results.add(endpoint, isLoading ? 'loading' : 'failed', sentMs);
   }
 
-  /** Whether a failing sandbox may still be loading, and is not replaced yet. A working sibling serves meanwhile, and has had at least as much time. */
+  /**
+   * Whether a failing sandbox may still be loading, and is not replaced yet. That requires a working sibling,
+   * which serves meanwhile and is not much younger.
+   */
   #mayBeLoading(endpoint: EndpointState, nowMs: number): boolean {
     const { outcomes, sinceMs } = endpoint;
     if (outcomes.hasSucceeded || nowMs - sinceMs >= limits.loadMs) return false;
@@ -152,7 +166,10 @@ export class Health {
     return false;
   }
 
-  /** Its server works, and its application does not. If its siblings fail too, they wait for a dependency, and a restart would not help. */
+  /**
+   * Whether the sandbox's server works and its application does not. If its siblings fail too, they wait for
+   * a dependency, and a restart would not help.
+   */
   #isDeadlocked(endpoint: EndpointState): boolean {
     const { timeouts, outcomes } = endpoint;
     return timeouts >= limits.timeoutsInARow && !outcomes.sharesFailure(this.#siblingsOf(endpoint));

@@ -1,9 +1,13 @@
 /**
- * A data plane's index of the host routes of its functions.
+ * A data plane's index of host routes, which lead a host name and a path prefix to a function
+ * (host-route.ts). spec-replica.ts updates it, and data-plane/reception/routing.ts matches requests against
+ * it. A `Claim` is the entry of one function for one route.
  *
- *   HR1  a route of the exact host goes before a route of its wildcard; then the longest prefix of whole segments wins;
- *   HR2  a request is rejected if a lenient reading of its path (request-path.ts) would match another route;
- *   HR3  a lookup can bring a function's claim before the batch in which another one gave the route up. The later record wins.
+ *   HR1  A route of the exact host goes before a route of its wildcard. Then the longest prefix of whole
+ *        segments wins.
+ *   HR2  A request is rejected if a lenient reading of its path (request-path.ts) would match another route.
+ *   HR3  Two functions may have the same route for a moment, because the leader's reply about one can arrive
+ *        before the batch in which the other gave the route up. The later record wins.
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -12,7 +16,10 @@ import { splitRoute, wildcardOf } from '../model/host-route.ts';
 import { isPlainPath, lenientReadings, normalizePath, pathAsSent, withOneSlash } from './request-path.ts';
 
 export type HostMatch =
-  /** `target`: path and query for the function. `prefix`: the part that was stripped. */
+  /**
+   * A route matches. `target` is the path and query for the function, and `prefix` is the part that was
+   * stripped.
+   */
   | {
       readonly kind: 'function';
       readonly address: FunctionName;
@@ -31,15 +38,18 @@ interface Claim {
   readonly stripPrefix: boolean;
   readonly isAsync: boolean;
   readonly isHttp: boolean;
-  /** HR3: the claim of an earlier record to the same route. */
+  /** The entry of an earlier record for the same route (HR3). */
   readonly earlier: Claim | undefined;
 }
 
-/** By path. A host with one path has no map: the garbage collector traces every object of 100,000 routes. */
+/**
+ * The routes of one host, by path. A host with one path has no map, because the garbage collector must trace
+ * every object of 100,000 routes.
+ */
 type HostClaims = Claim | Map<string, Claim>;
 
 export class HostRouteTable {
-  /** By host or wildcard. */
+  /** The routes of each host name or wildcard. */
   readonly #hosts = new Map<string, HostClaims>();
 
   get isEmpty(): boolean {
@@ -55,7 +65,7 @@ export class HostRouteTable {
     }
   }
 
-  /** @param fn a record that was added */
+  /** Removes a function's routes. `fn` must be the same record that was added. */
   remove(fn: RoutedFunction): void {
     for (const route of fn.settings?.routes ?? []) {
       const { host, path } = splitRoute(route);
@@ -75,9 +85,9 @@ export class HostRouteTable {
   }
 
   /**
-   * @param host in lower case, without port and final dot
-   * @param target path and query; the path begins with a slash
-   * @returns undefined: the host has no routes
+   * Finds the function for a request, or returns undefined if the host has no routes.
+   * @param host the host name in lower case, without port and final dot
+   * @param target the path, which begins with a slash, and the query
    */
   match(host: string, target: string): HostMatch | undefined {
     const exact = this.#hosts.get(host);
@@ -108,7 +118,9 @@ export class HostRouteTable {
     };
   }
 
-  /** The route with the longest prefix. Routes of the exact host go before those of its wildcard (HR1). */
+  /**
+   * Finds the route with the longest prefix. Routes of the exact host go before those of its wildcard (HR1).
+   */
   #find(exact: HostClaims | undefined, host: string, path: string): Claim | undefined {
     return longest(exact, path) ?? longest(this.#ofWildcard(host), path);
   }

@@ -1,14 +1,24 @@
 /**
- * Endpoints that are leaving the service: surplus ones, wanted ones, and withdrawn ones that still have requests in flight. The leader stops
- * a sandbox that no data plane reports as in use.
+ * Tracks the endpoints that are leaving the service, and ends their streams (streams.ts). The dispatcher
+ * reports those that are still in use, and the leader stops a sandbox that no data plane reports. There are
+ * three kinds:
  *
- *   LV1  an endpoint is in use while one of its requests keeps it (streams.ts). For a wanted one, only lasting requests count;
- *   LV2  a response that the sandbox's stop could make look complete is cut first. Its endpoint is in use until it has ended;
- *   LV3  a surplus endpoint with sessions stays in use briefly after each request, because long polling has gaps;
- *   LV4  a withdrawn endpoint's following subscriptions are closed, and all its subscriptions if its successor waits for its room.
- *        They stay open if the leader takes the withdrawal back in time;
- *   LV5  if the leader lists a withdrawn endpoint as overdue, its subscriptions are closed and its other streams are broken off, unless a
- *        queued call or a request without a response holds it anyway.
+ * - An endpoint with `isSurplus` belongs to a revision that was scaled down. It stays for its open requests
+ *   and their sessions.
+ * - A wanted one (`isWanted`) has room that another function waits for. It still serves as usual.
+ * - A withdrawn one gets no new requests, but has some in flight.
+ *
+ *   LV1  An endpoint is in use while one of its requests keeps it from stopping. For a wanted one, only
+ *        lasting requests count.
+ *   LV2  A response that the sandbox's stop could make look complete is cut first. Its endpoint is in use
+ *        until it has ended.
+ *   LV3  An endpoint with `isSurplus` and sessions stays in use briefly after each request, because long
+ *        polling has gaps.
+ *   LV4  A withdrawn endpoint's `following` subscriptions are closed, and all its subscriptions if its
+ *        successor waits for its room. They stay open if the leader takes the withdrawal back in time.
+ *   LV5  If the leader lists a withdrawn endpoint as overdue, its subscriptions are closed and its other
+ *        streams are broken off, unless an asynchronous call or a request without a response delays its stop
+ *        anyway.
  */
 import type { SandboxUse } from '../model/data-plane-report.ts';
 import { stopGraceMs } from '../model/function.ts';
@@ -26,7 +36,10 @@ import {
 } from './streams.ts';
 import type { Ticket } from './ticket.ts';
 
-/** How long a surplus endpoint with sessions stays in use after a request, because long polling has gaps (LV3). */
+/**
+ * How long an endpoint with `isSurplus` and sessions stays in use after a request, because long polling has
+ * gaps (LV3).
+ */
 const SESSION_GAP_MS = 1_000;
 const SWEEP_MS = 250;
 
@@ -41,9 +54,11 @@ export class LeavingEndpoints<T> {
   readonly #closed = new WeakSet<Ticket<T>>();
   readonly #streamGraceMs: number;
   readonly #revisionOf: (state: EndpointState) => RevisionDispatch<T>;
-  /** LV5, as of the last beacon. Undefined: the leader's release lists none. */
+  /**
+   * The overdue sandboxes of the last beacon (LV5). It is undefined under a leader whose release lists none.
+   */
   overdue: readonly string[] | undefined = [];
-  /** When {@link sweep} is due; Infinity: no endpoint is withdrawn. */
+  /** When {@link sweep} is due, or Infinity if no endpoint is withdrawn. */
   nextMs: number = Infinity;
 
   constructor(streamGraceMs: number, revisionOf: (state: EndpointState) => RevisionDispatch<T>) {
@@ -59,7 +74,10 @@ export class LeavingEndpoints<T> {
     this.#departures.set(state, { sinceMs, withdrawnMs: undefined, isWanted });
   }
 
-  /** If a new leader withdraws it again, the grace of its streams does not begin anew. */
+  /**
+   * Call this when the leader has withdrawn the endpoint. If a new leader does so again, the grace period of
+   * its streams does not begin anew.
+   */
   onWithdrawn(state: EndpointState, nowMs: number): void {
     const { sinceMs = nowMs, withdrawnMs = nowMs, isWanted = false } = this.#departures.get(state) ?? {};
     this.#departures.set(state, { sinceMs, withdrawnMs, isWanted });
@@ -95,7 +113,10 @@ export class LeavingEndpoints<T> {
     }
   }
 
-  /** Call this when the revision has lost its traffic. A tag may keep its sandboxes. */
+  /**
+   * Call this when the revision has lost its traffic. It closes the `following` subscriptions, because a tag
+   * may keep the sandboxes from being withdrawn.
+   */
   onRerouted({ dispatched }: RevisionDispatch<T>, effects: DispatchEffect<T>[]): void {
     for (const ticket of dispatched)
       if (ticket.stream === 'following') this.#closeOnce(ticket, FOLLOW_MS, effects);
@@ -115,7 +136,7 @@ export class LeavingEndpoints<T> {
     return [...all.values()];
   }
 
-  /** Undefined: the endpoint is not in use. */
+  /** Returns the row to report for the endpoint, or undefined if it is not in use. */
   #useOf(leaving: Leaving<T>, nowMs: number): SandboxUse | undefined {
     const { state, departure, tickets } = leaving;
     const use = { sandbox: state.endpoint.sandbox, inFlight: Math.max(1, state.inFlight) };
@@ -130,7 +151,7 @@ export class LeavingEndpoints<T> {
     return { ...use, ...(heldBy !== undefined && { heldBy }), ...(lasts && { isLasting: true }) };
   }
 
-  /** The requests that keep the endpoint's sandbox from stopping (LV1). */
+  /** Returns the requests that keep the endpoint's sandbox from stopping (LV1). */
   #keeping(leaving: Leaving<T>, nowMs: number): Ticket<T>[] {
     const { departure, tickets } = leaving;
     if (this.#isOverdue(leaving, nowMs)) return [];
@@ -143,7 +164,10 @@ export class LeavingEndpoints<T> {
     return tickets.every((ticket) => holdOf(ticket, nowMs) === undefined);
   }
 
-  /** With `stopFirst`, callers may wait for the sandbox's exit, so a stream that is never cut for them gets a short grace period. */
+  /**
+   * Returns the grace period of the ticket's stream. With `stopFirst`, callers may wait for the sandbox's
+   * exit, so a stream that is never cut for them gets a short one.
+   */
   #graceMsOf({ routing, calls, endpoint }: Ticket<T>): number {
     if (routing?.stopFirst !== true) return this.#streamGraceMs;
     // A deleted function's sandbox delays a new function of that name.

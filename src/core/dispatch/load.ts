@@ -1,12 +1,16 @@
 /**
- * The load of one revision between two reports: the mean number of requests in flight, as a whole number. The rounding error of a report is
- * carried over to the next one, so the sum over time is exact and short requests are neither lost nor counted as a whole interval. The first
- * activity after a pause is reported as 1, so that a revision with rare calls does not count as idle.
+ * Measures the load of one revision in a data plane between two reports to the leader: the mean number of
+ * requests in flight, as a whole number. Each `RevisionDispatch` has one meter.
+ *
+ * The rounding error of a report is carried over to the next one. So the sum over time is exact, and short
+ * requests are neither lost nor counted as a whole interval. The first activity after a pause of `QUIET_MS`
+ * is reported as at least 1, so that a revision with rare calls does not count as idle.
  */
 const QUIET_MS = 5_000;
 
 export class LoadMeter {
   #inFlight = 0;
+  /** The integral of the requests in flight over time, since the last sample. */
   #area = 0;
   #sinceMs: number;
   #startMs: number;
@@ -50,7 +54,7 @@ export class LoadMeter {
     return value;
   }
 
-  /** Nothing is in flight, and the last report said so. */
+  /** Whether nothing has been in flight since the last sample, and that sample was 0. */
   get idle(): boolean {
     return this.#inFlight === 0 && !this.#seen && this.value === 0;
   }

@@ -1,9 +1,11 @@
 /**
- * Among equally loaded sandboxes, a data plane prefers those on its own host, and then those in its zone.
+ * Among equally loaded sandboxes, a data plane prefers those on its own host, and then those in its zone. A
+ * policy of balancing.ts picks an endpoint, and `insteadOf` may replace it by a nearer one.
  *
- *   NX1  a sandbox with recent failures neither wins nor loses by its distance. It looks idle if it fails quickly, and it can be judged
- *        only if both it and its siblings get requests;
- *   NX2  one that joins much later than the near one keeps its share until it has worked, because the leader may be trying its host.
+ *   NX1  A sandbox with recent failures neither wins nor loses by its distance. It looks idle if it fails
+ *        quickly, and it can be judged only if both it and the revision's other sandboxes get requests.
+ *   NX2  A sandbox that joins much later than the near one keeps its share until it has worked, because the
+ *        leader may be trying its host.
  */
 import type { ConnectionCheck } from '../model/condition.ts';
 import type { Candidates } from './balancing.ts';
@@ -12,18 +14,24 @@ import type { EndpointState } from './endpoint.ts';
 const OWN_HOST = 0;
 const OWN_ZONE = 1;
 const FAR = 2;
-/** Bounds the work for each request in a large revision. */
+/**
+ * At most this many endpoints of each distance are compared, which bounds the work for a request in a large
+ * revision.
+ */
 const MAX_COMPARED = 4;
 /** An endpoint that joins this much later than the near one keeps its share until it has worked: the leader may be trying its host (NX2). */
 const LATE_MS = 30_000;
-/** NX2: the leader's attempt is over after this time. */
+/** The leader's attempt at a host is over after this time (NX2). */
 const NEW_MS = 120_000;
-/** Workers with new names come and go. The checks teach the present ones again. */
+/**
+ * The table of workers is cleared at this size, because workers with new names come and go. Later checks fill
+ * in the present ones again.
+ */
 const MAX_WORKERS = 16_384;
 
 /** The distances of workers, from the leader's connection checks. A data plane is in the zone of the workers on its host. */
 export class Distances {
-  /** Grows with each change. */
+  /** A counter that grows with each change. */
   version = 0;
   readonly #host: string | undefined;
   readonly #workers = new Map<string, ConnectionCheck>();
@@ -56,7 +64,7 @@ export class Distances {
 /** The near endpoints of one revision. */
 export class NearEndpoints {
   readonly #distances: Distances;
-  /** By distance. */
+  /** The ready endpoints on the own host, and those in the own zone. */
   #tiers: EndpointState[][] = [];
   #version = -1;
 
@@ -64,12 +72,12 @@ export class NearEndpoints {
     this.#distances = distances;
   }
 
-  /** The ready endpoints have changed. */
+  /** Call this when the ready endpoints have changed. */
   reset(): void {
     this.#version = -1;
   }
 
-  /** @returns a nearer endpoint that has no more requests than the policy's choice, or that choice */
+  /** Returns a nearer endpoint that has no more requests than the policy's choice, or else that choice. */
   insteadOf(picked: EndpointState, { ready, random }: Candidates): EndpointState {
     const distances = this.#distances;
     const distance = distances.of(picked);
@@ -90,7 +98,10 @@ export class NearEndpoints {
   }
 }
 
-/** All endpoints of a revision have the same number of slots, so it has a free one too. */
+/**
+ * Whether `near` may replace the policy's choice. All endpoints of a revision are taken to have the same
+ * number of slots, so with no more requests it has a free one too.
+ */
 function isAsGood(near: EndpointState, picked: EndpointState): boolean {
   if (near.inFlight > picked.inFlight || near.outcomes.isFailing) return false;
   const isNew = picked.sinceMs - near.sinceMs >= LATE_MS && picked.activeMs - picked.sinceMs < NEW_MS;

@@ -1,33 +1,44 @@
 /**
- * Outlier detection: finds a sandbox that fails while the other sandboxes of its revision succeed. The model is Envoy's, with one test
- * instead of its thresholds: the difference between the failure rates must be too large for chance (docs/internals/adr/0053-health.md).
+ * Outlier detection finds a sandbox that fails while its siblings, the other sandboxes of its revision,
+ * succeed. health.ts then ejects it, so that it gets no requests for a while, or has the leader replace it.
+ * The model is Envoy's, with one test instead of its thresholds: the difference between the failure rates
+ * must be too large for chance (docs/internals/adr/0053-health.md).
  *
- *   OL1  a sandbox is an outlier only if a sibling has succeeded with a request that was sent after its failures began;
- *   OL2  so sandboxes that fail alike are no outliers, and neither is the last one that serves;
- *   OL3  an abandoned request can eject a sandbox for a while, but only a failed one can have it replaced;
- *   OL4  if the siblings fail while it is ejected, the requests are the cause, and its failures are forgotten;
- *   OL5  one that has never worked may be loading, and is replaced only after `limits.loadMs`: if it returns 503, or if another such sandbox
- *        was replaced before it.
+ *   OL1  A sandbox is an outlier only if a sibling has succeeded with a request that was sent after its
+ *        failures began.
+ *   OL2  So sandboxes that fail alike are no outliers, and neither is the last one that serves.
+ *   OL3  An abandoned request can eject a sandbox for a while, but only a failed one can have it replaced.
+ *   OL4  If the siblings fail while it is ejected, the requests are the cause, and its failures are
+ *        forgotten.
+ *   OL5  A sandbox that has never worked may be loading, if it returns 503 or if another such sandbox was
+ *        replaced before it. It is then replaced only after `limits.loadMs`.
  *
- * A request fails if it gets a status from 500 up or a gRPC status of a server's failure, times out, or loses its connection. Callers with
- * a session stay at an outlier, and their failures have it replaced only if it fails for every caller.
+ * A request fails if it gets a status from 500 up or a gRPC status of a server's failure, times out, or loses
+ * its connection. Callers with a session stay at an outlier, and their failures have it replaced only if it
+ * fails for every caller.
  */
 import { limits } from '../../lib/limits.ts';
 
-/** `failed`: a server error or a broken connection. `unavailable`: status 503. `abandoned`: the caller left before the response. */
+/**
+ * `failed` is a server error or a broken connection, and `unavailable` is status 503. `abandoned` means that
+ * the caller left before the response.
+ */
 export type Outcome = 'succeeded' | 'failed' | 'timeout' | 'unavailable' | 'abandoned';
 
-/** `eject`: use the siblings for a while. `replace`: it has not recovered. */
+/** `eject` means that the siblings are used for a while, and `replace` that the sandbox has not recovered. */
 export type Verdict = 'keep' | 'eject' | 'replace';
 
 /** Counts are halved at this size, so that recent requests decide. */
 const SAMPLE_SIZE = 64;
 const MIN_FAILURES = 5;
-/** Successes in a row that end an episode of failures. */
+/** This many successes in a row end an episode of failures. */
 const RECOVERY_SUCCESSES = 8;
-/** Bounds the work for each failure in a large revision. */
+/** At most this many siblings are compared, which bounds the work for each failure in a large revision. */
 const MAX_SIBLINGS = 32;
-/** Of the log-likelihood ratio. Sandboxes with equal failure rates reach it with a probability of about 1e-8. */
+/**
+ * The log-likelihood ratio from which a difference counts. Sandboxes with equal failure rates reach it with a
+ * probability of about 1e-8.
+ */
 const MIN_EVIDENCE = 16;
 
 interface Counts {
@@ -37,7 +48,7 @@ interface Counts {
 
 /** The requests from a failure until the sandbox has recovered. */
 interface Episode extends Counts {
-  /** For OL1: its beginning, or its latest ejection. */
+  /** The beginning of the episode, or the latest ejection. A sibling must have succeeded since then (OL1). */
   sinceMs: number;
   firstEjectedMs: number | undefined;
 }
@@ -46,7 +57,7 @@ interface Siblings extends Counts {
   readonly members: Outcomes[];
   /** When the latest request was sent that succeeded at one of them. */
   succeededMs: number;
-  /** At least half of them have failed repeatedly, and not recovered. */
+  /** Whether at least half of them have failed repeatedly, and not recovered. */
   areFailing: boolean;
 }
 
@@ -56,22 +67,22 @@ export class Outcomes {
   #episode: Episode | undefined = undefined;
   #successesInARow = 0;
   #hasWorked = false;
-  /** OL5: the first sibling that was replaced without having worked. */
+  /** The first sibling that was replaced without having worked (OL5). */
   #failedStart: Outcomes | undefined = undefined;
   /** When its latest successful request was sent. */
   #succeededMs = Number.NEGATIVE_INFINITY;
 
-  /** It was ejected, and has not recovered. */
+  /** Whether the sandbox was ejected, and has not recovered. */
   get isOutlier(): boolean {
     return this.#episode?.firstEjectedMs !== undefined;
   }
 
-  /** It has failed, and has not recovered. */
+  /** Whether the sandbox has failed, and has not recovered. */
   get isFailing(): boolean {
     return this.#episode !== undefined;
   }
 
-  /** It has had several successes in a row. */
+  /** Whether the sandbox has ever had `RECOVERY_SUCCESSES` successes in a row. */
   get hasWorked(): boolean {
     return this.#hasWorked;
   }
@@ -80,7 +91,7 @@ export class Outcomes {
     return this.#succeededMs > Number.NEGATIVE_INFINITY;
   }
 
-  /** No request has succeeded since its failures began. */
+  /** Whether the sandbox is failing, and no request has succeeded since that began. */
   get onlyFails(): boolean {
     return this.#episode !== undefined && this.#episode.failures === this.#episode.requests;
   }
@@ -94,7 +105,10 @@ export class Outcomes {
     } else if (this.#episode !== undefined) count(this.#episode, 0);
   }
 
-  /** @param siblings the other sandboxes that serve the revision */
+  /**
+   * Records a failure, and decides what happens to the sandbox.
+   * @param siblings the other sandboxes that serve the revision
+   */
   failed(outcome: Exclude<Outcome, 'succeeded'>, siblings: Iterable<Outcomes>, nowMs: number): Verdict {
     const episode = (this.#episode ??= {
       requests: 0,
@@ -123,18 +137,21 @@ export class Outcomes {
     return 'replace';
   }
 
-  /** Its ejection has ended (OL4). */
+  /**
+   * Call this when the sandbox's ejection has ended. Its failures are forgotten if the siblings now fail too
+   * (OL4).
+   */
   resume(siblings: Iterable<Outcomes>): void {
     if (this.isOutlier && Outcomes.#pool(siblings).areFailing) this.#episode = undefined;
   }
 
-  /** Its siblings are failing too, and none has succeeded since this sandbox began to fail. */
+  /** Whether the siblings are failing too, and none has succeeded since this sandbox began to fail. */
   sharesFailure(siblings: Iterable<Outcomes>): boolean {
     const { areFailing, succeededMs } = Outcomes.#pool(siblings);
     return areFailing && this.#episode !== undefined && succeededMs < this.#episode.sinceMs;
   }
 
-  /** Other outliers are left out: they would hide this one. */
+  /** Sums the counts of the siblings. Other outliers are left out, because they would hide this one. */
   static #pool(siblings: Iterable<Outcomes>): Siblings {
     const pool: Siblings = {
       members: [],
@@ -146,7 +163,8 @@ export class Outcomes {
     let failing = 0;
     for (const sibling of siblings) {
       if (sibling.isOutlier) continue;
-      // Its successes before an outage say nothing about the present.
+      // A failing sibling counts only with its episode, because its earlier successes prove nothing about the
+      // present.
       const counts = sibling.#episode ?? sibling.#recent;
       pool.requests += counts.requests;
       pool.failures += counts.failures;
@@ -167,7 +185,10 @@ function count(counts: Counts, failures: 0 | 1): void {
   counts.failures /= 2;
 }
 
-/** The log-likelihood ratio of two failure rates against a common one, as in the G-test. 0 unless `own` has the higher rate. */
+/**
+ * Returns the log-likelihood ratio of two failure rates against a common one, as in the G-test. It is 0
+ * unless `own` has the higher rate.
+ */
 function evidence(own: Counts, others: Counts): number {
   if (own.failures * others.requests <= others.failures * own.requests) return 0;
   const both = { requests: own.requests + others.requests, failures: own.failures + others.failures };

@@ -1,11 +1,16 @@
-/** Who dispatches for a revision. */
+/**
+ * Decides which data plane dispatches a revision's requests. Without a concurrency limit, each dispatches its
+ * own. With one, the leader names an owner, which alone counts the requests in flight, and the others forward
+ * theirs to it. dispatcher.ts calls this for each change of the owner.
+ */
 import type { DataPlaneId } from '../../lib/ids.ts';
 import { orderIncarnation, type Incarnation } from '../model/fence.ts';
 import type { RevisionOwner, SandboxOwner } from '../model/sandbox.ts';
 
 /**
- * `local`: this data plane dispatches. `unowned`: the revision has a concurrency limit and no known owner; requests are queued here. `remote`:
- * another data plane dispatches.
+ * - `local`: this data plane dispatches.
+ * - `unowned`: the revision has a concurrency limit and no known owner, so requests are queued here.
+ * - `remote`: another data plane dispatches.
  */
 export type Ownership =
   | { readonly kind: 'local' }
@@ -15,7 +20,7 @@ export type Ownership =
 export const LOCAL: Ownership = { kind: 'local' };
 export const UNOWNED: Ownership = { kind: 'unowned' };
 
-/** This incarnation of this data plane. */
+/** The identity of this data plane, with its incarnation (the present run of its process). */
 export interface Self {
   readonly dataPlane: DataPlaneId;
   readonly incarnation: Incarnation;
@@ -25,7 +30,10 @@ export function isSelf({ dataPlane, incarnation }: Self, owner: SandboxOwner | u
   return owner?.dataPlane === dataPlane && orderIncarnation(owner.incarnation, incarnation) === 'same';
 }
 
-/** The ownership of a revision with a concurrency limit. */
+/**
+ * Returns the ownership of a revision with a concurrency limit, given the owner that the leader has
+ * published.
+ */
 export function ownershipUnder(self: Self, owner: RevisionOwner | undefined): Ownership {
   if (isSelf(self, owner)) return LOCAL;
   // An earlier incarnation of this data plane may have left requests in flight, so nothing is dispatched until the leader names a new owner.

@@ -1,35 +1,55 @@
 /**
- * A data plane's verdict on one peer: a worker, or another data plane (ADR 60).
+ * A data plane's verdict on whether one peer responds. A peer is a worker or another data plane (ADR 60).
+ * peer-watch.ts calls `tick` and sends the probes that it asks for. The dispatcher sends no requests to a
+ * peer that is not sound.
  *
- *   VD1  only an unanswered probe makes a peer suspect, never a slow function. Any response ends the suspicion;
- *   VD2  silence is counted in ticks, so a pause of this process does not count as the peer's;
- *   VD3  a peer is suspect only while something waits for it. An idle one is probed when the leader asks, and may become unreachable;
- *   VD4  a probe that this process cannot send is no evidence either way. The leader's verdict then decides.
+ *   VD1  Only an unanswered probe makes a peer suspect, never a slow function. Any response ends the
+ *        suspicion.
+ *   VD2  Silence is counted in ticks, so a pause of this process does not count as the peer's.
+ *   VD3  A peer is suspect only while something waits for it. An idle one is probed when the leader asks, and
+ *        may become unreachable.
+ *   VD4  A probe that this process cannot send is no evidence either way. The leader's verdict then decides.
  */
 import { assert } from '../../lib/assert.ts';
 import type { ConnectionCheck } from '../model/condition.ts';
 
-/** `suspect`: it gets no requests. `unreachable`: the suspicion has outlasted a pause. */
+/**
+ * A `suspect` peer gets no requests. It becomes `unreachable` when its silence is too long for a mere pause.
+ */
 export type Verdict = 'sound' | 'suspect' | 'unreachable';
 
 export const PEER_TICK_MS = 100;
-/** From the first unanswered probe. */
+/** A peer becomes suspect this long after the first unanswered probe. */
 const SUSPECT_MS = 300;
-/** One connection can break while its host is sound, so probes then try a new one. */
+/**
+ * When probes open a new connection during a silence, because one connection can break while its host is
+ * sound.
+ */
 const RECONNECT_MS = { first: 1_000, every: 4_000 } as const;
-/** It is the leader's `suspicionMs`, once a beacon has announced that. */
+/**
+ * The silence after which a peer is unreachable. It is the leader's `suspicionMs`, once a beacon has
+ * announced that.
+ */
 export const UNREACHABLE_MS = { least: 1_000, unannounced: 3_000 } as const;
-/** An unreachable peer is lost by then, or as soon as the leader has no messages from it either. */
+/**
+ * An unreachable peer counts as lost after this much silence, or as soon as the leader has no messages from
+ * it either.
+ */
 export const LOST_MS = 20_000;
-/** A peer that has not returned by then may have left the cluster. */
+/** A peer that has not returned after this time may have left the cluster. */
 export const FORGOTTEN_MS = 300_000;
-/** A distant peer gets two of its round trips more, up to this time. */
+/** A distant peer gets two of its round trips more before it is suspect, up to this time. */
 const MAX_ALLOWANCE_MS = 1_500;
-/** Silence before a probe: soon after a request, and while only long requests and streams are open. */
+/**
+ * The silence before a probe is sent. `busy` applies within `BUSY_MS` of a request, and `resting` while only
+ * long requests and streams are open.
+ */
 const QUIET_MS = { busy: 200, resting: 1_000 } as const;
 const BUSY_MS = 2_000;
 export const REPEAT_PROBE_MS = 500;
-/** Also while responses arrive: only the answer to a probe shows a restart. */
+/**
+ * A probe is sent this often even while responses arrive, because only the answer to a probe shows a restart.
+ */
 const ROUTINE_PROBE_MS = 2_000;
 /** For this long after a response, the peer counts as present without a probe. */
 const FRESH_MS = 750;
@@ -45,23 +65,23 @@ assert(
 export class Peer {
   readonly target: ConnectionCheck;
   verdict: Verdict = 'sound';
-  /** When a request or a connection check last concerned it. */
+  /** When a request or a connection check last concerned the peer. */
   usedMs: number;
-  /** VD4 applies to the latest probe. */
+  /** Whether this process could not send the latest probe (VD4). */
   isUnknown = false;
-  /** Why the latest probe failed. */
+  /** The reason why the latest probe failed. */
   error: string | undefined = undefined;
-  /** In a row, of the probes that the leader has asked for. */
+  /** How many of the probes that the leader has asked for have failed in a row. */
   failedChecks = 0;
-  /** From the latest answer that named one. */
+  /** The peer's incarnation (run of its process), from the latest answer that named one. */
   incarnation: string | undefined = undefined;
-  /** VD3: the leader waits for the verdict. */
+  /** Whether the leader waits for the verdict (VD3). */
   isAsked = false;
   #unprobedMs = 0;
   #heardMs = Number.NEGATIVE_INFINITY;
   #roundTripMs: number | undefined = undefined;
   #quietMs = 0;
-  /** Undefined: no probe is unanswered. */
+  /** The time since the first unanswered probe, or undefined if there is none. */
   #unansweredMs: number | undefined = undefined;
 
   constructor(target: ConnectionCheck, nowMs: number) {
@@ -73,7 +93,7 @@ export class Peer {
     return this.#unansweredMs !== undefined;
   }
 
-  /** Since the first unanswered probe. */
+  /** The time since the first unanswered probe, or 0. */
   get silentMs(): number {
     return this.#unansweredMs ?? 0;
   }
@@ -86,7 +106,10 @@ export class Peer {
     return this.silentMs % RECONNECT_MS.every === RECONNECT_MS.first && !this.isUnknown;
   }
 
-  /** For `baton status`. One failed check may have met a restart. */
+  /**
+   * The problem that `baton status` shows, if any. A single failed check is none, because it may have met a
+   * restart.
+   */
   get fault(): string | undefined {
     if (this.verdict === 'unreachable') return this.error ?? 'no response';
     return this.failedChecks > 1 ? this.error : undefined;
@@ -96,7 +119,10 @@ export class Peer {
     return nowMs - this.#heardMs < FRESH_MS;
   }
 
-  /** @param sentMs of the probe or request that it has answered */
+  /**
+   * Call this for any response of the peer.
+   * @param sentMs when the probe or request was sent that it has answered
+   */
   heard(nowMs: number, sentMs?: number): void {
     this.#heardMs = nowMs;
     if (sentMs !== undefined) this.#roundTripMs = Math.min(nowMs - sentMs, this.#roundTripMs ?? Infinity);
@@ -116,7 +142,10 @@ export class Peer {
     this.#unprobedMs = 0;
   }
 
-  /** Call this while a request or a probe is open. It may change the verdict. @returns whether a probe is due */
+  /**
+   * Call this every `PEER_TICK_MS` while a request or a probe is open. It may change the verdict.
+   * @returns whether a probe is due
+   */
   tick(nowMs: number, unreachableMs: number, hasRequests: boolean): boolean {
     if (this.#unansweredMs === undefined) {
       this.#quietMs += PEER_TICK_MS;

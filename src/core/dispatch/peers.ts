@@ -1,4 +1,8 @@
-/** The peers of a data plane. A process that returns at another address is another peer. */
+/**
+ * A data plane's table of its peers: the workers and other data planes that it sends requests to. Each has a
+ * verdict on whether it responds (peer.ts). peer-watch.ts sends the probes, and the dispatcher reads the
+ * verdicts. A process that returns at another address counts as another peer.
+ */
 import type { ConnectionCheck } from '../model/condition.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 import { FORGOTTEN_MS, Peer, UNREACHABLE_MS, type Verdict } from './peer.ts';
@@ -16,13 +20,17 @@ export const ownerTarget = ({ dataPlane, peer }: RevisionOwner): ConnectionCheck
 export class Peers {
   unreachableMs: number = UNREACHABLE_MS.unannounced;
   readonly #peers = new Map<string, Peer>();
-  /** By worker: the port that has passed a connection check. One behind a firewall would never answer a probe. */
+  /**
+   * For each worker, the port that has passed a connection check. One behind a firewall would never answer a
+   * probe.
+   */
   readonly #listeners = new Map<string, ConnectionCheck>();
   #sweptMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Where the endpoint's worker is probed. A sandbox's own port does not qualify, because a full backlog looks like a silent host.
-   * Undefined: it is on this host, or it has no TLS and no check has passed yet.
+   * Returns the address at which the endpoint's worker is probed. A sandbox's own port does not qualify,
+   * because a full backlog looks like a silent host. There is none if the sandbox is on this host, or if it
+   * has no TLS and no check has passed yet.
    */
   targetOf({ worker, address }: Endpoint): ConnectionCheck | undefined {
     if (address.startsWith('tls:'))
@@ -49,7 +57,10 @@ export class Peers {
     return peer;
   }
 
-  /** The target has passed a connection check. @returns whether it replaces another listener of its worker */
+  /**
+   * Call this when the target has passed a connection check.
+   * @returns whether it replaces another listener of its worker
+   */
   checked(target: ConnectionCheck, nowMs: number): boolean {
     this.use(target, nowMs);
     if (target.kind !== 'worker') return false;
@@ -58,7 +69,10 @@ export class Peers {
     return before.address !== target.address;
   }
 
-  /** False: it is a worker's port that has never passed a check, so its verdict concerns no request. */
+  /**
+   * Returns false for a worker's port without TLS that has not passed a check, because its verdict concerns
+   * no request.
+   */
   isInUse({ kind, id, address }: ConnectionCheck): boolean {
     return kind === 'peer' || address.startsWith('tls:') || this.#listeners.get(id)?.address === address;
   }

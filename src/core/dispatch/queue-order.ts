@@ -1,21 +1,31 @@
 /**
- * Adaptive LIFO (Ben Maurer, "Fail at Scale", ACM Queue 13(8), 2015). In a queue that is longer than its callers' patience, each request
- * reaches a slot just before its caller leaves, and none is served.
+ * Decides whether a revision's queue serves its oldest or its newest request first, for revision-dispatch.ts.
+ * This is adaptive LIFO (Ben Maurer, "Fail at Scale", ACM Queue 13(8), 2015). In a queue that is longer than
+ * its callers' patience, each request reaches a sandbox just before its caller leaves, and none is served.
  *
- *   QO1  the newest request goes first once callers have kept leaving the head of a moving queue for as long as each of
- *        them waited, or at many separate times. A closed page cancels its requests at once, and a queue behind one long request does not move;
- *   QO2  a request that has waited longer than those callers has a patient one, and goes before all newer requests;
- *   QO3  the order of arrival returns when the queue is empty, or no request has left it unserved for as long as those callers waited.
+ *   QO1  The newest request goes first once callers have kept leaving the head of a moving queue for as long
+ *        as each of them waited, or at many separate times. Less is no evidence: a closed page cancels its
+ *        requests at once, and a queue behind one long request does not move.
+ *   QO2  A request that has waited longer than those callers has a patient caller, and goes before all newer
+ *        requests.
+ *   QO3  The order of arrival returns when the queue is empty, or when no request has left it unserved for as
+ *        long as those callers waited.
  */
 
-/** QO1: a caller left from the head if its wait and the head's differ by less than this factor. It may have just got a slot. */
+/**
+ * A caller left from the head if its wait and the head's differ by at most this factor (QO1). It may have
+ * just got a slot.
+ */
 const NEAR_HEAD = 2;
 /**
- * QO1: departures are separate if they are too far apart for one closed page, and the queue has moved: since the last one, or to give
- * this caller its slot. Each slot that is given out until the reversal is wasted.
+ * This many separate departures reverse the order (QO1). They are separate if they are too far apart for one
+ * closed page, and the queue has moved: since the last one, or to give this caller its slot. Each slot that
+ * is given out until the reversal is wasted.
  */
 const SEPARATE = { count: 6, apartMs: 50 } as const;
-/** QO2: callers with one timeout do not leave at exactly the same age. */
+/**
+ * The margin on the patience in QO2, because callers with one timeout do not leave at exactly the same age.
+ */
 const PATIENCE_MARGIN = 1.2;
 
 interface Departure {
@@ -24,16 +34,16 @@ interface Departure {
 }
 
 export class QueueOrder {
-  /** The longest wait of the callers who have left. 0: the order of arrival applies. */
+  /** The longest wait of the callers who have left. While it is 0, the order of arrival applies. */
   #patienceMs = 0;
   #leftMs = Number.NEGATIVE_INFINITY;
-  /** QO1: when callers began to leave, and their separate departures since. */
+  /** When callers began to leave. The next fields count their separate departures since then (QO1). */
   #leavingSinceMs = 0;
   #separate = 0;
   #separateMs = 0;
   #hasMoved = false;
 
-  /** A caller has left before its response. */
+  /** Call this when a caller has left before its response. */
   onAbandoned({ arrivedMs, hadSlot }: Departure, headArrivedMs: number, nowMs: number): void {
     const waitedMs = nowMs - arrivedMs;
     const headWaitedMs = nowMs - headArrivedMs;
@@ -60,7 +70,10 @@ export class QueueOrder {
     this.#hasMoved = true;
   }
 
-  /** QO3. A request with its caller's deadline is rejected before that caller leaves. */
+  /**
+   * Call this when a queued request expires, which prolongs a reversal (QO3). A request that has its caller's
+   * deadline is rejected before that caller leaves.
+   */
   onExpired(nowMs: number): void {
     if (this.#isReversed(nowMs)) this.#leftMs = nowMs;
   }

@@ -1,10 +1,17 @@
-/** When each quota last kept a sandbox from starting, by the leader's beacons. It explains why a request has waited. */
+/**
+ * A data plane's record of when each quota last kept a sandbox from starting, according to the leader's
+ * beacons. It explains to a caller why a request has waited in vain. A quota limits all functions whose names
+ * have one prefix.
+ */
 import { RESOURCE_NAMES, type ReachedQuota } from '../model/quota.ts';
 import { reaches } from '../model/token.ts';
 
-/** Several beacons: a request that is refused at once has seen none. */
+/**
+ * A quota also explains a request that arrived up to this long after its last beacon, because one that is
+ * refused at once has seen no beacon. The time covers several.
+ */
 const RECENT_MS = 1_000;
-/** The longest `queueTimeoutMs`. */
+/** An entry is dropped after this time, which is the longest `queueTimeoutMs`. */
 const KEEP_MS = 600_000;
 
 export class ReachedQuotas {
@@ -16,7 +23,10 @@ export class ReachedQuotas {
       if (nowMs - atMs > KEEP_MS) this.#byPrefix.delete(prefix);
   }
 
-  /** For callers, so without figures. Undefined: no quota of the function was reached while the request waited. */
+  /**
+   * Names a quota of the function that was reached while the request waited, if there is one. The text is for
+   * callers, so it has no figures.
+   */
   explain(name: string, arrivedMs: number): string | undefined {
     for (const quota of this.#byPrefix.values())
       if (quota.atMs > arrivedMs - RECENT_MS && reaches(quota, name))

@@ -1,13 +1,14 @@
 /**
- * Normalizes the path of a request on a routed host. The router matches the normalized path. The function receives the same segments, with
- * the escapes that the caller wrote, because a signature may cover them.
+ * Normalizes the path of a request to a host with routes. host-route-table.ts matches the normalized path.
+ * The function receives the same segments, with the escapes that the caller wrote, because a signature may
+ * cover them.
  */
 
-/** Anything that some server reads differently from its plain spelling. */
+/** Matches anything that some server reads differently from its plain spelling. */
 const UNUSUAL = /[%\\;#]|\/[./]/;
 const MALFORMED = /#|%(?![0-9a-f]{2})/i;
 const UNRESERVED = /[\w.~-]/;
-/** Separators, and the reserved characters that a route may have. */
+/** Matches the escapes of separators, and of the reserved characters that a route may have. */
 const DECODED_BY_SOME = /%(?:2[146-9BCF]|3[ABD]|40|5C)/g;
 const PARAMETERS = /;[^/]*/g;
 const DOT_SEGMENT = /\/\.\.?(?:\/|$)/;
@@ -15,9 +16,10 @@ const DOT_SEGMENT = /\/\.\.?(?:\/|$)/;
 export const isPlainPath = (path: string): boolean => !UNUSUAL.test(path);
 
 /**
- * RFC 3986, section 6.2.2: escapes in upper case, unreserved characters decoded, dot segments removed. A URL parser takes `\` for a slash
- * and a leading `//` for a host (WHATWG URL, "relative slash state"), so the result has neither.
- * @returns undefined: the path has a fragment or an incomplete escape
+ * Normalizes a path as in RFC 3986, section 6.2.2: escapes are in upper case, unreserved characters are
+ * decoded, and dot segments are removed. A URL parser takes `\` for a slash and a leading `//` for a host
+ * (WHATWG URL, "relative slash state"), so the result has neither.
+ * @returns undefined if the path has a fragment or an incomplete escape
  */
 export function normalizePath(path: string): string | undefined {
   if (MALFORMED.test(path)) return undefined;
@@ -25,8 +27,9 @@ export function normalizePath(path: string): string | undefined {
 }
 
 /**
- * The segments of the normalized path, as the caller wrote them. Those of the route are normalized unless they differ only in the case
- * of escapes, so that a server that decodes nothing sees the route too.
+ * Returns the segments of the normalized path, as the caller wrote them. Those that belong to the route are
+ * normalized unless they differ only in the case of escapes, so that a server that decodes nothing sees the
+ * route too.
  */
 export function pathAsSent(path: string, route: string): string {
   const segments = withoutDotSegments(path).split('/');
@@ -56,8 +59,9 @@ function withoutDotSegments(path: string): string {
 export const withOneSlash = (path: string): string => path.replace(/^\/*/, '/');
 
 /**
- * A normalized path as lenient servers read it: they decode slashes, merge them, and drop `;parameters` before or after decoding.
- * @returns undefined: such a server would find a dot segment
+ * Returns the ways in which lenient servers read a normalized path: they decode slashes, merge them, and drop
+ * `;parameters` before or after decoding.
+ * @returns undefined if such a server would find a dot segment
  */
 export function lenientReadings(path: string): readonly string[] | undefined {
   const readings = [path, path.replaceAll(PARAMETERS, '')].map((one) =>

@@ -1,9 +1,12 @@
-/** The latest results of requests at each sandbox, until a report takes them to the leader, which judges hosts by them. */
+/**
+ * Collects the latest results of requests at each sandbox, until a report takes them to the leader, which
+ * judges hosts by them. health.ts adds them. A row is the results of one sandbox.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { RequestResult, SandboxResults } from '../model/data-plane-report.ts';
 import type { EndpointState } from './endpoint.ts';
 
-/** A sandbox that only succeeds is reported this often at most. */
+/** A sandbox that only succeeds is reported at most once in this time. */
 const CALM_MS = 1_000;
 
 interface Unreported {
@@ -18,7 +21,7 @@ export class Results {
   add(endpoint: EndpointState, result: RequestResult, sentMs: number): void {
     let row = this.#unreported.get(endpoint);
     if (row === undefined) {
-      // Successes leave half of the room to failures.
+      // Successes may fill only half of the table, so that failures find room.
       if (this.#unreported.size >= limits.resultRows * (result === 'succeeded' ? 4 : 8)) return;
       row = { results: [], failedMs: undefined };
       this.#unreported.set(endpoint, row);
@@ -31,7 +34,7 @@ export class Results {
     row.results.push(result);
   }
 
-  /** The oldest rows first. The rest waits for the next report. */
+  /** Takes the rows for one report, the oldest first. The rest waits for the next report. */
   take(nowMs: number): SandboxResults[] {
     const rows: SandboxResults[] = [];
     for (const [state, { results, failedMs }] of this.#unreported) {

@@ -1,16 +1,19 @@
 /**
- * Limits retries of requests that a sandbox may have seen to a tenth of a revision's requests and a reserve of ten, so that retries do not
- * overload sandboxes that all fail. The reserve starts full, as in gRPC's retry throttling: a dying sandbox loses several requests at once,
- * also of a new revision. What is spent stays spent while the revision is idle.
+ * The dispatcher's budgets for further attempts, so that those do not overload sandboxes that all fail. A
+ * retry follows a failed attempt, and a hedge runs beside one whose peer has fallen silent.
+ *
+ * Retries of requests that a sandbox may have received are limited to a tenth of a revision's requests, plus
+ * a reserve of ten. The reserve starts full, as in gRPC's retry throttling, because a dying sandbox loses
+ * several requests at once, also of a new revision. It does not refill while the revision is idle.
  */
 import type { RevisionId } from '../../lib/ids.ts';
 
-/** In tenths of a retry: whole numbers have no rounding errors. */
+/** The cost of one retry. Amounts are in tenths of a retry, because whole numbers have no rounding errors. */
 const RETRY = 10;
 const RESERVE = 10 * RETRY;
 
 export class RetryBudgets {
-  /** Only of revisions whose reserve is not full. */
+  /** The spent amount of each revision whose reserve is not full. */
   readonly #spent = new Map<RevisionId, number>();
 
   /** Each first attempt adds a tenth of a retry. */
@@ -34,9 +37,12 @@ export class RetryBudgets {
 
 const HEDGES = { reserve: 10, share: 0.2, windowMs: 10_000 } as const;
 
-/** Limits hedges to a share of the recent requests. A silent host holds half a second of them, which no fixed reserve covers. */
+/**
+ * Limits hedges to a share of the recent requests. A silent host has half a second of them in flight, which
+ * no fixed reserve covers.
+ */
 export class HedgeBudget {
-  /** Beyond the reserve. Savings and debts fade over the window. */
+  /** The hedges that are available beyond the reserve. Savings and debts fade over the window. */
   #balance = 0;
   #atMs = 0;
 

@@ -1,6 +1,8 @@
 /**
- * The revisions that a dispatcher knows. A revision without endpoints, requests and load has only its routing entry; its other state is created
- * when needed and dropped afterwards, because functions keep many revisions that are never called.
+ * The table of the revisions that a dispatcher (dispatcher.ts) knows, and the loads that it reports to the
+ * leader. A revision without endpoints, requests, load and owner has only its routing keys here. Its other
+ * state is created when needed and dropped afterwards, because functions keep many revisions that are never
+ * called.
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
@@ -11,7 +13,10 @@ import type { Distances } from './nearness.ts';
 import { RevisionDispatch } from './revision-dispatch.ts';
 import { countStreams } from './streams.ts';
 
-/** A shorter wait is not reported, because the leader has probably seen it begin. */
+/**
+ * The wait of the oldest queued request is reported from this length on. The leader has probably seen a
+ * shorter one begin.
+ */
 const LONG_WAIT_MS = 1_000;
 
 function reportedLoad<T>(state: RevisionDispatch<T>, inFlight: number, nowMs: number): RevisionLoad {
@@ -27,7 +32,7 @@ export class Revisions<T> {
   readonly #distances: Distances;
   readonly #routings = new Map<RevisionId, RoutingSpec>();
   readonly #states = new Map<RevisionId, RevisionDispatch<T>>();
-  /** Revisions with load now or since the last sample. */
+  /** The revisions that have load now, or had some since the last sample. */
   readonly #active = new Set<RevisionDispatch<T>>();
 
   constructor(random: Prng, distances: Distances) {
@@ -39,7 +44,7 @@ export class Revisions<T> {
     return this.#routings.has(id);
   }
 
-  /** @returns false if the revision is known with these settings */
+  /** Stores the revision's routing keys. Returns false if it already had these. */
   know(id: RevisionId, routing: RoutingSpec): boolean {
     const known = this.#routings.get(id);
     const keys = Object.keys(routing) as (keyof RoutingSpec)[];
@@ -52,7 +57,7 @@ export class Revisions<T> {
     this.#routings.delete(id);
   }
 
-  /** Undefined: the revision has no state besides its routing. */
+  /** Returns the revision's state, or undefined if it has none besides its routing keys. */
   get(id: RevisionId): RevisionDispatch<T> | undefined {
     return this.#states.get(id);
   }
@@ -66,12 +71,14 @@ export class Revisions<T> {
     return state;
   }
 
-  /** Undefined: the revision is unknown. */
+  /** Returns the revision's state, and creates it if necessary. Returns undefined for an unknown revision. */
   obtainKnown(id: RevisionId, nowMs: number): RevisionDispatch<T> | undefined {
     return this.#states.get(id) ?? (this.#routings.has(id) ? this.obtain(id, nowMs) : undefined);
   }
 
-  /** Of an endpoint, or of a queued request. */
+  /**
+   * Returns the state of a revision that has an endpoint or a queued request, and therefore must have one.
+   */
   kept(id: RevisionId): RevisionDispatch<T> {
     const state = this.#states.get(id);
     assert(state !== undefined, 'a revision with endpoints or a queue is kept');
@@ -97,7 +104,7 @@ export class Revisions<T> {
     const loads: RevisionLoad[] = [];
     for (const state of this.#active) {
       const mean = restart ? state.load.sample(nowMs) : state.load.value;
-      // A mean may round to 0, and a worker that stops must learn of every running call.
+      // A mean may round to 0, but a worker that stops must learn of every running asynchronous call.
       const inFlight = Math.max(mean, Math.min(1, state.callsInFlight));
       const queued = state.queue.length;
       if (inFlight > 0 || queued > 0) loads.push(reportedLoad(state, inFlight, nowMs));

@@ -1,19 +1,29 @@
 /**
- * Chooses the revision for a request, once, on the data plane where the request arrives.
+ * Chooses the revision for a request, once, on the data plane where the request arrives. A function's routes
+ * divide its traffic among revisions. They do not take effect at once: the data plane follows new routes,
+ * which means that it begins to use them, when their revisions can serve. Settled routes are the last ones
+ * that have served (settled-routes.ts). data-plane/tables/tables.ts passes on the changes of functions and
+ * endpoints.
  *
- *   RT1  the choice is by weight, whether or not the revision has a ready sandbox: its share of the requests starts one;
- *   RT2  new routes are followed once an endpoint is known for each revision that gains traffic. Until then the previous routes stay in use,
- *        as long as one of their endpoints is known and none of their revisions is deleted;
- *   RT3  if routes change several times before they can be followed, only the last change counts;
- *   RT4  one endpoint is not enough for traffic that many served: a revision takes over when it has about as many as its share needs, judged
- *        by what served when the routes changed, or a while after its first. After an outage one endpoint is enough: the leader may have
- *        acknowledged the change without this data plane, and the endpoints that served may be long gone;
- *   RT5  if a revision with traffic has session affinity, each caller stays with its revision for as long as that has traffic. This includes
- *        the other revisions, or all callers would drift to the one that keeps them. Without session affinity, browsers stay (visitors.ts);
- *   RT6  the settled routes (metadata/settled-routes.ts) replace older routes in use, and a data plane without routes begins with them;
- *   RT7  functions may arrive long before their endpoints. Until those are current, a missing endpoint proves nothing: older routes that
- *        serve are not left for settled ones without endpoints, nor settled routes for newer ones without endpoints;
- *   RT8  until newer routes settle, the settled ones are used whenever they have an endpoint and a revision that gains traffic has none.
+ *   RT1  The choice is by weight, whether or not the revision has a ready sandbox. Its share of the requests
+ *        starts one.
+ *   RT2  New routes are followed once an endpoint is known for each revision that gains traffic. Until then
+ *        the previous routes stay in use, as long as one of their endpoints is known and none of their
+ *        revisions is deleted.
+ *   RT3  If routes change several times before they can be followed, only the last change counts.
+ *   RT4  One endpoint is not enough for traffic that many served. A revision takes over when it has half as
+ *        many as its share needs, judged by those that served when the routes changed, or a while after its
+ *        first. After an outage one endpoint is enough: the leader may have acknowledged the change without
+ *        this data plane, and the endpoints that served may be long gone.
+ *   RT5  If a revision with traffic has session affinity, each caller stays with its revision for as long as
+ *        that has traffic. This includes the other revisions, or all callers would drift to the one that
+ *        keeps them. Without session affinity, browsers stay (visitors.ts).
+ *   RT6  The settled routes replace older routes in use, and a data plane without routes begins with them.
+ *   RT7  Functions may arrive long before their endpoints. Until those are current, a missing endpoint proves
+ *        nothing. Older routes that serve are then not left for settled ones without endpoints, nor settled
+ *        routes for newer ones without endpoints.
+ *   RT8  Until newer routes settle, the settled ones are used whenever they have an endpoint and a revision
+ *        that gains traffic has none.
  */
 import { assert } from '../../lib/assert.ts';
 import type { FunctionUid, RevisionId } from '../../lib/ids.ts';
@@ -35,35 +45,43 @@ import type { FunctionChange } from './spec-replica.ts';
 
 export interface RoutesOptions {
   readonly random: Prng;
-  /** How many endpoints of the revision are in the table, whoever may dispatch to them. */
+  /**
+   * Returns how many endpoints of the revision are in the table, whichever data plane may dispatch to them.
+   */
   readonly endpointsOf: (revision: RevisionId) => number;
   readonly dispatcher: Pick<Dispatcher<unknown>, 'putRevision' | 'deleteRevision' | 'reroute'>;
 }
 
-/** RT4. Less than a change of routes is waited for (followTimeoutMs of the leader), so that it is answered without laggards. */
+/**
+ * How long new routes with too few endpoints wait for more (RT4). It is less than the leader's
+ * `followTimeoutMs`, so that data planes follow a change before the leader stops waiting for them.
+ */
 const SHORT_MS = 3_000;
 
 /** A function whose newest routes are not followed or not settled yet. */
 interface Rollout {
-  /** The function as of the routes in use. */
+  /** The function with the routes that are in use. */
   followed: RoutedFunction;
   readonly newest: RoutedFunction;
-  /** Endpoints of the followed routes when these changed. */
+  /** How many endpoints the routes in use had when the change arrived. */
   served: number;
-  /** Since when earlier routes that were never followed had too few endpoints: further changes must not prolong the wait. */
+  /**
+   * Since when earlier routes that were never followed had too few endpoints. Further changes must not
+   * prolong the wait.
+   */
   readonly shortSinceMs: number | undefined;
 }
 
 export class Routes {
   readonly #options: RoutesOptions;
   readonly #rollouts = new Map<FunctionUid, Rollout>();
-  /** Those of them whose newest routes are not in use. */
+  /** The rollouts whose newest routes are not in use. */
   readonly #unfollowed = new Map<FunctionUid, Rollout>();
-  /** By revision: a change of its endpoints may change the routes in use. */
+  /** For each revision, the rollout whose routes in use may change with that revision's endpoints. */
   readonly #watched = new Map<RevisionId, Rollout>();
-  /** Those with an endpoint of each revision, but too few (RT4), and since when. */
+  /** The rollouts that have an endpoint of each revision, but too few (RT4), with the time since when. */
   readonly #short = new Map<Rollout, number>();
-  /** RT4 does not apply until then. */
+  /** Until this time, after an outage, one endpoint is enough (RT4). */
   #catchUpUntilMs = Number.NEGATIVE_INFINITY;
   /** Functions may arrive long before their endpoints. While this is false, a missing endpoint proves nothing (RT7). */
   #areEndpointsCurrent = false;
@@ -73,6 +91,7 @@ export class Routes {
   }
 
   /**
+   * Chooses the revision for one request.
    * @param fn the function's present record in the table
    * @param kept the number of the revision that the caller's cookie names (RT5), or that was chosen before
    */
@@ -83,7 +102,7 @@ export class Routes {
     return revisionOf(fn, draw(routes, this.#options.random));
   }
 
-  /** RT5: the keys of the revision with the most traffic among those that have session affinity. */
+  /** Returns the keys of the revision with the most traffic among those that have session affinity (RT5). */
   affinityKeys(fn: RoutedFunction): RoutingSpec | undefined {
     for (const { revision } of this.inUse(fn).routes) {
       const { routing } = revisionOf(fn, revision);
@@ -92,13 +111,19 @@ export class Routes {
     return undefined;
   }
 
-  /** RT8: it has traffic in the newest routes, and none in the settled ones. */
+  /**
+   * Whether the revision has traffic in the newest routes, and none in the settled ones. Its requests may
+   * still return to those (RT8).
+   */
   isUnproven(revision: RevisionId): boolean {
     const fn = this.#watched.get(revision)?.newest;
     return fn?.settled !== undefined && percentOf(fn, revision) > 0 && percentOf(fn.settled, revision) === 0;
   }
 
-  /** The revision has neither traffic nor an endpoint, as when its last sandbox has yielded to its successor. */
+  /**
+   * Whether the revision has neither traffic nor an endpoint, as when its last sandbox has yielded to its
+   * successor.
+   */
   isGone(fn: RoutedFunction, revision: RevisionId): boolean {
     return percentOf(fn, revision) === 0 && this.#options.endpointsOf(revision) === 0;
   }
@@ -109,7 +134,7 @@ export class Routes {
     return this.isGone(fn, revision) && routes.every((route) => route.revision < revision);
   }
 
-  /** The function as of the routes in use. */
+  /** Returns the function with the routes that are in use. */
   inUse(fn: RoutedFunction): RoutedFunction {
     const followed = this.#unfollowed.size === 0 ? undefined : this.#unfollowed.get(fn.uid)?.followed;
     return followed ?? fn;
@@ -120,13 +145,14 @@ export class Routes {
     this.#catchUpUntilMs = nowMs + SHORT_MS;
   }
 
-  /** RT7. Call this when endpoints may have been missed. */
+  /** Call this when endpoints may have been missed (RT7). */
   onEndpointsOutdated(): void {
     this.#areEndpointsCurrent = false;
   }
 
   /**
-   * RT7. Call this when the table and the dispatcher have all endpoints of a leader that has reconstructed its state.
+   * Call this when the table and the dispatcher have all endpoints of a leader that has reconstructed its
+   * state (RT7).
    * @returns true if the routes in use have changed
    */
   onEndpointsCurrent(nowMs: number): boolean {
@@ -137,7 +163,10 @@ export class Routes {
     return hasAdvanced;
   }
 
-  /** The table file has the routes that were in use, so they are followed even if they had not settled. */
+  /**
+   * Call this with the functions of the table file. It has the routes that were in use, so they are followed
+   * even if they had not settled.
+   */
   onTableFile(functions: readonly RoutedFunction[], nowMs: number): void {
     for (const fn of functions) {
       for (const { id, routing } of fn.revisions) this.#options.dispatcher.putRevision(id, routing, nowMs);
@@ -177,14 +206,18 @@ export class Routes {
     return hasAdvanced;
   }
 
-  /** The newest records of functions whose newest routes are not followed yet, in the order in which they changed. */
+  /**
+   * Returns the newest records of the functions whose newest routes are not followed yet, in the order in
+   * which they changed.
+   */
   unfollowed(): RoutedFunction[] {
     return Array.from(this.#unfollowed.values(), ({ newest }) => newest);
   }
 
   /**
-   * For the table file: contains the routes in use instead of those not followed yet, so that the same revisions serve after a restart.
-   * Settings are always the newest, and a removed tag stays removed.
+   * Returns the snapshot for the table file. It has the routes in use instead of those not followed yet, so
+   * that the same revisions serve after a restart. Settings are always the newest, and a removed tag stays
+   * removed.
    */
   saved(specs: SpecSnapshot): SpecSnapshot {
     if (this.#unfollowed.size === 0) return specs;
@@ -216,7 +249,10 @@ export class Routes {
     for (const { revision } of watchedRoutes(rollout)) this.#watched.set(revision, rollout);
   }
 
-  /** @returns true if the routes in use have changed */
+  /**
+   * Switches to the settled or the newest routes if that is due, and returns whether the routes in use have
+   * changed.
+   */
   #advance(rollout: Rollout, nowMs: number): boolean {
     const { followed } = rollout;
     this.#adoptSettled(rollout);
@@ -277,7 +313,8 @@ export class Routes {
     const gaining = gainingRoutes(followed, newest);
     if (!gaining.every(({ revision }) => endpointsOf(revision) > 0)) return false;
     if (isUnserved || nowMs < this.#catchUpUntilMs) return true;
-    // Half of them is enough: what served may have had more than it needed, and the others are about to come.
+    // Half of the share's endpoints are enough: the old routes may have had more than they needed, and the
+    // others are about to come.
     if (gaining.every(({ revision, percent }) => endpointsOf(revision) >= (served * percent) / 200))
       return true;
     const sinceMs = this.#short.get(rollout) ?? rollout.shortSinceMs ?? nowMs;
@@ -295,12 +332,12 @@ export class Routes {
   }
 }
 
-/** The function as of its settled routes. */
+/** Returns the function with its settled routes, if it has any. */
 function asSettled(fn: RoutedFunction): RoutedFunction | undefined {
   return fn.settled && { ...fn, ...fn.settled };
 }
 
-/** The routes that get a larger share, and need an endpoint for it. */
+/** Returns the routes that get a larger share, and need an endpoint for it. */
 function gainingRoutes(from: RoutedFunction, to: RoutedFunction): Route[] {
   return to.routes.filter(
     ({ revision, percent }) =>
@@ -312,17 +349,17 @@ function watchedRoutes({ followed, newest }: Rollout): Route[] {
   return [...followed.routes, ...newest.routes, ...(newest.settled?.routes ?? [])];
 }
 
-/** No revision of the routes in use is deleted. */
+/** Whether all revisions of the routes in use still exist. */
 function isKept({ followed, newest }: Rollout): boolean {
   return followed.routes.every(({ revision }) => has(newest, revision));
 }
 
-/** The highest index whose changes are all in a table that lacks these records. */
+/** Returns the highest index whose changes are all in a table that lacks these records. */
 export function indexBefore(missing: readonly RoutedFunction[], specIndex: number): number {
   return missing.reduce((index, fn) => Math.min(index, fn.specIndex - 1), specIndex);
 }
 
-/** RT1. A single route needs no random number. */
+/** Draws a revision by the weights of the routes (RT1). A single route needs no random number. */
 export function draw(routes: readonly Route[], random: Prng): RevisionId {
   const first = routes[0];
   assert(first !== undefined, 'a function has a revision with traffic');

@@ -1,16 +1,23 @@
 /**
- * A data plane's copy of the registered functions with their routes, tags, revisions and keys.
+ * A data plane's copy of the registered functions, with their routes, tags, revisions and the keys of
+ * callers. data-plane/tables/tables.ts passes it the leader's messages, and it returns the changes and
+ * whether a snapshot must be pulled. A batch has the latest changes, and a snapshot has all functions. A
+ * lookup is the leader's reply about one name that the table lacks. An index is a position in the Raft log.
  *
- *   SR1  a batch is applied only if it has the highest fence seen and starts at the table's index; other batches are ignored or lead to a
- *        snapshot pull;
- *   SR2  for each function the record with the highest index wins: an older batch does not undo a lookup, and an older lookup does not
- *        restore a deleted function;
- *   SR3  a lookup deletes nothing; only a batch or a snapshot does;
- *   SR4  a new epoch may start from an earlier point of the log, so indexes of two epochs cannot be compared. Records of the earlier epoch
- *        stay in use until the first snapshot replaces them all, or until a lookup returns a later function of the same name;
- *   SR5  the same holds if several beacons in a row contradict the table: the replicas' log was replaced within an epoch;
- *   SR6  a function with a setting of a later release is kept, but no name, route or revision leads to it;
- *   SR7  a record of a lower version may lack fields, so each leader is asked once for a snapshot while there is one.
+ *   SR1  A batch is applied only if it has the highest fence seen and starts at the table's index. Other
+ *        batches are ignored, or lead to a pull.
+ *   SR2  For each function, the record with the highest index wins. An older batch does not undo a lookup,
+ *        and an older lookup does not restore a deleted function.
+ *   SR3  A lookup deletes nothing. Only a batch or a snapshot does.
+ *   SR4  A new epoch may start from an earlier point of the log, so indexes of two epochs cannot be compared.
+ *        Records of the earlier epoch stay in use until the first snapshot replaces them all, or until a
+ *        lookup returns a later function of the same name.
+ *   SR5  The same applies if several beacons in a row contradict the table, because the replicas' log was
+ *        replaced within an epoch.
+ *   SR6  A function with a setting of a later release stays in the table, but no name, route or revision
+ *        leads to it.
+ *   SR7  A record of a lower version may lack fields, so each leader is asked once for a snapshot while there
+ *        is such a record.
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import { IssuerUsers } from '../access/issuer-users.ts';
@@ -24,7 +31,7 @@ import { CURRENT_VERSION } from '../model/capabilities.ts';
 import { versionOfSettings } from '../model/settings.ts';
 import { HostRouteTable } from './host-route-table.ts';
 
-/** `before` undefined: the function is new. `after` undefined: it was deleted. */
+/** The change of one function. `before` is undefined for a new one, and `after` for a deleted one. */
 export type FunctionChange =
   | { readonly before: RoutedFunction | undefined; readonly after: RoutedFunction }
   | { readonly before: RoutedFunction; readonly after: undefined };
@@ -37,7 +44,7 @@ export interface SpecUpdate {
   readonly fenced: boolean;
   /** The table is not from the leader's log, and the next snapshot replaces it (SR5). */
   readonly isOutdated?: true;
-  /** A key may have been revoked. */
+  /** Whether a caller's key may have been revoked. */
   readonly revokes?: true;
 }
 
@@ -49,22 +56,30 @@ export interface NamedRevision {
 
 const NOTHING: SpecUpdate = { changes: [], pull: false, fenced: false };
 
-/** SR5. Fewer may be late, or overtaken by a lookup. */
+/**
+ * This many beacons in a row must contradict the table (SR5). Fewer may be late, or overtaken by a lookup.
+ */
 const CONTRADICTIONS = 3;
 
 export class SpecReplica {
-  /** Changed only by batches and snapshots. */
+  /** The keys of callers. Only batches and snapshots change them. */
   keys: KeyIndex = new KeyIndex();
-  /** From the latest beacon that had one, or from the table file. */
+  /**
+   * The public key that verifies vouchers (wire/voucher.ts), from the latest beacon that had one or from the
+   * table file.
+   */
   voucherKey: string | undefined = undefined;
   readonly issuerUsers: IssuerUsers = new IssuerUsers();
   readonly #byUid = new Map<FunctionUid, RoutedFunction>();
-  /** The same as a list, until a function changes. The table file is saved far more often, for its endpoints. */
+  /**
+   * The functions as a list for `save`, cached until one changes. The table file is saved far more often than
+   * that, for its endpoints.
+   */
   #saved: readonly RoutedFunction[] | undefined;
   readonly #byName = new Map<FunctionName, RoutedFunction>();
   readonly #byRevision = new Map<RevisionId, FunctionUid>();
   readonly #hostRoutes = new HostRouteTable();
-  /** Records from an earlier epoch or another log (SR4, SR5). */
+  /** The functions whose records are from an earlier epoch or another log (SR4, SR5). */
   #outdated = new Set<FunctionUid>();
   #fence: Fence = NO_FENCE;
   /** The fence under which the table was last complete. */
@@ -91,7 +106,7 @@ export class SpecReplica {
     return this.#fence;
   }
 
-  /** A snapshot or the table file has been applied. */
+  /** Whether a snapshot or the table file has been applied, and the table has not been outdated since. */
   get synced(): boolean {
     return this.#synced;
   }
@@ -135,7 +150,7 @@ export class SpecReplica {
     return id === undefined ? undefined : { name: fn.name, revision: revisionOf(fn, id) };
   }
 
-  /** The function that the address names, or one of whose revisions it names. */
+  /** Returns the function that the address names, or one of whose revisions it names. */
   functionAt(address: FunctionName): RoutedFunction | undefined {
     const named = this.#byName.get(address);
     if (named !== undefined) return named;
@@ -148,7 +163,10 @@ export class SpecReplica {
     return this.#byName.has(address) || this.findRevision(address) !== undefined;
   }
 
-  /** The snapshot has the fence under which the table was complete, which tells the epoch of its indexes. */
+  /**
+   * Returns the table for its file. It has the fence under which the table was complete, which shows the
+   * epoch of its indexes.
+   */
   save(): SpecSnapshot {
     const fence = this.#synced ? this.#fence : this.#syncedFence;
     const { keys, voucherKey } = this;
@@ -161,7 +179,10 @@ export class SpecReplica {
     };
   }
 
-  /** If the table is behind or from another log, a snapshot must be pulled. */
+  /**
+   * Compares the table with the leader's beacon. If it is behind or from another log, a snapshot must be
+   * pulled.
+   */
   onBeacon(
     fence: Fence,
     specIndex: number,
@@ -221,7 +242,10 @@ export class SpecReplica {
     return { ...NOTHING, changes, ...(revokes && { revokes }) };
   }
 
-  /** Applies the leader's answer about one address. If the address is unknown afterwards, there is no such function or revision. */
+  /**
+   * Applies the leader's reply about one address. If the address is unknown afterwards, there is no such
+   * function or revision.
+   */
   onLookup({ fence, record }: LookupReply): SpecUpdate {
     if (!this.#accepts(fence)) return { ...NOTHING, fenced: true };
     if (record === undefined) return NOTHING;
@@ -230,7 +254,10 @@ export class SpecReplica {
     return { ...NOTHING, changes: this.#apply([], [record]) };
   }
 
-  /** @returns false if a higher fence was seen. On a higher epoch the present records stay in use until a snapshot replaces them (SR4). */
+  /**
+   * Adopts a higher fence, and returns false for a lower one. On a higher epoch the present records stay in
+   * use until a snapshot replaces them (SR4).
+   */
   #accepts(fence: Fence): boolean {
     const order = compareFence(fence, this.#fence);
     if (order <= 0) return order === 0;
@@ -263,7 +290,8 @@ export class SpecReplica {
     const before = this.#byUid.get(fn.uid);
     const isOutdated = this.#outdated.delete(fn.uid);
     if (before !== undefined && !isOutdated && !isNewer(fn, before)) {
-      // A lookup brought it while an outdated function, now deleted, had its name.
+      // The name may be free now: a lookup brought this record while an outdated function, now deleted, had
+      // its name.
       if (!this.#byName.has(before.name) && isEnforceable(before)) this.#byName.set(before.name, before);
       return;
     }
@@ -283,7 +311,10 @@ export class SpecReplica {
     changes.push({ before, after: fn });
   }
 
-  /** Removes the lookups that lead to a function with a setting of a later release. Its record is kept (SR6). */
+  /**
+   * Removes the index entries that lead to a function with a setting of a later release. Its record stays
+   * (SR6).
+   */
   #hide(fn: RoutedFunction): void {
     for (const { id } of fn.revisions) this.#byRevision.delete(id);
     if (this.#byName.get(fn.name) === fn) this.#byName.delete(fn.name);
@@ -308,10 +339,14 @@ const lacksFields = ({ version }: RoutedFunction): boolean => version < CURRENT_
 const isEnforceable = ({ settings }: RoutedFunction): boolean =>
   versionOfSettings(settings) <= CURRENT_VERSION;
 
-/** At the same index, the routes may have settled since, or a later release has derived the record (SR7). */
+/**
+ * Whether `fn` replaces `before`. It may do so at the same index, if its routes have settled since or a later
+ * release has derived it (SR7).
+ */
 function isNewer(fn: RoutedFunction, before: RoutedFunction): boolean {
   if (fn.specIndex !== before.specIndex) return fn.specIndex > before.specIndex;
-  // A confirmed choice replaces the settled routes, and keeps their index.
+  // When a rollback or a change of traffic is confirmed, its routes replace the settled ones and keep their
+  // index.
   const isConfirmed =
     fn.settled?.specIndex === before.settled?.specIndex && before.settled?.isChoice === true;
   if (isConfirmed && fn.settled?.isChoice === undefined) return true;

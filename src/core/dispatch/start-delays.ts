@@ -1,6 +1,8 @@
 /**
- * Whether the cluster gets more cold starts than it can do. What the function itself takes to start does not count. Like CoDel (RFC 8289), this
- * looks at how long work waits and not at how much there is: a burst or a change of leaders delays some starts, an overload all of them.
+ * Detects that the cluster gets more cold starts than it can do. A data plane then refuses requests that
+ * would cause another (data-plane/reception/arrival.ts). The time that the function itself takes to start
+ * does not count. Like CoDel (RFC 8289), this looks at how long work waits and not at how much there is: a
+ * burst or a change of leaders delays some starts, and an overload delays all of them.
  */
 
 import type { ColdStart } from '../model/timing.ts';
@@ -8,32 +10,40 @@ import { totalOf } from '../timing/cold-start.ts';
 
 /** A start that waits longer is late. */
 const LATE_MS = 500;
-/** All starts must have been late for this long. */
+/** An overload begins when all starts have been late for this long. */
 const LASTING_MS = 500;
-/** The same shortly after an overload. */
+/** Within `SHORTLY_MS` of an overload, this shorter time is enough. */
 const AGAIN_MS = 100;
 const SHORTLY_MS = 5_000;
-/** Without a start for this long nothing is known: the next one tells. */
+/** After this long without a start there is no evidence of an overload, until the next start. */
 const STALE_MS = 1_000;
 /** Fewer starts than this within {@link STALE_MS} are no overload, however late: a slow link or a lost worker delays them. */
 const MIN_STARTS = 10;
-/** With fewer new cold requests in that time, the late starts belong to a burst that is over. Refusals would not shorten it. */
+/**
+ * With fewer new cold requests within {@link STALE_MS}, the late starts belong to a burst that is over.
+ * Refusals would not shorten it.
+ */
 const MIN_ARRIVALS = 30;
-/** A new leader reconstructs its state and reads the queue, and its first starts may be late for that reason alone. */
+/**
+ * No overload is assumed for this long under a new leader. It reconstructs its state and reads the queue, and
+ * its first starts may be late for that reason alone.
+ */
 const NEW_LEADER_MS = 5_000;
 
 export class StartDelays {
-  /** Since when all starts have been late; undefined: the last one was not. */
+  /** The time since which all starts have been late, or undefined if the last one was not. */
   #lateSinceMs: number | undefined = undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
-  /** Times of the last {@link MIN_STARTS} starts, oldest first. */
+  /** The times of the last {@link MIN_STARTS} starts, oldest first. */
   readonly #recentMs: number[] = Array.from({ length: MIN_STARTS }, () => Number.NEGATIVE_INFINITY);
-  /** The same for the arrivals of cold requests. */
+  /** The arrival times of the last {@link MIN_ARRIVALS} cold requests, oldest first. */
   readonly #arrivalsMs: number[] = Array.from({ length: MIN_ARRIVALS }, () => Number.NEGATIVE_INFINITY);
   #overloadedMs = Number.NEGATIVE_INFINITY;
   #graceUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** An overload that may have caused the election still counts. */
+  /**
+   * Call this for a new leader. It gets no grace after a recent overload, which may have caused the election.
+   */
   onLeader(nowMs: number): void {
     if (nowMs - this.#overloadedMs >= SHORTLY_MS) this.#graceUntilMs = nowMs + NEW_LEADER_MS;
   }
@@ -47,7 +57,7 @@ export class StartDelays {
     else this.#lateSinceMs ??= nowMs;
   }
 
-  /** Call this for each request that would cause a cold start. */
+  /** Whether to accept a request that would cause a cold start. Call this once for each such request. */
   admits(nowMs: number): boolean {
     const earlierMs = this.#arrivalsMs.shift() ?? 0;
     this.#arrivalsMs.push(nowMs);

@@ -1,18 +1,26 @@
 /**
- * The wait for a slow cold start does not count toward the queue's timeout. The leader's beacons list these starts.
+ * Extends the deadline of a queued request (a ticket), so that the wait for a slow cold start does not count
+ * toward the queue's timeout. The leader's beacons list the revisions with such a start. dispatcher.ts calls
+ * this before it rejects a ticket as late.
  *
- *   WT1  a request stays queued while its revision is listed, and briefly afterwards;
- *   WT2  if the start succeeds, the request gets its whole timeout to wait behind other requests;
- *   WT3  no request waits beyond its latest deadline.
+ *   WT1  A request stays queued while its revision is listed, and briefly afterwards.
+ *   WT2  If the start succeeds, the request gets its whole timeout to wait behind other requests.
+ *   WT3  No request waits beyond its `latestDeadlineMs`.
  */
 import type { RevisionDispatch } from './revision-dispatch.ts';
 import type { Ticket } from './ticket.ts';
 import { SLOW_START_MS } from '../model/broadcast.ts';
 
-/** WT1: enough for a new leader to list the start again. */
+/**
+ * How long a request stays queued after its revision was last listed (WT1). That is enough for a new leader
+ * to list the start again.
+ */
 const UNLISTED_MS = 2 * SLOW_START_MS;
 
-/** Postpones the deadline of a ticket that is not among the deadlines. @returns false: its time is over */
+/**
+ * Postpones the deadline of a ticket, which must not be in `Deadlines` at the time.
+ * @returns false if its time is over
+ */
 export function waitsOn<T>(ticket: Ticket<T>, state: RevisionDispatch<T>, nowMs: number): boolean {
   const afterMs = state.endpoints.size > 0 ? (state.routing?.queueTimeoutMs ?? 0) : UNLISTED_MS;
   const deadlineMs = Math.min(state.startingMs + afterMs, ticket.latestDeadlineMs);

@@ -1,10 +1,14 @@
-/** The slots of a sandbox without a concurrency limit, while requests pile up inside it. Its streams keep theirs. */
+/**
+ * A throttle lowers the slots of a sandbox without a concurrency limit, which is the number of requests that
+ * it gets at a time, while requests pile up inside it. Further requests then wait in the data plane's queue.
+ * Open streams keep their slots. health.ts adjusts the throttle after a check of the sandbox.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { EndpointState } from './endpoint.ts';
 
 /**
  * Halves the slots while the sandbox is behind, and otherwise doubles them.
- * @returns undefined: the throttle ends
+ * @returns the new number of slots, or undefined if the throttle ends
  */
 export function nextThrottle(endpoint: EndpointState, isBehind: boolean): number | undefined {
   const { slots, inFlight, streams } = endpoint;

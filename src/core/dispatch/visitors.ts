@@ -1,11 +1,15 @@
 /**
- * Keeps a browser on one revision. A page needs the files of its own build, so while traffic is split, a visitor's cookie names a revision (ADR 86).
+ * Keeps a browser on one revision while a function's traffic is split, because a page needs the files of its
+ * own build (ADR 86). A visitor is a browser, whose cookie names a revision. The baseline is the revision
+ * that served pages before the split. data-plane/http/visit.ts reads and sets the cookie.
  *
- *   VI1  only a page load moves a visitor, unless its revision has lost all traffic;
- *   VI2  a visitor has a random position among the hundred percent, and a page comes from the revision whose share covers that position.
- *        So the shares hold among visitors too, and a growing canary keeps those that it has;
- *   VI3  a few visitors may all be on one side of a canary. While its step is overdue, each page load draws a new position;
- *   VI4  an open page without a cookie is from before the split, so its requests go to the baseline.
+ *   VI1  Only a page load moves a visitor, unless its revision has lost all traffic.
+ *   VI2  A visitor has a random position among the hundred percent, and a page comes from the revision whose
+ *        share covers that position. So the shares apply among visitors too, and a growing canary keeps those
+ *        that it has.
+ *   VI3  A few visitors may all be on one side of a canary. While its step is overdue, each page load draws a
+ *        new position.
+ *   VI4  An open page without a cookie is from before the split, so its requests go to the baseline.
  */
 import { assert } from '../../lib/assert.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
@@ -17,20 +21,23 @@ import type { Route, RoutedFunction, RoutedRevision } from '../model/function.ts
 export interface Visitor {
   /** The number of the revision that served its last page. */
   readonly revision: number;
-  /** 0 to 99. */
+  /** The visitor's position among the shares of traffic, from 0 to 99 (VI2). */
   readonly position: number;
   /** 32 random bits, by which a canary tells its visitors apart. */
   readonly id: number;
 }
 
-/** A verdict at the end of a step reaches the data planes within this time. */
+/** The leader's verdict at the end of a canary's step reaches the data planes within this time. */
 const VERDICT_MS = 2_000;
-/** Positions shift by this with each revision, so that other visitors are the first to get it. Coprime to 100. */
+/**
+ * Positions shift by this much with each revision, so that other visitors are the first to get it. It is
+ * coprime to 100.
+ */
 const SHIFT = 37;
 
 export class Visitors {
   readonly #random: Prng;
-  /** The first page load under these routes. Each step of a canary has new ones. */
+  /** The time of the first page load under each list of routes. Each step of a canary has a new list. */
   readonly #sinceMs = new WeakMap<readonly Route[], number>();
   /** The functions that have served a page here, each with the number of the revision that served the last one outside a split. */
   readonly #pages = new Map<FunctionUid, number | undefined>();
@@ -40,9 +47,9 @@ export class Visitors {
   }
 
   /**
-   * Chooses the revision for a page load.
-   * @param fn as of the routes in use
-   * @param known undefined: the browser has no cookie
+   * Chooses the revision for a page load, and returns the new content of the cookie.
+   * @param fn the function with the routes that are in use
+   * @param known the present cookie, if the browser has one
    */
   place(fn: RoutedFunction, known: Visitor | undefined, nowMs: number): Visitor {
     const draws = this.#isOverdue(fn, nowMs) || known === undefined;
@@ -59,7 +66,10 @@ export class Visitors {
     return this.#pages.has(uid);
   }
 
-  /** VI4. @returns the number of the revision that served pages before the split; if that is unknown, of the oldest with traffic */
+  /**
+   * Returns the number of the revision that served pages before the split (VI4). If that is unknown or has no
+   * traffic, the oldest with traffic takes its place.
+   */
   baselineOf(fn: RoutedFunction): number {
     const known = this.#pages.get(fn.uid);
     if (known !== undefined && hasTraffic(fn, known)) return known;
@@ -83,7 +93,10 @@ export function hasTraffic(fn: RoutedFunction, number: number): boolean {
   return fn.routes.some(({ revision }) => revisionOf(fn, revision).number === number);
 }
 
-/** VI2. The shares are in the order of their revisions, which a change of the percentages leaves alone. */
+/**
+ * Returns the revision whose share covers the position (VI2). The shares are laid out in the order of their
+ * revisions, which a change of the percentages leaves alone.
+ */
 function revisionAt(fn: RoutedFunction, position: number): RoutedRevision {
   const routes = fn.routes.toSorted((a, b) => b.revision - a.revision);
   const [newest] = routes;

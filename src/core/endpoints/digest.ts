@@ -1,4 +1,8 @@
-/** The digest of an endpoint table: the same entries, in any order and by any history, give the same digest. */
+/**
+ * The digest of an endpoint table. The leader (endpoint-writer.ts) sends its own in each beacon, and a data
+ * plane (endpoint-replica.ts) pulls a snapshot if that of its copy differs. It is a sum of the entries'
+ * hashes, so it can be updated with each change, and the same entries give the same digest in any order.
+ */
 import { addLanes, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import type { TableDigest } from '../model/broadcast.ts';

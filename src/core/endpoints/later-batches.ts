@@ -1,6 +1,7 @@
 /**
- * Batches that arrive while a snapshot is being pulled. A large table changes while it is pulled; a receiver that dropped these batches
- * would be behind again after each snapshot.
+ * Stores the batches of endpoint changes that arrive while a data plane pulls a snapshot, so that
+ * endpoint-replica.ts can apply them on top of it. A large table changes while it is pulled, and a data plane
+ * that dropped these batches would be behind again after each snapshot.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import {
@@ -11,20 +12,26 @@ import {
 } from '../model/broadcast.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 
-/** More than arrive during any pull that succeeds. Beyond it the oldest are dropped, and another snapshot is pulled. */
+/**
+ * At most this many changes are stored, which is more than arrive during any pull that succeeds. Beyond it
+ * the oldest are dropped, and another snapshot is pulled.
+ */
 const MOST_CHANGES = 100_000;
 
-/** A snapshot with the later batches applied. An owner of undefined was released meanwhile. */
+/**
+ * A snapshot with the later batches applied. An undefined owner means that the revision has lost its owner
+ * meanwhile.
+ */
 export type SnapshotSince = Omit<EndpointSnapshot, 'owners'> & {
   readonly owners: readonly { readonly revision: RevisionId; readonly owner: RevisionOwner | undefined }[];
 };
 
 export class LaterBatches {
-  /** By the seq that each follows. */
+  /** The batches, by the `seq` of the batch that each follows. */
   readonly #batches = new Map<number, EndpointBatch>();
   #changes = 0;
 
-  /** In any order, each once or more often. */
+  /** Stores a batch. Batches may come in any order, and more than once. */
   add(batch: EndpointBatch): void {
     if (this.#batches.has(prevSeqOf(batch))) return;
     this.#batches.set(prevSeqOf(batch), batch);

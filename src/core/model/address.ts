@@ -1,4 +1,8 @@
-/** The address `<function>--<tag or number>` calls one revision directly. It is a single label, valid in a path and in a host name. */
+/**
+ * The address `<function>--<tag or number>` calls one revision directly, whatever its share of the traffic. A
+ * tag is a name that the user has given to a revision. An address is a single label, valid in a path and in a
+ * host name. Data planes resolve it, and the API builds and checks it.
+ */
 import { assert } from '../../lib/assert.ts';
 import { isLabel, type FunctionName, type RevisionId } from '../../lib/ids.ts';
 import type { RoutedFunction, RoutedRevision } from './function.ts';
@@ -11,7 +15,10 @@ export interface RevisionAddress {
   readonly which: string;
 }
 
-/** A function's own name may contain the separator, so look for a function of that name first. */
+/**
+ * Splits an address at its last separator. A function's own name may contain the separator, so look for a
+ * function of that name first.
+ */
 export function splitAddress(address: FunctionName): RevisionAddress | undefined {
   const at = address.lastIndexOf(SEPARATOR);
   const name = address.slice(0, at);
@@ -30,7 +37,10 @@ export function revisionAt(
   return tag?.revision ?? revisions.find(({ number }) => `${number}` === which)?.id;
 }
 
-/** The function must have this revision. The search starts at the latest, which is called most. */
+/**
+ * Returns the revision with this id, which the function must have. The search starts at the latest, which is
+ * called most.
+ */
 export function revisionOf({ revisions }: Pick<RoutedFunction, 'revisions'>, id: RevisionId): RoutedRevision {
   let at = revisions.length - 1;
   while (at > 0 && revisions[at]?.id !== id) at--;

@@ -1,6 +1,13 @@
-/** Who changed what: the authors of revisions, and the records of the audit list (docs/operate/users.md#the-audit-list). */
+/**
+ * The types that show who changed what: the author of a revision, and the records of the audit list
+ * (docs/operate/users.md#the-audit-list). The leader creates them for API calls, and they are replicated with
+ * the metadata (audit-table.ts).
+ */
 
-/** The leader sets `token`. The other fields come from the client, and are empty if it sent none. */
+/**
+ * The author of a revision. The leader sets `token`. The other fields come from the client, and are empty if
+ * it sent none.
+ */
 export interface Author {
   readonly token: string;
   readonly commit: string;
@@ -8,17 +15,17 @@ export interface Author {
   readonly message: string;
 }
 
-/** One change through the API. It holds names, and no values. */
+/** One change through the API. It contains names, and no values. */
 export interface AuditRecord {
-  /** Wall clock of the leader. */
+  /** The time of the change, by the leader's wall clock. */
   readonly wallMs: number;
   readonly token: string;
   readonly action: string;
-  /** Empty: the cluster. */
+  /** The name of the changed object, or empty for the cluster. */
   readonly object: string;
-  /** The object is a function, so a token with its prefix may read the record. */
+  /** Whether the object is a function, so that a token with its prefix may read the record. */
   readonly isFunction: boolean;
-  /** The revision that was deployed, or that got all traffic. 0: none. */
+  /** The revision that was deployed or got all traffic, or 0 for none. */
   readonly revision: number;
   readonly detail: string;
 }

@@ -1,4 +1,9 @@
-/** What the leader publishes to everyone. */
+/**
+ * The messages that the leader broadcasts: beacons, which announce its term, and batches with the changes of
+ * endpoints and of functions (specs). A data plane that has missed a batch pulls a snapshot of the whole
+ * table. endpoint-replica.ts and spec-replica.ts apply these messages. A `seq` numbers the endpoint batches
+ * of one leader, and a `specIndex` is a position in the Raft log.
+ */
 import type { FunctionUid, RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { KeyChange, RateUsage, RoutedKey } from './access.ts';
 import type { ConnectionCheck } from './condition.ts';
@@ -9,7 +14,7 @@ import type { Ending, Endpoint, RevisionOwner } from './sandbox.ts';
 import type { StartTimes } from './timing.ts';
 import type { MissingVolume } from './volume.ts';
 
-/** An order-independent digest of confirmed endpoints and owners: two 32-bit halves. */
+/** An order-independent digest of the confirmed endpoints and owners, in two 32-bit halves. */
 export interface TableDigest {
   readonly high: number;
   readonly low: number;
@@ -18,44 +23,55 @@ export interface TableDigest {
 /** A beacon lists a cold start once requests have waited this long for it. */
 export const SLOW_START_MS = 3_000;
 
-/** Published every 100 ms; the first one announces the term. */
+/**
+ * The leader's periodic message, which it sends every 100 to 200 ms by default. The first one announces the
+ * term.
+ */
 export interface Beacon {
   readonly fence: Fence;
   readonly endpointSeq: number;
-  /** Covers the confirmed entries as of endpointSeq. */
+  /** The digest of the confirmed entries as of `endpointSeq`. */
   readonly digest: TableDigest;
-  /** Every data plane has stored the endpoint batches up to this one. Undefined: none. */
+  /**
+   * Every data plane has stored the endpoint batches up to this one. It is absent if there is no such batch.
+   */
   readonly storedSeq?: number | undefined;
   readonly specIndex: number;
   /** The sum of `routingDigest` over the functions as of specIndex. */
   readonly specDigest: number;
-  /** The same for the keys of callers. */
+  /** The digest of the keys of callers, as of the same index. */
   readonly keyDigest: number;
   /** How long a data plane counts as live after a report. */
   readonly leaseMs: number;
   /** The public key that verifies vouchers (wire/voucher.ts). */
   readonly voucherKey?: string | undefined;
-  /** Of the certificates for callers. */
+  /** The digest of the certificates for callers. */
   readonly certificateDigest: number;
-  /** Undefined: none is due. */
+  /** The listeners that data planes must try to connect to. It is absent if no check is due. */
   readonly checks?: { readonly rows: readonly ConnectionCheck[] } | undefined;
-  /** Peers of data planes from which the leader has no messages. Undefined: none. */
+  /** The peers of data planes from which the leader has no messages, if there are any. */
   readonly silent?: { readonly rows: readonly ConnectionCheck[] } | undefined;
-  /** The leader's setting, which data planes apply to their peers. */
+  /** The leader's timeout for silent workers, which data planes apply to their peers. */
   readonly suspicionMs: number;
-  /** The cluster's time. Absent: the leader knows no agreed time. */
+  /** The cluster's time. It is absent if the leader knows no agreed time. */
   readonly wallMs?: number | undefined;
-  /** Undefined: no quota keeps a sandbox from starting. */
+  /** The quotas that keep a sandbox from starting, if any do. */
   readonly quotas?: { readonly rows: readonly ReachedQuota[] } | undefined;
-  /** Undefined: no start waits for a volume. */
+  /** The volumes that starts wait for, if any do. */
   readonly missingVolumes?: { readonly rows: readonly MissingVolume[] } | undefined;
-  /** Revisions without a concurrency limit that compute, and whose callers leave. Undefined: none. */
+  /**
+   * The revisions without a concurrency limit that compute, and whose callers leave, if there are any. Data
+   * planes may throttle their sandboxes.
+   */
   readonly computing?: { readonly revisions: readonly RevisionId[] } | undefined;
-  /** Revisions whose requests wait for a slow cold start. Undefined: none. */
+  /** The revisions whose requests wait for a slow cold start, if there are any. */
   readonly starting?: { readonly revisions: readonly RevisionId[] } | undefined;
-  /** Withdrawn sandboxes whose streams must end now, because callers wait for their room. UPGRADE(0.11): its leaders send none. */
+  /**
+   * The withdrawn sandboxes whose streams must end now, because callers wait for their room. UPGRADE(0.11):
+   * its leaders send none.
+   */
   readonly overdue?: { readonly sandboxes: readonly SandboxId[] } | undefined;
-  /** Reconstruction has ended: snapshots are complete. */
+  /** Whether reconstruction has ended, so that snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */
   readonly http: string;
@@ -63,13 +79,22 @@ export interface Beacon {
 }
 
 export type EndpointChange =
-  /** `times`: of its start, only when it is published for the first time, and only if they are known. */
+  /**
+   * A put has the `times` of the start only when the endpoint is published for the first time, and only if
+   * they are known.
+   */
   | { readonly kind: 'put'; readonly endpoint: Endpoint; readonly times?: StartTimes | undefined }
   | ({ readonly kind: 'withdraw'; readonly sandbox: SandboxId; readonly revision: RevisionId } & Ending)
-  /** Published before the revision's first endpoint. `owner` undefined: the revision has no owner any more. */
+  /**
+   * An owner is published before the revision's first endpoint. An undefined `owner` means that the revision
+   * has none any more.
+   */
   | { readonly kind: 'owner'; readonly revision: RevisionId; readonly owner: RevisionOwner | undefined };
 
-/** Applied only as the next seq of the highest fence; a gap makes the receiver pull a snapshot. */
+/**
+ * A batch of endpoint changes. It is applied only as the next `seq` of the highest fence, and a gap makes the
+ * receiver pull a snapshot.
+ */
 export interface EndpointBatch {
   readonly fence: Fence;
   readonly seq: number;
@@ -83,7 +108,8 @@ export function prevSeqOf({ seq, prevSeq }: EndpointBatch): number {
 }
 
 /**
- * `complete` true: the snapshot replaces the receiver's table. False: the snapshot is partial and is merged into the table.
+ * The leader's endpoint table. If it is `complete`, it replaces the receiver's table. Otherwise it is
+ * partial, and is merged into that.
  */
 export interface EndpointSnapshot {
   readonly fence: Fence;
@@ -91,20 +117,26 @@ export interface EndpointSnapshot {
   readonly complete: boolean;
   readonly endpoints: readonly Endpoint[];
   readonly owners: readonly { readonly revision: RevisionId; readonly owner: RevisionOwner }[];
-  /** Only in partial snapshots: endpoints withdrawn under this fence. Merging alone would remove nothing. */
+  /**
+   * In a partial snapshot, the endpoints that were withdrawn under this fence. Merging alone would remove
+   * nothing.
+   */
   readonly withdrawn: readonly { readonly sandbox: SandboxId; readonly revision: RevisionId }[];
 }
 
-/** Applied only on top of `prevSpecIndex`; otherwise the receiver pulls a snapshot. */
+/**
+ * A batch of changed functions. It is applied only on top of `prevSpecIndex`, and otherwise the receiver
+ * pulls a snapshot.
+ */
 export interface SpecBatch {
   readonly fence: Fence;
   readonly prevSpecIndex: number;
   readonly specIndex: number;
   readonly put: readonly RoutedFunction[];
   readonly deleted: readonly FunctionUid[];
-  /** In the order of the log. The keys of a deleted function are not listed. */
+  /** The changes of callers' keys, in the order of the log. The keys of a deleted function are not listed. */
   readonly keyChanges?: readonly KeyChange[] | undefined;
-  /** Passed on from one data plane, in a batch without changes. */
+  /** The usage of rate limits that the leader passes on from one data plane, in a batch without changes. */
   readonly usage?: { readonly dataPlane: string; readonly rows: readonly RateUsage[] } | undefined;
 }
 
@@ -113,8 +145,8 @@ export interface SpecSnapshot {
   readonly specIndex: number;
   readonly functions: readonly RoutedFunction[];
   readonly keys?: readonly RoutedKey[] | undefined;
-  /** Only in table files. */
+  /** Only table files have this key. */
   readonly voucherKey?: string | undefined;
-  /** Only in table files, and not in those of earlier releases. */
+  /** Only table files name their cluster, and those of earlier releases do not. */
   readonly cluster?: string | undefined;
 }

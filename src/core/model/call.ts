@@ -1,8 +1,13 @@
-/** Asynchronous calls: their stored records, and the messages between the leader and the data planes that run them (ADR 37). */
+/**
+ * The types of asynchronous calls, which are requests that are stored in a queue and run later (ADR 37). The
+ * store has a record for each call. The leader assigns calls to data planes, which run them and write the
+ * outcome. A call is open until it has ended, and a dead letter is one that has failed for good. In a roll
+ * call, the leader asks a data plane which calls it has. core/calls has the decisions.
+ */
 import { functionUid, type DataPlaneId, type FunctionName, type FunctionUid } from '../../lib/ids.ts';
 import type { Fence } from './fence.ts';
 
-/** `<function uid in base 36>-<32 hex digits>`. */
+/** A call's id, in the form `<function uid in base 36>-<32 hex digits>`. */
 export type CallId = string;
 
 const CALL_ID = /^[1-9a-z][0-9a-z]{0,10}-[0-9a-f]{32}$/;
@@ -16,27 +21,33 @@ export type CallState = (typeof CALL_STATES)[number];
 export const isOpen = ({ state }: Pick<CallHead, 'state'>): boolean =>
   state === 'waiting' || state === 'running';
 
-/** The function key `async`. */
+/** The function key `async`, with its defaults filled in. */
 export interface AsyncPolicy {
-  /** Failed attempts after which a call is a dead letter. */
+  /** The number of failed attempts after which a call is a dead letter. */
   readonly attempts: number;
-  /** Pause after the first failure. It doubles with each further one, up to `maxBackoffMs`. */
+  /** The pause after the first failure. It doubles with each further one, up to `maxBackoffMs`. */
   readonly backoffMs: number;
   readonly maxBackoffMs: number;
   /** No attempt starts later than this after the call was first due. */
   readonly maxAgeMs: number;
-  /** Calls that run at once, in the whole cluster. */
+  /** How many of the function's calls may run at once, in the whole cluster. */
   readonly concurrency: number;
   readonly keepResultsMs: number;
-  /** Undefined: the function's share of the queue (core/calls/shares.ts). */
+  /**
+   * The most open calls that the function may have. Without it, its share of the queue is the limit
+   * (shares.ts).
+   */
   readonly maxBacklog: number | undefined;
-  /** The function that receives the outcome; empty: none. */
+  /** The function that receives the outcome, or empty for none. */
   readonly onSuccess: string;
   readonly onFailure: string;
 }
 
 export type AsyncSettings = { readonly [Key in keyof AsyncPolicy]?: AsyncPolicy[Key] | undefined } & {
-  /** False: callers outside the cluster cannot ask for an asynchronous call. `async: false` is short for this. */
+  /**
+   * If this is false, callers outside the cluster cannot ask for an asynchronous call. `async: false` is
+   * short for that.
+   */
   readonly external?: false | undefined;
 };
 
@@ -56,63 +67,68 @@ export function asyncPolicy(set: AsyncSettings = {}): AsyncPolicy {
 }
 
 export interface EndedAttempt {
-  /** From 1. */
+  /** The attempt's number, from 1. */
   readonly attempt: number;
   readonly startedMs: number;
   readonly durationMs: number;
-  /** 0: it was interrupted. */
+  /** The HTTP status, or 0 if the attempt was interrupted. */
   readonly status: number;
 }
 
 /** A call's record without its request and response. Times are wall-clock milliseconds. */
 export interface CallHead {
   readonly id: CallId;
-  /** The store's number of this record; 0 before the first write. */
+  /** The store's number of this record, or 0 before the first write. */
   readonly seq: number;
   readonly name: FunctionName;
   readonly state: CallState;
   readonly createdMs: number;
-  /** Its age counts from here. */
+  /** The time from which the call's age counts. */
   readonly firstDueMs: number;
-  /** When the next attempt may start; after the end, when the last one could. */
+  /** When the next attempt may start. After the end, it is when the last one could. */
   readonly dueMs: number;
-  /** Attempts that were started. */
+  /** The number of attempts that were started. */
   readonly attempts: number;
-  /** Attempts that count against the limit. One that was lost with its data plane does not. */
+  /** The number of attempts that count against the limit. One that was lost with its data plane does not. */
   readonly failures: number;
-  /** Attempts that were lost with their data plane. */
+  /** The number of attempts that were lost with their data plane. */
   readonly losses: number;
-  /** Size of the request body. */
+  /** The size of the request body. */
   readonly bytes: number;
-  /** The data plane that runs it; empty unless it is running. */
+  /** The data plane that runs the call. It is empty unless the call is running. */
   readonly holder: DataPlaneId | '';
-  /** Hash of the request, if it had an idempotency key. For a tick, it identifies the schedule. */
+  /**
+   * A hash of the request, if it had an idempotency key. For a scheduled call, it identifies the schedule.
+   */
   readonly fingerprint: string;
-  /** Calls before it in a chain of `onSuccess` and `onFailure`. */
+  /** The number of calls before this one in a chain of `onSuccess` and `onFailure`. */
   readonly depth: number;
-  /** The function whose call began that chain; undefined: this call did. */
+  /** The function whose call began that chain. It is absent if this call did. */
   readonly origin?: FunctionUid | undefined;
-  /** The size of the record, if a follower delivered it. */
+  /** The size of the record. It is set in records that a follower of the store has delivered. */
   readonly storedBytes?: number | undefined;
-  /** HTTP status of the last attempt; 0: none. */
+  /** The HTTP status of the last attempt, or 0 if there is none. */
   readonly status: number;
   /** Why the last attempt failed, or why the call was cancelled. */
   readonly error: string;
   readonly isTruncated: boolean;
-  /** 0 while it is open, as is `keptUntilMs`. */
+  /** When the call ended. It is 0 while the call is open, as is `keptUntilMs`. */
   readonly endedMs: number;
   readonly keptUntilMs: number;
-  /** The function that receives its outcome; empty: none. */
+  /** The function that receives the call's outcome, or empty for none. */
   readonly next: string;
-  /** Earlier records of this call under other keys, which the leader removes after its end. */
+  /** The numbers of earlier records of this call under other keys, which the leader removes after its end. */
   readonly leftovers: readonly number[];
-  /** Its last attempts, oldest first. */
+  /** The call's last attempts, oldest first. */
   readonly history: readonly EndedAttempt[];
 }
 
 export type CallHeaders = readonly (readonly [name: string, value: string])[];
 
-/** For the calls that the leader makes. They cross no public network, and a site that insists on HTTPS must not redirect them. */
+/**
+ * Returns the headers of the calls that the leader makes. They cross no public network, and a site that
+ * insists on HTTPS must not redirect them.
+ */
 export const ownHeaders = (name: FunctionName): CallHeaders => [
   ['host', name],
   ['x-forwarded-proto', 'https'],
@@ -123,7 +139,7 @@ export interface CallRequest {
   readonly address: FunctionName;
   readonly method: string;
   readonly target: string;
-  /** As the function receives them. */
+  /** The headers, as the function receives them. */
   readonly headers: CallHeaders;
   readonly body: Uint8Array;
 }
@@ -138,14 +154,14 @@ export interface CallResponse {
 export interface CallContent {
   readonly request?: CallRequest | undefined;
   readonly response?: CallResponse | undefined;
-  /** Of a dead letter: the last log lines of its last attempt. */
+  /** In a dead letter, the last log lines of its last attempt. */
   readonly output?: readonly string[] | undefined;
 }
 
 /** A data plane asks the leader for the last lines of an attempt, before it writes the dead letter. */
 export interface OutputRequest {
   readonly id: CallId;
-  /** Empty: the attempt reached none. */
+  /** The sandbox of the attempt, or empty if it reached none. */
   readonly sandbox: string;
   readonly fromMs: number;
   readonly toMs: number;
@@ -153,7 +169,7 @@ export interface OutputRequest {
 
 export interface AttemptOutput {
   readonly id: CallId;
-  /** Undefined: they cannot be read. */
+  /** The log lines, or undefined if they cannot be read. */
   readonly lines: readonly string[] | undefined;
 }
 
@@ -165,7 +181,7 @@ export interface CallRef {
 
 export interface CrowdedFunction {
   readonly uid: FunctionUid;
-  /** Its open calls, and the size of their records. */
+  /** The number of the function's open calls. `bytes` is the size of their records. */
   readonly calls: number;
   readonly bytes: number;
 }
@@ -179,49 +195,49 @@ export interface QueueQuota {
 
 /** The leader's counts of open calls, which data planes check before they accept another. */
 export interface Backlogs {
-  /** They include the store's records up to here. */
+  /** The counts include the store's records up to this number. */
   readonly seq: number;
   readonly total: number;
   readonly maxTotal: number;
-  /** Of the records of all open calls. */
+  /** The size of the records of all open calls. */
   readonly bytes: number;
-  /** Those that are live. */
+  /** The number of live data planes. */
   readonly dataPlanes: number;
-  /** Only the functions that use much, or are near their limit. */
+  /** The counts of those functions that use much of the queue, or are near their limit. */
   readonly crowded: readonly CrowdedFunction[];
-  /** Absent: no quota limits the queue. */
+  /** This is absent if no quota limits the queue. */
   readonly quotas?: readonly QueueQuota[];
 }
 
-/** From the leader to one data plane. Any may be lost: the next roll calls repair that. */
+/** A message from the leader to one data plane. Any may be lost, and the next roll calls repair that. */
 export interface CallOrders {
   readonly fence: Fence;
   readonly backlogs: Backlogs;
   readonly assigned: readonly CallRef[];
-  /** As of `backlogs.seq`, these have ended or run elsewhere. */
+  /** The calls that have ended or run elsewhere, as of `backlogs.seq`. */
   readonly aborted: readonly CallId[];
-  /** These must not start. Those that have started continue. */
+  /** The calls that must not start. Those that have started continue. */
   readonly withdrawn: readonly CallId[];
-  /** Not 0: a roll call, which the data plane answers with all calls that it holds. */
+  /** Unless it is 0, the number of a roll call. The data plane replies with all calls that it has. */
   readonly round: number;
-  /** The answer to `wantedOutput`. Such a message has no other content than its fence. */
+  /** The reply to `wantedOutput`. Such a message has no other content than its fence. */
   readonly output?: AttemptOutput | undefined;
 }
 
 /** An assignment that a data plane gave up without a write. */
 export interface DroppedCall extends CallRef {
-  /** The store has no open record of the call. */
+  /** Whether the store has no open record of the call. */
   readonly isGone: boolean;
 }
 
-/** From a data plane to the leader. */
+/** A message from a data plane to the leader. */
 export interface CallsReport {
-  /** The roll call that `held` answers; 0: none. */
+  /** The roll call to which `held` is the reply, or 0 for none. */
   readonly round: number;
   readonly held: readonly CallId[];
   readonly dropped: readonly DroppedCall[];
   readonly isStopping: boolean;
-  /** Such a report has no other content. */
+  /** A request for log lines. Such a report has no other content. */
   readonly wantedOutput?: OutputRequest | undefined;
 }
 

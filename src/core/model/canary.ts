@@ -1,23 +1,33 @@
-/** A canary: a revision that the leader gives traffic in steps, unless it fails more often than the revision before it (ADR 40). */
+/**
+ * A canary is a revision that the leader gives traffic in steps, unless it fails more often than its
+ * baseline, the revision before it (ADR 40). Its state is part of the function's replicated record. The
+ * leader judges each step (canaries.ts), and commits the verdict.
+ */
 
 export interface CanaryPlan {
-  /** Rising percentages from 1 to 99. After the last one the revision gets all traffic. */
+  /**
+   * The canary's shares of the traffic: rising percentages from 1 to 99. After the last one the revision gets
+   * all traffic.
+   */
   readonly steps: readonly number[];
   /** The shortest duration of a step. */
   readonly stepMs: number;
 }
 
-/** `canceled`: a deployment or a change of traffic has ended it. */
+/** A canary is `canceled` if a deployment or a change of traffic has ended it. */
 export const CANARY_STATES = ['running', 'completed', 'rolled-back', 'canceled'] as const;
 
-/** Revisions are given by number. While it runs, these two have all traffic. */
+/**
+ * The state of a canary. `revision` and `baseline` are numbers of revisions, and while it runs, these two
+ * have all traffic.
+ */
 export interface Canary extends CanaryPlan {
   readonly revision: number;
   readonly baseline: number;
-  /** Index of the current step, or of the one in which it ended. */
+  /** The index of the current step, or of the one in which the canary ended. */
   readonly step: number;
   readonly state: (typeof CANARY_STATES)[number];
-  /** The evidence for the last verdict, or the cause of a cancellation. Empty in the first step. */
+  /** The evidence for the last verdict, or the cause of a cancellation. It is empty in the first step. */
   readonly reason: string;
 }
 

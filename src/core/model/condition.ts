@@ -1,6 +1,12 @@
-/** The results of a process' own checks, from which `baton status` derives its problems. */
+/**
+ * A process' condition is the result of its own checks of disks, ports and connections. It is part of the
+ * process' info (process-info.ts), and `baton status` derives its problems from it.
+ */
 
-/** `worker`, `peer`, `queue` and `issuer` are connections of a data plane, and `port` is one of its public listeners. `jail-network` is a worker's. */
+/**
+ * `worker`, `peer`, `queue` and `issuer` are connections of a data plane, and `port` is one of its public
+ * listeners. `jail-network` is the network of a worker's isolated sandboxes.
+ */
 export const FAULT_KINDS = [
   'disk-low',
   'disk-full',
@@ -16,9 +22,9 @@ export const FAULT_KINDS = [
 
 export interface Fault {
   readonly kind: (typeof FAULT_KINDS)[number];
-  /** The id of the other process, or the name of a function. Empty: there is none. */
+  /** The id of the other process, or the name of a function. It is empty if there is none. */
   readonly subject: string;
-  /** The directory, address or URL that was tried; for `jail-network`, the repair. */
+  /** The directory, address or URL that was tried. For `jail-network`, it is the repair. */
   readonly place: string;
   readonly detail: string;
 }
@@ -39,25 +45,31 @@ export interface DiskUse extends StoredBytes {
 }
 
 export interface Condition {
-  /** The name of its machine. */
+  /** The name of the process' machine. */
   readonly host: string;
   readonly wallMs: number;
   readonly faults: readonly Fault[];
-  /** A worker's address for a {@link ConnectionCheck}. Empty: its sandboxes have no network address. */
+  /**
+   * A worker's address for a {@link ConnectionCheck}. It is empty if its sandboxes have no network address.
+   */
   readonly listener: string;
-  /** Of replicas and workers. */
+  /** The disk use of a replica or a worker. */
   readonly disk?: DiskUse | undefined;
 }
 
 /**
- * The leader asks all data planes to connect to a listener. A worker's is `tls:host:port`, or without TLS `tcp:host:port` with a port of its
- * sandboxes' range. Another data plane's is `tcp:host:port`.
+ * A listener that the leader asks all data planes to connect to. A worker's address is `tls:host:port`, or
+ * without TLS `tcp:host:port` with a port of its sandboxes' range. That of a peer, another data plane, is
+ * `tcp:host:port`.
  */
 export interface ConnectionCheck {
   readonly kind: 'worker' | 'peer';
   readonly id: string;
   readonly address: string;
-  /** Of a worker in a beacon: the id of its host, and its zone (dispatch/nearness.ts). */
+  /**
+   * For a worker in a beacon, the id of its host. Data planes derive distances from it and from `zone`
+   * (nearness.ts).
+   */
   readonly host?: string | undefined;
   readonly zone?: string | undefined;
 }

@@ -1,4 +1,7 @@
-/** How the process of a sandbox or a task ended. Decisions read these fields, and the reason is only for people. */
+/**
+ * Describes how the process of a sandbox or a task ended. Workers report an `Exit` together with a reason.
+ * Decisions read the fields of the `Exit`, and the reason is a text for people.
+ */
 import { TIMEOUT_STATUS } from '../../lib/formats.ts';
 
 /**
@@ -13,13 +16,13 @@ const EXIT_CAUSES = ['status', 'signal', 'memory', 'full-host', 'stopped', 'unkn
 
 export interface Exit {
   readonly cause: (typeof EXIT_CAUSES)[number];
-  /** With the cause `status`, unless the worker could not read it. */
+  /** The exit status, which comes with the cause `status` unless the worker could not read it. */
   readonly status?: number | undefined;
-  /** With the cause `signal`, and for a kill for memory. */
+  /** The signal, which comes with the cause `signal` and with a kill for memory. */
   readonly signal?: string | undefined;
 }
 
-/** A later release may have further causes. */
+/** Reads a reported cause. A later release may have further ones, which count as `unknown`. */
 export const exitCauseOf = (text: string | undefined): Exit['cause'] =>
   EXIT_CAUSES.find((one) => one === text) ?? 'unknown';
 
@@ -28,7 +31,7 @@ export interface DescribedExit {
   readonly exit: Exit;
 }
 
-/** An exit, as its event has it. */
+/** An exit together with the leader's reaction, as its event has it. */
 export interface HandledExit extends Exit {
   /** The next start is delayed by this much. */
   readonly backoffMs: number;
@@ -50,7 +53,7 @@ export function processExit(status: number | undefined, signal?: string): Descri
     : { reason: signal, exit: { cause: 'signal', signal } };
 }
 
-/** A worker's last status of a sandbox. Undefined: it was lost. */
+/** A worker's last status of a sandbox, or undefined if that was lost. */
 type Reported = { readonly reason: string; readonly exit?: Exit | undefined } | undefined;
 
 export const exitOf = (reported: Reported): Exit => reported?.exit ?? exitInReason(reported?.reason ?? '');
@@ -69,7 +72,10 @@ export const isFullHost = (reported: Reported): boolean => exitOf(reported).caus
 
 export const isMemoryKill = ({ cause }: Exit): boolean => cause === 'memory' || cause === 'full-host';
 
-/** A Lambda handler's sandbox exits at each timeout, and SIGTERM is a request to stop. Neither is a crash. */
+/**
+ * Whether the exit counts as a crash. A Lambda handler's sandbox exits at each timeout, and SIGTERM is a
+ * request to stop, so neither of those does.
+ */
 export function isCrash(exit: Exit): boolean {
   if (exit.cause === 'status') return exit.status !== 0 && exit.status !== TIMEOUT_STATUS;
   return exit.cause === 'signal' ? exit.signal !== 'SIGTERM' : isMemoryKill(exit);

@@ -1,6 +1,8 @@
 /**
- * Specifications as format 1 stored them, in logs and snapshots: flat, with one revision a function. The types are frozen. They borrow
- * nothing from today's specification, so a new key, runtime or policy does not change them.
+ * Format 1 is the first stored format of functions, which old logs and snapshots still have. Its
+ * specifications are flat, and each function has one revision. `recordFromFormat1` converts such a record
+ * when it is read or applied. The types are frozen. They borrow nothing from today's specification, so a new
+ * key, runtime or policy does not change them.
  */
 import { revisionId, type Digest, type FunctionName, type FunctionUid } from '../../lib/ids.ts';
 import type { FunctionRecord, FunctionSpec } from './function.ts';
@@ -51,7 +53,10 @@ export interface FunctionRecordOfFormat1 {
   readonly spec: FunctionSpecOfFormat1;
 }
 
-/** Snapshots and log entries must convert to the same record, or replicas that read one or the other would diverge. */
+/**
+ * Converts a record to today's form. Snapshots and log entries must convert to the same record, or replicas
+ * that read one or the other would diverge.
+ */
 export function recordFromFormat1(record: FunctionRecordOfFormat1): FunctionRecord {
   const { uid, generation, specIndex, spec } = record;
   const id = revisionId(specIndex);

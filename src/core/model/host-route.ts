@@ -1,8 +1,12 @@
-/** A host route leads requests for a host name and a path prefix to a function. (A `Route` is a revision's share of the traffic.) */
+/**
+ * A host route leads requests for a host name and a path prefix to a function. It is an entry of the
+ * function's setting `routes`, which the API checks and data planes index (host-route-table.ts). It is
+ * unrelated to a `Route`, which is a revision's share of the traffic.
+ */
 
 /**
- * `HOST` or `HOST/PATH`. The host is in lower-case ASCII, and `*.` stands for exactly one label. The path is normalized as in
- * core/dispatch/request-path.ts, and has no final slash.
+ * A route's pattern is `HOST` or `HOST/PATH`. The host is in lower-case ASCII, and `*.` stands for exactly
+ * one label. The path is normalized as in request-path.ts, and has no final slash.
  */
 export type HostRoute =
   | string
@@ -12,12 +16,12 @@ export const patternOf = (route: HostRoute): string => (typeof route === 'string
 
 export interface SplitRoute {
   readonly host: string;
-  /** Empty: all paths. */
+  /** The path prefix. An empty one matches all paths. */
   readonly path: string;
   readonly stripPrefix: boolean;
-  /** Its requests are queued as asynchronous calls. */
+  /** Whether the route's requests are queued as asynchronous calls. */
   readonly isAsync: boolean;
-  /** It is served on plain HTTP, and needs no certificate. */
+  /** Whether the route is served on plain HTTP, and needs no certificate. */
   readonly isHttp: boolean;
 }
 
@@ -33,7 +37,10 @@ export function splitRoute(route: HostRoute): SplitRoute {
   return { host: pattern.slice(0, end), path: pattern.slice(end), stripPrefix, isAsync, isHttp };
 }
 
-/** The wildcard that covers a host; that of a wildcard is itself. Undefined: the host has one label. */
+/**
+ * Returns the wildcard that covers a host, or undefined if the host has one label. That of a wildcard is
+ * itself.
+ */
 export function wildcardOf(host: string): string | undefined {
   const dot = host.indexOf('.');
   return dot > 0 ? `*${host.slice(dot)}` : undefined;

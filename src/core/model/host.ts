@@ -1,20 +1,27 @@
-/** The hosts that `baton host` manages, as they are replicated (docs/internals/adr/0044-hosts.md). Times are of the wall clock. */
+/**
+ * The replicated records of the hosts that `baton host` manages, with their join tokens and the cluster's
+ * certificate authorities (docs/internals/adr/0044-hosts.md). Each host runs an agent, which starts its
+ * processes. The records form one table with a rising version, and core/hosts decides its changes. Times are
+ * of the wall clock.
+ */
 import { dataPlaneIdsOf, type DataPlaneId, type ReplicaId, type WorkerId } from '../../lib/ids.ts';
 import type { Cordon } from './command.ts';
 
-/** Ciphertext under the cluster key. */
+/** A ciphertext under the cluster key. */
 export type Sealed = string;
 
 /**
- * A join: `queued` (replica hosts only) → `admitting` → `starting` (replica hosts only) → `active`.
- * A removal: `draining` → `stopping` → `retiring` and `retired` (replica hosts only) → no row.
+ * A joining host passes `queued` (replica hosts only) → `admitting` → `starting` (replica hosts only) →
+ * `active`.
+ * A removed one passes `draining` → `stopping` → `retiring` and `retired` (replica hosts only), and then has
+ * no row.
  */
 export type HostState =
   'queued' | 'admitting' | 'starting' | 'active' | 'draining' | 'stopping' | 'retiring' | 'retired';
 
 export interface ProcessKey {
   readonly pem: string;
-  /** As in `tls.peers`. */
+  /** The key's hash, as in the configuration key `tls.peers`. */
   readonly hash: string;
 }
 
@@ -27,36 +34,45 @@ export interface HostKeys {
 
 export interface HostRestart {
   readonly sinceMs: number;
-  /** The worker's state before the drain. Absent: the worker was not drained. */
+  /** The worker's cordon before the drain. It is absent if the worker was not drained. */
   readonly cordon?: Cordon;
 }
 
 export interface Host {
-  /** Never used again. */
+  /** The host's number, which is never used again. */
   readonly number: number;
   readonly address: string;
-  /** Where callers and operators reach it. Absent: at `address`. */
+  /** Where callers and operators reach the host, if that is not `address`. */
   readonly publicAddress?: string;
   readonly isReplica: boolean;
   readonly state: HostState;
   readonly keys: HostKeys;
-  /** Empty: no agent has claimed the host yet. */
+  /** The hash of the agent's secret. It is empty until an agent has taken the host. */
   readonly secretHash: string;
   readonly passwords: Sealed;
-  /** Absent: one. They share a key and a password. */
+  /** The number of the host's data planes, by default one. They share a key and a password. */
   readonly dataPlanes?: number;
-  /** It is removed after it has been dead for this long (hosts/ephemeral.ts). Absent: only an operator removes it. */
+  /**
+   * The host is removed after it has been dead for this long (ephemeral.ts). Without it, only an operator
+   * removes the host.
+   */
   readonly ephemeralMs?: number;
-  /** Of an ephemeral host: its worker last reported volumes. */
+  /** For an ephemeral host, whether its worker last reported volumes. */
   readonly hasVolumes?: boolean;
   readonly restart?: HostRestart;
-  /** While `stopping` or `retired`: when the removal continues without the agent's confirmation. */
+  /**
+   * While the host is `stopping` or `retired`, the time at which the removal continues without the agent's
+   * confirmation.
+   */
   readonly stopByMs?: number;
-  /** Of the table, when the row last changed. */
+  /** The table's version when this row last changed. */
   readonly version: number;
 }
 
-/** Kept for the progress of the removal, and for the reason of a refusal. */
+/**
+ * The part of a removed host's row that stays, for the progress of the removal and for the reason of a
+ * refusal.
+ */
 export type RemovedHost = Pick<
   Host,
   'number' | 'address' | 'isReplica' | 'secretHash' | 'dataPlanes' | 'version'
@@ -68,15 +84,15 @@ export interface JoinToken {
   readonly expiresMs: number;
   readonly uses: number;
   readonly used: number;
-  /** For the hosts that it admits. */
+  /** The `ephemeralMs` of the hosts that the token admits. */
   readonly ephemeralMs?: number;
-  /** Its `uses` equal `used` too. */
+  /** A revoked token also has `uses` equal to `used`. */
   readonly isRevoked?: true;
   /** A stored token from a release before 0.11 lacks this and the next two keys. */
   readonly createdMs?: number;
-  /** The name of an API token. */
+  /** The name of the API token that created it. */
   readonly createdBy?: string;
-  /** Of the authority that it pins. */
+  /** The fingerprint of the authority that the token pins. */
   readonly fingerprint?: string;
 }
 
@@ -85,40 +101,40 @@ export interface Authority {
   readonly key: Sealed;
   readonly fingerprint: string;
   readonly expiresMs: number;
-  /** Lead from this authority to its predecessors, newest first. */
+  /** The certificates that lead from this authority to its predecessors, newest first. */
   readonly crossCertificates: readonly string[];
 }
 
 export interface Authorities {
   readonly phase: 'stable' | 'trusting' | 'issuing' | 'dropping';
   readonly issuer: Authority;
-  /** Trusted too: the successor while `trusting`, the predecessor while `issuing`. */
+  /** A second trusted authority: the successor while `trusting`, and the predecessor while `issuing`. */
   readonly other?: Authority;
-  /** Of the table, when the phase began. */
+  /** The table's version when the phase began. */
   readonly version: number;
 }
 
 export interface HostsCluster {
   readonly authorities: Authorities;
-  /** Of the first authority. It identifies a repeated `InitHosts`. */
+  /** The fingerprint of the first authority. It identifies a repeated `InitHosts`. */
   readonly firstFingerprint: string;
-  /** Tokens, the passwords of NATS servers, and the keys for secrets. */
+  /** The tokens, the passwords of NATS servers, and the keys for secrets. */
   readonly credentials: Sealed;
   readonly certificateLifetimeMs: number;
   readonly apiNames: readonly string[];
   readonly callerNames: readonly string[];
 }
 
-/** One atomic change. The table sets the `version` of rows. */
+/** One atomic change of the table, which sets the `version` of the rows itself. */
 export interface HostsEdit {
-  /** It changes the configuration of all hosts, not only of those in `hosts`. */
+  /** Whether the edit changes the configuration of all hosts, and not only of those in `hosts`. */
   readonly isShared?: boolean;
   readonly cluster?: HostsCluster;
   readonly hosts?: readonly Omit<Host, 'version'>[];
-  /** The numbers of hosts. */
+  /** The numbers of the hosts to remove. */
   readonly removed?: readonly number[];
   readonly tokens?: readonly JoinToken[];
-  /** Hashes. */
+  /** The hashes of the join tokens to drop. */
   readonly droppedTokens?: readonly string[];
 }
 
@@ -134,16 +150,16 @@ export function keyHashesOf({ nats, controlPlane, dataPlane, worker }: HostKeys)
   return [nats, controlPlane, dataPlane, worker].flatMap((key) => key?.hash ?? []);
 }
 
-/** None of its processes has started. */
+/** Whether the host waits to be admitted, so that none of its processes has started. */
 export const isWaiting = ({ state }: Host): boolean => state === 'queued' || state === 'admitting';
 
 export const isLeaving = ({ state }: Host): boolean =>
   state === 'draining' || state === 'stopping' || state === 'retiring' || state === 'retired';
 
-/** The leader may remove it without an operator. */
+/** Whether the leader may remove the host without an operator. */
 export const isEphemeral = ({ ephemeralMs, hasVolumes, isReplica }: Host): boolean =>
   ephemeralMs !== undefined && hasVolumes !== true && !isReplica;
 
-/** Other hosts connect to its replica and its NATS server. */
+/** Whether other hosts connect to this host's replica and its NATS server. */
 export const isServingReplica = ({ isReplica, state }: Host): boolean =>
   isReplica && (state === 'active' || state === 'draining' || state === 'stopping');

@@ -1,10 +1,15 @@
-/** Certificates for callers, and the state of their orders (docs/internals/adr/0050-https.md). All times are wall clock. */
+/**
+ * The types of HTTPS for callers: certificates, the ACME account and orders by which the leader obtains them
+ * from an authority, and the messages that bring them to data planes (docs/internals/adr/0050-https.md). The
+ * records are replicated, so any leader can continue an order, and core/https decides the steps. All times
+ * are of the wall clock.
+ */
 
-/** Encrypted like the value of a secret. */
+/** A value that is encrypted like that of a secret (secret.ts). */
 export interface Encrypted {
   /** The id of its data key. */
   readonly dataKey: string;
-  /** Base64. */
+  /** The encrypted value, in base64. */
   readonly ciphertext: string;
 }
 
@@ -12,7 +17,7 @@ export interface Encrypted {
 export interface Selectable {
   /** The start of the SHA-256 of its chain, in hexadecimal. */
   readonly fingerprint: string;
-  /** Hosts and wildcards, in lower-case ASCII. */
+  /** The hosts and wildcards that it covers, in lower-case ASCII. */
   readonly names: readonly string[];
   readonly notAfterMs: number;
   readonly isUploaded: boolean;
@@ -20,25 +25,28 @@ export interface Selectable {
 
 /** The public part of a certificate. */
 export interface Chain extends Omit<Selectable, 'isUploaded'> {
-  /** PEM, the server's certificate first. */
+  /** The chain as PEM, with the server's certificate first. */
   readonly chain: string;
   readonly issuer: string;
   readonly notBeforeMs: number;
-  /** Identifies it to its authority (RFC 9773, section 4.1). Empty: it has no authority key identifier. */
+  /**
+   * The id by which its authority knows it (RFC 9773, section 4.1). It is empty if the certificate has no
+   * authority key identifier.
+   */
   readonly renewalId: string;
 }
 
 export interface Certificate extends Chain, Selectable {
-  /** PEM. */
+  /** The private key, as PEM. */
   readonly key: Encrypted;
   readonly storedMs: number;
-  /** The directory of the authority from which it was ordered. Empty: it was uploaded. */
+  /** The directory of the authority from which it was ordered. It is empty for an uploaded certificate. */
   readonly directory: string;
-  /** Of the token that uploaded it. */
+  /** The prefix of the API token that uploaded it. */
   readonly prefix: string;
 }
 
-/** A data plane's copy. */
+/** A data plane's copy of a certificate. */
 export interface ServedCertificate extends Selectable {
   /** The private key and the chain. On the bus it is sealed for one data plane. */
   readonly pem: Uint8Array;
@@ -47,30 +55,32 @@ export interface ServedCertificate extends Selectable {
 export interface AcmeOptions {
   readonly directory: string;
   readonly email: string;
-  /** The roots that verify the directory, as PEM. Empty: the system's. */
+  /** The roots that verify the directory, as PEM. If it is empty, the system's are used. */
   readonly ca: string;
-  /** The name server for the check before an order, as `address:port`. Empty: the system's. */
+  /**
+   * The name server for the check before an order, as `address:port`. If it is empty, the system's is used.
+   */
   readonly resolver: string;
   readonly skipsCheck: boolean;
   readonly ignoresRateLimits: boolean;
 }
 
 export interface AcmeAccount extends AcmeOptions {
-  /** A disabled account orders nothing, and is kept for the next `https enable`. */
+  /** A disabled account orders nothing, and stays for the next `https enable`. */
   readonly isEnabled: boolean;
-  /** Empty: the authority has lost the account, which is registered again. */
+  /** The account's URL. It is empty if the authority has lost the account, which is then registered again. */
   readonly url: string;
   readonly terms: string;
   readonly key: Encrypted;
-  /** Of the public key (RFC 7638). Data planes answer challenges with it. */
+  /** The thumbprint of the public key (RFC 7638). Data planes answer challenges with it. */
   readonly thumbprint: string;
-  /** External account binding (RFC 8555, section 7.3.4). */
+  /** The external account binding (RFC 8555, section 7.3.4). */
   readonly binding?: { readonly keyId: string; readonly hmacKey: Encrypted } | undefined;
 }
 
 /** A wait after failures. */
 export interface Backoff {
-  /** In a row. */
+  /** The number of failures in a row. */
   readonly failures: number;
   readonly sinceMs: number;
   readonly untilMs: number;
@@ -80,7 +90,7 @@ export interface Backoff {
 
 /** The authority's advice on the renewal of a certificate (RFC 9773). */
 export interface RenewalAdvice {
-  /** Absent: it gave none. */
+  /** The suggested time for the renewal, if the authority gave one. */
   readonly window?: { readonly startMs: number; readonly endMs: number } | undefined;
   readonly askAgainMs: number;
 }
@@ -96,27 +106,27 @@ export interface HostOrder {
   /** An order at the authority, which any leader continues. */
   readonly placed?: { readonly url: string; readonly account: string; readonly key: Encrypted } | undefined;
   readonly backoff?: Backoff | undefined;
-  /** Orders that the authority has rejected. */
+  /** The number of orders that the authority has rejected. */
   readonly rejections?: number | undefined;
 }
 
-/** Absent fields change nothing. */
+/** One change of the replicated HTTPS state. Absent fields change nothing. */
 export interface HttpsEdit {
-  /** Null removes it. */
+  /** Null removes the account. */
   readonly account?: AcmeAccount | null;
-  /** Holds back all requests to the authority. Null ends it. */
+  /** A pause delays all requests to the authority. Null ends it. */
   readonly pause?: Backoff | null;
   readonly certificates?: readonly Certificate[];
-  /** Fingerprints of certificates. */
+  /** The fingerprints of the certificates to remove. */
   readonly removed?: readonly string[];
   readonly orders?: readonly HostOrder[];
-  /** Hosts whose orders are removed. */
+  /** The hosts whose orders are removed. */
   readonly closed?: readonly string[];
-  /** By budget: when it is full again (core/https/budgets.ts). 0 removes it. */
+  /** For each budget, the time at which it is full again (budgets.ts). 0 removes the entry. */
   readonly budgets?: Readonly<Record<string, number>>;
 }
 
-/** The ports on which a data plane serves browsers, as they reach them. 0: it does not listen there. */
+/** The ports on which browsers reach a data plane. A port is 0 if it does not listen there. */
 export interface PublicPorts {
   readonly https: number;
   readonly http: number;
@@ -125,27 +135,29 @@ export interface PublicPorts {
 /** A data plane asks for the certificates that it lacks. */
 export interface CertificatePull {
   readonly sealingKey: string;
-  /** Fingerprints. */
+  /** The fingerprints of the certificates that the data plane has. */
   readonly held: readonly string[];
 }
 
 export interface CertificatePage {
-  /** Empty: the data plane has all that the leader can send, and the other fields apply. */
+  /** If this is empty, the data plane has all that the leader can send, and the other fields apply. */
   readonly added: readonly ServedCertificate[];
   readonly removed: readonly string[];
-  /** As in beacons. Undefined: the leader cannot decrypt some keys. */
+  /**
+   * The digest of the certificates, as in beacons. It is undefined if the leader cannot decrypt some keys.
+   */
   readonly digest: number | undefined;
-  /** Of the account. Empty: challenges are not answered. */
+  /** The thumbprint of the ACME account. If it is empty, challenges are not answered. */
   readonly thumbprint: string;
 }
 
 /** The setting `hsts` (RFC 6797). */
 export interface Hsts {
-  /** Seconds. */
+  /** The lifetime of the policy, in seconds. */
   readonly maxAge: number;
   readonly includeSubDomains?: true;
   readonly preload?: true;
 }
 
-/** RFC 8555, section 8.3. */
+/** The path under which the authority fetches the answers to its challenges (RFC 8555, section 8.3). */
 export const CHALLENGE_PATH = '/.well-known/acme-challenge/';

@@ -1,17 +1,24 @@
 /**
- * Counts consecutive beacons with a fence below a process's own. A deposed leader sends a few, between those of its successor. If no others
- * arrive, the replicas' log was replaced (docs/internals/adr/0030-replaced-history.md).
+ * Counts the consecutive beacons whose fence is below the one that a worker or a data plane has seen. A
+ * deposed leader sends a few, between those of its successor. If no others arrive, the replicas' log was
+ * replaced, and the process would ignore the only leader for ever. So it reports its own fence to that
+ * leader, and later logs the problem (docs/internals/adr/0030-replaced-history.md).
  */
 import type { Fence } from './fence.ts';
 
 const REPORT_EVERY = 5;
-/** Three seconds of a new leader's beacons, six of later ones: long enough for the replicas to elect a leader in a higher term. */
+/**
+ * This many beacons take three seconds from a new leader, and six later. That is long enough for the replicas
+ * to elect a leader in a higher term.
+ */
 const LASTING = 30;
 
 export interface LowerBeacon {
-  /** Report the own fence to this leader, which can then skip that term. It cannot raise its epoch. */
+  /**
+   * Whether to report the own fence to this leader, which can then skip that term. It cannot raise its epoch.
+   */
   readonly report: boolean;
-  /** Log {@link LOWER_FENCE_MESSAGE}. */
+  /** Whether to log {@link LOWER_FENCE_MESSAGE}. */
   readonly log: boolean;
 }
 
@@ -21,7 +28,7 @@ export const LOWER_FENCE_MESSAGE =
 export class LowerBeacons {
   #count = 0;
 
-  /** The process rejects the only leader that it receives beacons from. */
+  /** Whether the process keeps rejecting the only leader that it receives beacons from. */
   get isLasting(): boolean {
     return this.#count >= LASTING;
   }

@@ -1,15 +1,24 @@
-/** The memory that a worker's host has left. Paused sandboxes count as free, because the worker evicts them. */
+/**
+ * The memory that a worker's host has left, as the worker measures it and reports it to the leader. The
+ * reserve is memory that the host keeps free, so that its running sandboxes can grow. Paused sandboxes count
+ * as free, because the worker evicts them.
+ */
 export interface MemoryRoom {
-  /** Of the host, or of the worker's cgroup if that has less. */
+  /** The memory of the host, or of the worker's cgroup if that has less. */
   readonly totalMiB: number;
-  /** By all programs, without cached files. */
+  /** The memory that all programs use, without cached files. */
   readonly usedMiB: number;
-  /** Free beyond the reserve. Negative: running sandboxes have grown into the reserve. */
+  /** The free memory beyond the reserve. It is negative if running sandboxes have grown into the reserve. */
   readonly freeMiB: number;
-  /** Free including the reserve and swap space. Only a function's essential sandboxes may use it. */
+  /**
+   * The free memory including the reserve and swap space. Only a function's essential sandboxes may use it.
+   */
   readonly lastMiB: number;
-  /** Files that busy jails have mapped. The other figures count them as free. Undefined: none. */
+  /**
+   * The size of the files that busy jails (isolated sandboxes) have mapped, if there are any. The other
+   * figures count them as free.
+   */
   readonly mappedMiB?: number | undefined;
-  /** A start of unknown size has grown into the reserve, and waits for memory. */
+  /** Whether a start of unknown size has grown into the reserve, and waits for memory. */
   readonly hasFrozenStart?: boolean | undefined;
 }

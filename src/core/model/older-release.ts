@@ -1,17 +1,25 @@
-/** The refusal of a process that is older than the last release (docs/internals/adr/0015-two-versions-side-by-side.md). */
+/**
+ * Recognizes a process that is older than the last release, and words its refusal. Only two successive
+ * releases work together (docs/internals/adr/0015-two-versions-side-by-side.md). Replicas, data planes and
+ * the API's client use this.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import { CURRENT_VERSION, OLDEST_PEER_VERSION, releaseOfVersion, versionOfRelease } from './capabilities.ts';
 
 const LAST_RELEASE = releaseOfVersion(OLDEST_PEER_VERSION);
 const THIS_RELEASE = releaseOfVersion(CURRENT_VERSION);
 
-/** @param text a version text, such as `0.10.0+g1a2b3c4`. An empty or unreadable one proves nothing. */
+/**
+ * Whether a version text, such as `0.10.0+g1a2b3c4`, is from before the last release. An empty or unreadable
+ * one proves nothing.
+ */
 export function isOlderRelease(text: string): boolean {
   return /^\d+\.\d+\./.test(text) && versionOfRelease(text) < OLDEST_PEER_VERSION;
 }
 
 /**
- * @param subject such as `worker w1`, `this host` or `the cluster`
+ * Returns the error for such a process, with the ways to upgrade it.
+ * @param subject its name, such as `worker w1`, `this host` or `the cluster`
  * @param ways.canStop false on hosts of `baton host`, which are upgraded only while their cluster runs
  */
 export function olderReleaseError(

@@ -18,14 +18,16 @@ const listOf = ({ sandbox }: FunctionSpec): readonly string[] => sandbox.setKeys
 
 export const isDerived = (spec: FunctionSpec): boolean => listOf(spec).includes(DERIVED.stopFirst);
 
-/** The volumes for which a specification, as its user declared it, runs as one instance. */
+/** Returns the volumes for which a specification, as its user declared it, runs as one instance. */
 export function unsharedVolumes({ sandbox, routing, scaling }: FunctionSpec): string[] {
   const hasChosen = routing.stopFirst !== undefined || scaling.max > 1 || scaling.min > 1;
   if (hasChosen || routing.web === false) return [];
   return writableMounts(sandbox).flatMap(({ name, isFile }) => (isFile ? [] : name));
 }
 
-/** Tells the user of the derived keys. Undefined: the specification gets none. */
+/**
+ * Returns the notice that explains the derived keys to the user, or undefined if the specification gets none.
+ */
 export function oneInstanceNotice(spec: FunctionSpec): string | undefined {
   const volumes = unsharedVolumes(asDeclared(spec)).join(', ');
   return volumes === ''

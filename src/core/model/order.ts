@@ -1,4 +1,9 @@
-/** The order of the commands that change functions (docs/internals/adr/0090-the-latest-command-wins.md). */
+/**
+ * The types for the order of the commands that change functions. If two overlap, the one that began last
+ * wins, however long each takes (docs/internals/adr/0090-the-latest-command-wins.md). A command chooses
+ * values of a function, such as its traffic or a setting. It is overtaken if a later one has already chosen
+ * such a value. order-table.ts applies the rule.
+ */
 import { SETTING_NAMES } from './settings.ts';
 
 export const CHOICE_KINDS = ['deployment', 'rollback', 'traffic', 'deletion', 'restore'] as const;
@@ -25,26 +30,35 @@ export interface Choice {
 
 export interface Order {
   readonly choice: Choice;
-  /** False: its client knows nothing of the order, so it is applied even if it was overtaken. */
+  /**
+   * This is false if the client knows nothing of the order. The command is then applied even if it was
+   * overtaken.
+   */
   readonly isRefusable: boolean;
-  /** The values that the command chooses even if it does not change them. Absent in entries of 0.11, which choose all or none. */
+  /**
+   * The values that the command chooses even if it does not change them. Entries of 0.11 lack the list, and
+   * choose all or none.
+   */
   readonly stated?: readonly ValueName[];
   /** The function's `specIndex`, if the leader has seen that its routes do not start. */
   readonly unstartedAt?: number;
 }
 
-/** Of the commands that have chosen some values of a function, the one that began last. */
+/** The command that began last, among those that have chosen some values of a function. */
 export interface LatestChoice {
-  /** Of a function, or the pattern of a deleted preview's functions, such as `shop*--pr-12`. */
+  /** The name of a function, or the pattern of a deleted preview's functions, such as `shop*--pr-12`. */
   readonly name: string;
   readonly choice: Choice;
-  /** The function's generation after the command. 0: it was a deletion. */
+  /** The function's generation after the command, or 0 after a deletion. */
   readonly generation: number;
-  /** The deployed revision, or else the one with the most traffic. 0: it was a deletion. */
+  /** The deployed revision, or else the one with the most traffic. It is 0 after a deletion. */
   readonly revision: number;
   /** The function does not exist now. */
   readonly isDeleted: boolean;
-  /** Never empty. Absent in rows of 0.11, which stand for all values. */
+  /**
+   * The values that the command has chosen, at least one. Rows of 0.11 lack the list, and stand for all
+   * values.
+   */
   readonly values?: readonly ValueName[];
   /** The command's routes have not served yet, or its canary is running. */
   readonly isTentative?: true;

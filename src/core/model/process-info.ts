@@ -1,4 +1,8 @@
-/** The version of a process and the expiry of its certificates, as `baton status` and the metrics show them. */
+/**
+ * The facts that each process reports about itself, such as its version, the expiry of its certificates and
+ * its own checks. `baton status` and the metrics show them. `InfoSchedule` adds them to only some of the
+ * reports that a process sends to the leader, so that the others stay small.
+ */
 import { family } from '../../lib/exposition.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Machine } from '../../lib/machine.ts';
@@ -6,51 +10,57 @@ import type { Condition } from './condition.ts';
 import type { PublicPorts } from './https.ts';
 import type { VolumeOffer } from './volume.ts';
 
-/** The process' own certificate, its issuers, those for callers, and those of the NATS servers. */
+/**
+ * The kinds of certificates: the process' own, its issuers, those for callers, and those of the NATS servers.
+ */
 export const CERTIFICATE_KINDS = ['process', 'authority', 'caller', 'nats'] as const;
 export type CertificateKind = (typeof CERTIFICATE_KINDS)[number];
 
-/** Times are in ms since 1970. */
+/** The expiry of one certificate. Times are in milliseconds since 1970. */
 export interface CertificateExpiry {
   readonly kind: CertificateKind;
-  /** The common name. */
+  /** The certificate's common name. */
   readonly subject: string;
   readonly expiresMs: number;
-  /** From then on, renewal is overdue. */
+  /** The time from which the renewal is overdue. */
   readonly warnMs: number;
 }
 
 export interface ProcessInfo {
   readonly version: string;
-  /** The one that expires first. Undefined: the process has none. */
+  /** The certificate that expires first, if the process has any. */
   readonly certificate?: CertificateExpiry | undefined;
   readonly condition?: Condition | undefined;
-  /** Only workers report it. */
+  /** The facts about the machine, which only workers report. */
   readonly machine?: Machine | undefined;
-  /** Only workers that have any report them. */
+  /** The volumes of a worker that has any. */
   readonly volumes?: { readonly rows: readonly VolumeOffer[] } | undefined;
-  /** Only data planes with the key `public` report it. */
+  /** The public ports of a data plane with the key `public`. */
   readonly publicPorts?: PublicPorts | undefined;
-  /** It runs with `--ephemeral` and is stopping: once it has ended, it is no part of the cluster. */
+  /**
+   * Whether the process runs with `--ephemeral` and is stopping. Once it has ended, it is no part of the
+   * cluster.
+   */
   readonly leaving?: boolean | undefined;
 }
 
+/** The functions through which a process provides its present facts. */
 export interface ProcessFacts {
   readonly version: string;
   certificates(): readonly CertificateExpiry[];
-  /** One line if the process is not ready because of an expired certificate. */
+  /** Returns one line if the process is not ready because of an expired certificate. */
   expiryProblem(): string | undefined;
   readonly condition?: (() => Condition) | undefined;
-  /** The next report has each change of this. */
+  /** Each change of this result goes into the next report. */
   readonly isDiskSlow?: () => boolean;
-  /** It returns undefined until the interpreters are known. */
+  /** Returns undefined until the machine's interpreters are known. */
   readonly machine?: () => Machine | undefined;
   readonly publicPorts?: () => PublicPorts;
-  /** The next report has each new list. */
+  /** Each new list goes into the next report. */
   readonly volumes?: () => readonly VolumeOffer[];
 }
 
-/** Of several that expire together, the first in the list. */
+/** Returns the item that expires first. Of several that expire together, it is the first in the list. */
 export function earliest<T extends { readonly expiresMs: number }>(
   all: readonly (T | undefined)[],
 ): T | undefined {
@@ -71,7 +81,7 @@ export class InfoSchedule {
     this.#facts = facts;
   }
 
-  /** The next report has the info. Call this for a new leader, and when the condition has changed. */
+  /** Puts the info into the next report. Call this for a new leader, and when the condition has changed. */
   reset(): void {
     this.#dueMs = Number.NEGATIVE_INFINITY;
   }
@@ -88,7 +98,7 @@ export class InfoSchedule {
     this.#volumes = volumes;
     this.#wasDiskSlow = isDiskSlow;
     if (nowMs < this.#dueMs || this.#facts === undefined) return report;
-    // A leaving process repeats it in each report, because any one may be its last.
+    // A leaving process repeats the info in each report, because any one may be its last.
     if (!this.#isLeaving) this.#dueMs = nowMs + limits.processInfoMs;
     const { version, condition } = this.#facts;
     const machine = this.#facts.machine?.();
@@ -105,7 +115,7 @@ export class InfoSchedule {
   }
 }
 
-/** In Prometheus' text format; empty without certificates. */
+/** Returns the metric of the expiries in Prometheus' text format, or an empty text without certificates. */
 export function expirySeries(facts: ProcessFacts | undefined): string {
   const all = facts?.certificates() ?? [];
   const samples = CERTIFICATE_KINDS.flatMap((kind) => {

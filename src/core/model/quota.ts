@@ -1,4 +1,8 @@
-/** Quotas: limits for all functions whose names begin with a prefix (docs/operate/users.md#quotas). */
+/**
+ * A quota limits the resources of all functions whose names begin with a prefix
+ * (docs/operate/users.md#quotas). This file has its types and its texts. It also computes what a function
+ * reserves, which is the use that the replicated state alone shows.
+ */
 import { sizeText } from '../../lib/quantities.ts';
 import { percentOf, type FunctionRecord } from './function.ts';
 import { reaches } from './token.ts';
@@ -8,7 +12,7 @@ export const QUOTA_RESOURCES = ['sandboxes', 'memoryMiB', 'cpuMillis', 'function
 export type SandboxResource = (typeof SANDBOX_RESOURCES)[number];
 export type QuotaResource = (typeof QUOTA_RESOURCES)[number];
 
-/** An absent resource is not limited. 0 allows none. */
+/** The limit of each resource. An absent resource is not limited, and 0 allows none. */
 export type QuotaLimits = { readonly [Resource in QuotaResource]?: number };
 
 export interface Quota {
@@ -25,7 +29,7 @@ export interface ReachedQuota {
 /** The use that follows from the replicated state: functions, and the sandboxes of their minimums and processes. */
 export type Reserved = Record<SandboxResource | 'functions', number>;
 
-/** As in the flags of `baton quota set`. */
+/** The names of the resources, as in the flags of `baton quota set`. */
 export const RESOURCE_NAMES = {
   sandboxes: 'sandboxes',
   memoryMiB: 'memory',
@@ -36,14 +40,14 @@ export const RESOURCE_NAMES = {
 
 const BYTES_PER_MIB = 1_048_576;
 
-/** As the flag accepts it. */
+/** Writes an amount in the form that its flag accepts. */
 export function amountText(resource: QuotaResource, amount: number): string {
   if (resource === 'memoryMiB') return sizeText(amount * BYTES_PER_MIB);
   if (resource === 'queueBytes') return sizeText(amount);
   return `${resource === 'cpuMillis' ? amount / 1_000 : amount}`;
 }
 
-/** `sandboxes 10, memory 8Gi, cpu unlimited` */
+/** Writes limits in the form `sandboxes 10, memory 8Gi, cpu unlimited`. */
 export function limitsText(limits: QuotaLimits, unlimited: readonly QuotaResource[] = []): string {
   const parts = QUOTA_RESOURCES.flatMap((resource) => {
     const limit = limits[resource];
@@ -53,7 +57,7 @@ export function limitsText(limits: QuotaLimits, unlimited: readonly QuotaResourc
   return parts.join(', ') || 'no limits';
 }
 
-/** The limits among the fields of a message. */
+/** Picks the limits from the fields of a message. */
 export function limitsIn(fields: { readonly [Resource in QuotaResource]?: number | undefined }): QuotaLimits {
   return Object.fromEntries(
     QUOTA_RESOURCES.flatMap((resource) =>
@@ -66,7 +70,10 @@ export function limitsIn(fields: { readonly [Resource in QuotaResource]?: number
 export const concerns = ({ prefix }: Pick<Quota, 'prefix'>, tokenPrefix: string): boolean =>
   reaches({ prefix: tokenPrefix }, prefix) || reaches({ prefix }, tokenPrefix);
 
-/** Each revision with traffic has its own minimum. The one with the most traffic also has its processes. */
+/**
+ * Returns what a function reserves. Each revision with traffic has its own minimum, and the one with the most
+ * traffic also has its background processes.
+ */
 export function reservedBy(record: FunctionRecord | undefined): Reserved {
   const reserved = { functions: record === undefined ? 0 : 1, sandboxes: 0, memoryMiB: 0, cpuMillis: 0 };
   if (record === undefined) return reserved;

@@ -1,21 +1,24 @@
-/** Counts of requests, as data planes report them to the leader. */
+/**
+ * The counts of requests that data planes report to the leader. The leader uses them for metrics and for the
+ * verdicts on canaries. A visitor is a browser that a cookie keeps on one revision (visitors.ts).
+ */
 import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 
 export interface Outcomes {
   readonly requests: number;
-  /** Requests with a status of 500 or above, from the function or from baton. */
+  /** The requests with a status of 500 or above, from the function or from baton. */
   readonly errors: number;
 }
 
 export interface CallerOutcomes extends Outcomes {
-  /** Requests whose callers left before the response. They are not among the errors. */
+  /** The requests whose callers left before the response. They are not among the errors. */
   readonly abandoned: number;
 }
 
 /** Requests as a canary counts them: abandoned ones are among the errors. */
 export interface Responses extends Outcomes {
-  /** Requests with a redirect or a 4xx status. They are not among the errors. */
+  /** The requests with a redirect or a 4xx status. They are not among the errors. */
   readonly declined: number;
 }
 
@@ -25,7 +28,7 @@ export interface VisitorRow extends Responses {
 
 /** The requests that had a visitor's cookie (dispatch/visitors.ts). */
 export interface VisitorCounts extends Responses {
-  /** Some of the visitors, by their declined requests, most first. */
+  /** Some of the visitors, sorted by their declined requests, most first. */
   readonly rows: readonly VisitorRow[];
 }
 
@@ -37,7 +40,7 @@ export interface Latencies {
 
 /** Requests that baton refused before it chose a revision. They count for the function, and for none of its revisions. */
 export interface Refusals extends Latencies {
-  /** Those with a status of 500 or above. Only they have latencies. */
+  /** The refusals with a status of 500 or above. Only they have latencies. */
   readonly errors: number;
   readonly rateLimited: number;
 }
@@ -45,13 +48,13 @@ export interface Refusals extends Latencies {
 /** The requests of one revision that have ended since the last report that named it. */
 export interface RequestCounts extends CallerOutcomes, Latencies {
   readonly revision: RevisionId;
-  /** Requests with a redirect or a 4xx status. They are not among the errors. */
+  /** The requests with a redirect or a 4xx status. They are not among the errors. */
   readonly declined: number;
   readonly coldStarts: number;
   readonly visitors?: VisitorCounts;
-  /** Of its function. They are not among the counts above. */
+  /** The refusals of the revision's function. They are not among the counts above. */
   readonly refusals?: Refusals;
-  /** The errors, including refusals, that followed the last success. Undefined: none. */
+  /** The number of errors, including refusals, that followed the last success, if there are any. */
   readonly lastErrors?: number;
 }
 
@@ -72,7 +75,10 @@ export const minus = (a: Responses, b: Responses): Responses => ({
 export const errorRateOf = ({ requests, errors }: Outcomes): number =>
   requests === 0 ? 0 : errors / requests;
 
-/** Some callers always leave, so only a majority of them shows that a function does not respond. */
+/**
+ * Whether too many requests fail or are abandoned. Some callers always leave, so only a majority of them
+ * shows that a function does not respond.
+ */
 export function isFailing({ requests, errors, abandoned }: CallerOutcomes): boolean {
   if (100 * errors > limits.failingPercent * requests) return true;
   return abandoned >= limits.alertErrors && 100 * abandoned > limits.alertErrorPercent * requests;

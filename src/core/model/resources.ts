@@ -1,11 +1,14 @@
-/** Resources and worker labels that a sandbox requires. */
+/**
+ * The resources and worker labels that a sandbox requires, and the defaults for a function that declares
+ * none. The leader places sandboxes by them, and counts the resources against quotas.
+ */
 
 export interface ResourceSpec {
   readonly cpuMillis: number;
   readonly memoryMiB: number;
 }
 
-/** Describes a worker. A selector lists the labels that a worker must have. */
+/** A label describes a worker. A function's selector lists the labels that its workers must have. */
 export interface Label {
   readonly name: string;
   readonly value: string;

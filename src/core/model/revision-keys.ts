@@ -29,17 +29,20 @@ import { versionOfFeatures, type CapabilityName, type Feature } from './capabili
 import { EGRESS, type FunctionSpec, type SandboxSpec } from './function.ts';
 
 interface Key<Value> {
-  /** Every revision has it. All other keys are optional in the codecs. */
+  /** Whether every revision has the key. All other keys are optional in the codecs. */
   readonly isRequired?: true;
-  /** For a key that the last release lacks. */
+  /** The capability of a key that the last release lacks. */
   readonly since?: CapabilityName;
-  /** Values that the last release lacks, although it has the key. */
+  /** The values that the last release lacks although it has the key, with their capabilities. */
   readonly laterValues?: { readonly [Name in Value & string]?: CapabilityName | undefined };
-  /** Stands for the key in documents, with a value that has a unit. For an object: the field that each short form stands for. */
+  /**
+   * The short form that stands for the key in documents, with a value that has a unit. For an object, it maps
+   * each short form to its field.
+   */
   readonly short?: string | Readonly<Record<string, string>>;
-  /** Its field is `repeated`, so an empty list arrives as no list. */
+  /** The key's proto field is `repeated`, so an empty list arrives as no list. */
   readonly isList?: true;
-  /** Its field is a map of messages, so an empty map arrives as no map. */
+  /** The key's proto field is a map of messages, so an empty map arrives as no map. */
   readonly isMap?: true;
   /** The field that is true for an empty list, if that differs from no list. */
   readonly emptyFlag?: string;
@@ -143,7 +146,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
 export interface RevisionKey extends Key<unknown> {
   readonly part: SpecPart;
   readonly name: string;
-  /** Its field in the generated messages, which spell `MiB` as `Mib`. */
+  /** The key's field in the generated messages, which spell `MiB` as `Mib`. */
   readonly field: string;
 }
 
@@ -164,7 +167,7 @@ const VERSIONED_KEYS = REVISION_KEYS.filter((key) => (key.since ?? key.laterValu
 export const valueOfKey = (part: object, { name }: RevisionKey): unknown =>
   (part as Readonly<Record<string, unknown>>)[name];
 
-/** The keys and values that these parts of a specification use, and that the last release lacks. */
+/** Returns the keys and values that these parts of a specification use, and that the last release lacks. */
 export function featuresOf(parts: Partial<FunctionSpec>): Feature[] {
   return VERSIONED_KEYS.flatMap((key) => {
     const value = valueOfKey(parts[key.part] ?? {}, key);
@@ -174,7 +177,7 @@ export function featuresOf(parts: Partial<FunctionSpec>): Feature[] {
   });
 }
 
-/** The lowest version of a worker that can run it. 0: any will do. */
+/** Returns the lowest version of a worker that can run the sandbox, or 0 if any will do. */
 export function workerVersionOf(sandbox: SandboxSpec): number {
   return versionOfFeatures(featuresOf({ sandbox }));
 }

@@ -25,18 +25,21 @@ import type { Trigger } from './trigger.ts';
 
 export interface Preview {
   readonly name: string;
-  /** Wall clock. The leader then deletes the function. */
+  /** The wall-clock time at which the leader deletes the function. */
   readonly expiresMs: number;
-  /** Functions outside the preview that it may call. Absent: none. */
+  /** The functions outside the preview that it may call. Without the list, it may call none. */
   readonly allowCalls?: readonly string[];
 }
 
 /** Each value is JSON, in the canonical form of its key in a function document. A setting at its default is absent. */
 export interface FunctionSettings extends AccessSettings {
   readonly routes?: readonly HostRoute[];
-  /** Absent: only where a redirect or a cookie would not work without the prefix. */
+  /**
+   * Whether a stripped prefix is put back in responses. By default, that happens only where a redirect or a
+   * cookie would not work without it.
+   */
   readonly restorePrefix?: boolean;
-  /** Absent: text is compressed. */
+  /** Whether text responses are compressed, as they are by default. */
   readonly compress?: boolean;
   readonly hsts?: Hsts | false;
   readonly async?: AsyncSettings;
@@ -47,28 +50,35 @@ export interface FunctionSettings extends AccessSettings {
 export type SettingName = keyof FunctionSettings;
 
 /**
- * `restricts-callers`: it decides who may call the function. A preview inherits it from production.
- * `restricts-requests`: it refuses some requests, whoever sends them.
- * `shapes-http`: it changes the routing of requests or their responses, and refuses none.
- * `other`: it does not concern the function's address.
+ * - `restricts-callers`: the setting decides who may call the function. A preview inherits it from
+ *   production.
+ * - `restricts-requests`: it refuses some requests, whoever sends them.
+ * - `shapes-http`: it changes the routing of requests or their responses, and refuses none.
+ * - `other`: it does not concern the function's address.
  */
 type SettingEffect = 'restricts-callers' | 'restricts-requests' | 'shapes-http' | 'other';
 
 interface Setting<Name extends SettingName> {
   readonly effect: SettingEffect;
-  /** For a setting that the last release lacks. Its replicas and data planes cause a refusal by the setting's name. */
+  /**
+   * The capability of a setting that the last release lacks. While a replica or data plane runs that release,
+   * the setting is refused by its name.
+   */
   readonly since?: CapabilityName;
   /** A value in canonical form that is not the default, together with the settings that it requires. Tests deploy it. */
   readonly sample: FunctionSettings & Required<Pick<FunctionSettings, Name>>;
   /** This value is the same as none, and is not stored. */
   readonly default?: FunctionSettings[Name];
-  /** Instead of `default`: callers are treated as with none, but it is stored, as earlier releases did. */
+  /**
+   * An alternative to `default`. Callers are treated as without the setting, but the value is stored, as
+   * earlier releases did.
+   */
   readonly storedDefault?: FunctionSettings[Name];
-  /** Data planes do not receive it, so their version does not matter. */
+  /** Data planes do not receive the setting, so their version does not matter. */
   readonly isLeaderOnly?: true;
-  /** A deployment that omits it keeps it. That always holds for a setting that restricts callers. */
+  /** A deployment that omits the setting keeps it. That is always so for a setting that restricts callers. */
   readonly isSticky?: true;
-  /** The inner keys and values in use that the last release would misread. */
+  /** Returns the inner keys and values in use that the last release would misread. */
   later?(value: NonNullable<FunctionSettings[Name]>): readonly Feature[];
 }
 
@@ -153,24 +163,27 @@ export function settingsWithEffect(...effects: readonly SettingEffect[]): readon
   return SETTING_NAMES.filter((name) => effects.includes(SETTINGS[name].effect));
 }
 
-/** The value that holds while the setting is absent, if it can be written. */
+/** Returns the value that applies while the setting is absent, if it can be written. */
 export function defaultOf(name: SettingName): unknown {
   return SETTINGS[name].default ?? SETTINGS[name].storedDefault;
 }
 
-/** A deployment that omits such a setting keeps it, because the default would remove a protection. */
+/** Whether a deployment that omits the setting keeps it, because the default would remove a protection. */
 export function isSticky(name: SettingName): boolean {
   return SETTINGS[name].effect === 'restricts-callers' || SETTINGS[name].isSticky === true;
 }
 
-/** The lowest version of a data plane that knows all of them. 0: any will do. Infinite: one is from a later release. */
+/**
+ * Returns the lowest version of a data plane that knows all of these settings. It is 0 if any will do, and
+ * infinite if one is from a later release.
+ */
 export function versionOfSettings(settings: FunctionSettings | undefined): number {
   if (settings === undefined) return 0;
   if (!Object.keys(settings).every(isSettingName)) return Infinity;
   return versionOfFeatures(featuresOfSettings(settings));
 }
 
-/** The settings, and the parts of settings, that the last release lacks. */
+/** Returns the settings, and the parts of settings, that the last release lacks. */
 export function featuresOfSettings(settings: FunctionSettings = {}): Feature[] {
   const named = SETTING_NAMES.flatMap((name) => {
     const { since } = SETTINGS[name];
@@ -179,14 +192,14 @@ export function featuresOfSettings(settings: FunctionSettings = {}): Feature[] {
   return [...named, ...laterFeaturesOf(settings)];
 }
 
-/** The parts that a release which knows the setting's name may still misread. */
+/** Returns the parts that a release which knows the setting's name may still misread. */
 export function laterFeaturesOf(settings: FunctionSettings): Feature[] {
   return SETTING_NAMES.flatMap((name) =>
     settings[name] === undefined ? [] : (SETTINGS[name].later?.(settings[name] as never) ?? []),
   );
 }
 
-/** Undefined: none is left. */
+/** Returns the settings that `keep` accepts, or undefined if none is left. */
 function filtered(
   settings: FunctionSettings | undefined,
   keep: (name: SettingName, value: unknown) => boolean,
@@ -200,23 +213,26 @@ export function withoutDefaults(settings: FunctionSettings | undefined): Functio
   return filtered(settings, (name, value) => canonical(value) !== canonical(SETTINGS[name].default));
 }
 
-/** Up to 0.11, `oldRevisions: public` was the default and was not stored. The hashes of logs depend on that. */
+/**
+ * Removes `oldRevisions: public`. Up to 0.11, that was the default and was not stored, and the hashes of logs
+ * depend on that.
+ */
 export function withoutPublicRevisions(settings: FunctionSettings | undefined): FunctionSettings | undefined {
   return filtered(settings, (name, value) => name !== 'oldRevisions' || value !== 'public');
 }
 
-/** Without the fields that the cluster adds to triggers. */
+/** Returns the settings without the fields that the cluster adds to triggers. */
 export function asDeployed(settings: FunctionSettings): FunctionSettings {
   const triggers = settings.triggers?.map(({ since: _since, position: _position, ...trigger }) => trigger);
   return triggers === undefined ? settings : { ...settings, triggers };
 }
 
-/** The settings that data planes receive. */
+/** Returns the settings that data planes receive. */
 export function routedSettings(settings: FunctionSettings | undefined): FunctionSettings | undefined {
   return filtered(settings, (name) => SETTINGS[name].isLeaderOnly !== true);
 }
 
-/** The settings in `after` that are new or have another value. */
+/** Returns the settings in `after` that are new or have another value. */
 export function newSettings(
   before: FunctionSettings | undefined,
   after: FunctionSettings | undefined,
@@ -224,7 +240,10 @@ export function newSettings(
   return filtered(after, (name, value) => canonical(value) !== canonical(before?.[name]));
 }
 
-/** The settings that are in force although a deployment has omitted them, and that differ from their default. */
+/**
+ * Returns the settings that are in force although a deployment has omitted them, and that differ from their
+ * default.
+ */
 export function keptSettings(inForce: FunctionSettings | undefined, given: FunctionSettings): SettingName[] {
   const kept = filtered(inForce, (name, value) => !Object.hasOwn(given, name) && value !== defaultOf(name));
   return Object.keys(kept ?? {}) as SettingName[];
@@ -236,8 +255,8 @@ interface Deployed {
 }
 
 /**
- * The settings after a deployment. One that leaves traffic to other revisions does not describe the whole function, and keeps all that it
- * omits. So does a client that knows no settings.
+ * Returns the settings after a deployment. One that leaves traffic to other revisions does not describe the
+ * whole function, and keeps all that it omits. So does one from a client that knows no settings.
  */
 export function settingsAfter(
   current: FunctionSettings | undefined,
@@ -248,7 +267,7 @@ export function settingsAfter(
   return withoutDefaults({ ...filtered(current, (name) => staysIfOmitted(name, deployment)), ...settings });
 }
 
-/** The settings that a deployment states or resets. */
+/** Returns the settings that a deployment states or resets. */
 export function describedSettings(deployment: Deployed): SettingName[] {
   const { settings } = deployment;
   if (settings === undefined) return [];
@@ -256,7 +275,7 @@ export function describedSettings(deployment: Deployed): SettingName[] {
 }
 
 function staysIfOmitted(name: SettingName, { settings, percent }: Deployed): boolean {
-  // These are part of the access that they came with.
+  // `jwt` and `callers` belong to the `access` that they came with.
   if (name === 'jwt') return settings?.access === undefined;
   if (name === 'callers') return (settings?.access ?? 'internal') === 'internal';
   return percent < 100 || isSticky(name);

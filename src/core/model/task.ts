@@ -1,6 +1,8 @@
 /**
- * A task is a sandbox without a port: a one-off command, a release command, or an instance of a background process
- * (docs/internals/adr/0058-tasks.md). On the bus it has the revision id 0, so that no leader publishes it as an endpoint.
+ * A task is a sandbox without a port, which runs a command: a run (`baton run`), the release command of a
+ * deployment, or an instance of a background process (docs/internals/adr/0058-tasks.md). This file has its
+ * description, and the messages by which the leader exchanges input and output with its worker. On the bus a
+ * task has the revision id 0, so that no leader publishes it as an endpoint.
  */
 import type { FunctionName, FunctionUid, SandboxId } from '../../lib/ids.ts';
 import type { ResourceSpec } from './resources.ts';
@@ -12,10 +14,10 @@ export type TaskKind = (typeof TASK_KINDS)[number];
 /** The `reason` of a run or a release command that has its code, and waits for {@link TaskRequest.begin}. */
 export const HELD = 'waiting for the leader';
 
-/** Begins the line that names the files which a sandbox wrote in vain. */
+/** The beginning of the line that names the files which a sandbox wrote in vain. */
 export const DISCARDED = 'baton: files that this sandbox wrote are discarded';
 
-/** Runs the shell that the sandbox has. */
+/** The argv that runs bash if the sandbox has it, and otherwise sh. */
 export const SHELL: readonly string[] = ['/bin/sh', '-c', 'command -v bash >/dev/null && exec bash; exec sh'];
 
 export interface TerminalSize {
@@ -26,35 +28,35 @@ export interface TerminalSize {
 /** The leader describes a task in its create command, and the worker repeats that in its reports. A new leader needs nothing else. */
 export interface Task {
   readonly kind: TaskKind;
-  /** The name of its process, or else its kind. */
+  /** The name of the background process, or else the task's kind. */
   readonly name: string;
   readonly function: FunctionName;
-  /** 0: the release command of a new function. */
+  /** This is 0 for the release command of a new function. */
   readonly uid: FunctionUid;
   /** The number of its revision. */
   readonly number: number;
-  /** 0: it has no secrets. */
+  /** The stamp of its secrets (secret.ts), or 0 if it has none. */
   readonly secretsStamp: number;
   readonly resources: ResourceSpec;
-  /** For lists, and therefore shortened. The specification has the argv. */
+  /** The command as lists show it, which may be shortened. The specification has the argv. */
   readonly command: string;
-  /** From SIGTERM to SIGKILL. */
+  /** The time from SIGTERM to SIGKILL. */
   readonly graceMs: number;
-  /** Undefined: it is a process. */
+  /** This is absent for a background process. */
   readonly request?: TaskOrigin | undefined;
 }
 
 /** The API request that a run or a release command belongs to. */
 export interface TaskOrigin {
-  /** The same for all retries of the request. */
+  /** A key that is the same for all retries of the request. */
   readonly key: string;
   /** The name of the API token. */
   readonly token: string;
   readonly wallMs: number;
   readonly timeoutMs: number;
-  /** Its input and output belong to a client, and are in no log. */
+  /** Whether the task's input and output belong to a client. They are then in no log. */
   readonly isAttached: boolean;
-  /** Only if it is attached. Undefined: it has pipes. */
+  /** The size of an attached task's terminal. Without one, the task has pipes. */
   readonly terminal?: TerminalSize | undefined;
 }
 
@@ -64,22 +66,28 @@ export interface OutputChunk {
 }
 
 export interface InputChunk {
-  /** 1, 2, 3 … */
+  /** The chunk's number, from 1. */
   readonly seq: number;
   readonly data: Uint8Array;
   readonly isLast: boolean;
 }
 
-/** From the leader to the worker of a run or a release command. A repeated request has no second effect. */
+/**
+ * A request from the leader to the worker of a run or a release command. A repeated request has no second
+ * effect.
+ */
 export interface TaskRequest {
   readonly sandbox: SandboxId;
   /** The task must belong to this function. */
   readonly function: FunctionName;
   /** An attached run must belong to this token. */
   readonly token: string;
-  /** Starts the command. The leader sends this only after the replicated state has claimed the sandbox for its request. */
+  /**
+   * This starts the command. The leader sends it only after the replicated state has tied the request to this
+   * sandbox (`ClaimTask`).
+   */
   readonly begin?: boolean | undefined;
-  /** Waits for the output chunk with this number. The client has all earlier ones. */
+  /** The number of the output chunk to wait for. The client has all earlier ones. */
   readonly readAt?: number | undefined;
   readonly awaitsEnd?: boolean | undefined;
   readonly input?: InputChunk | undefined;
@@ -87,23 +95,23 @@ export interface TaskRequest {
 }
 
 export interface TaskEnd {
-  /** As a shell reports it. Undefined: the command did not start. */
+  /** The exit status, as a shell reports it. It is absent if the command did not start. */
   readonly exitStatus?: number | undefined;
   readonly reason: string;
   /** The last lines of its output, unless it was attached. */
   readonly log: string;
-  /** As in its sandbox's status. */
+  /** The data files that it has written outside its volumes, as in its sandbox's status. */
   readonly written?: { readonly rows: readonly WrittenFile[] } | undefined;
 }
 
 export interface TaskReply {
-  /** False: the worker has no such task, for example because it has restarted. */
+  /** This is false if the worker has no such task, for example because it has restarted. */
   readonly isKnown: boolean;
   /** The last input chunk that the worker has accepted. */
   readonly inputSeq: number;
-  /** The number of the first chunk. Above `readAt`, the ones between were discarded. */
+  /** The number of the first chunk in `output`. If it is above `readAt`, the ones between were discarded. */
   readonly outputAt: number;
   readonly output: readonly OutputChunk[];
-  /** For a read: only with the last chunk. */
+  /** The task's end. The reply to a read has it only together with the last chunk. */
   readonly end?: TaskEnd | undefined;
 }

@@ -1,20 +1,28 @@
-/** The function key `triggers` (docs/reference/requests.md#triggers), in its canonical form. A key at its default is absent. */
+/**
+ * A trigger calls a function on a schedule, or for each message of a NATS stream. These types are the entries
+ * of the function key `triggers` in their canonical form, in which a key at its default is absent
+ * (docs/reference/requests.md#triggers). A tick is one due time of a schedule. A trigger's position is how
+ * far it has got.
+ */
 interface TriggerBase {
-  /** With a query, if any. Undefined: `/`. */
+  /** The path of the calls, with a query if there is one. The default is `/`. */
   readonly path?: string;
-  /** The number of the first revision that handles its calls. Undefined: all do. The cluster sets it, as it does `position`. */
+  /**
+   * The number of the first revision that handles its calls. Without it, all do. The cluster sets it, as it
+   * does `position`.
+   */
   readonly since?: number;
-  /** Names its position in a stream, if its identity does not. */
+  /** The name of its position in a stream, if that differs from its identity (`identityOf`). */
   readonly position?: string;
 }
 
-/** Carries `since` in the stored request of a trigger's call. Functions do not receive it. */
+/** The header that carries `since` in the stored request of a trigger's call. Functions do not receive it. */
 export const SINCE_HEADER = 'x-baton-since';
 
 export interface SchedulePolicy {
-  /** Undefined: a tick is skipped while the call of the previous one has not ended. */
+  /** By default, a tick is skipped while the call of the previous one has not ended. */
   readonly overlap?: 'allow';
-  /** The ticks that run after an outage. Undefined: the latest. */
+  /** The ticks that run after an outage. By default, the latest does. */
   readonly missed?: 'all' | 'none';
 }
 
@@ -23,12 +31,12 @@ export type Schedule = TriggerBase &
   ({ readonly cron: string; readonly timeZone?: string } | { readonly every: string });
 
 export interface StreamTrigger extends TriggerBase {
-  /** A name in the replicas' configuration. */
+  /** The name of a source in the replicas' configuration. */
   readonly source: string;
   readonly stream: string;
-  /** Undefined: all messages. */
+  /** A filter on the messages' subjects. By default, all messages count. */
   readonly subject?: string;
-  /** Undefined: from the first message of the stream. */
+  /** By default, the trigger begins with the first message of the stream. */
   readonly start?: 'new';
 }
 
@@ -36,17 +44,19 @@ export type Trigger = Schedule | StreamTrigger;
 
 export const isSchedule = (trigger: Trigger): trigger is Schedule => !('source' in trigger);
 
-/** A function has at most one trigger with this text. */
+/** Returns a text that identifies the trigger. A function has at most one trigger with this text. */
 export function identityOf(trigger: Trigger): string {
   if (!isSchedule(trigger)) return JSON.stringify([trigger.source, trigger.stream, trigger.subject]);
   const when = 'cron' in trigger ? [trigger.cron, trigger.timeZone] : [trigger.every];
   return JSON.stringify([...when, trigger.path]);
 }
 
-/** A trigger continues where it was as long as this text stays the same. */
+/**
+ * Returns the name of the trigger's position. It continues where it was as long as this text stays the same.
+ */
 export const positionOf = (trigger: Trigger): string => trigger.position ?? identityOf(trigger);
 
-/** `cron 0 3 * * * Europe/Berlin → /nightly` */
+/** Describes a trigger, for example as `cron 0 3 * * * Europe/Berlin → /nightly`. */
 export function triggerText(trigger: Trigger): string {
   const words = isSchedule(trigger)
     ? 'cron' in trigger

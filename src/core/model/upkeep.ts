@@ -1,4 +1,8 @@
-/** The replicated settings and progress of alerts and scheduled backups. Times are a leader's wall clock. */
+/**
+ * Upkeep is the leader's sending of alerts and taking of scheduled backups. These are its settings and its
+ * progress, which are replicated so that the next leader can continue. core/alerts and core/backups have the
+ * decisions. A receiver is a URL that gets alerts. Times are a leader's wall clock.
+ */
 import type { Encrypted } from './https.ts';
 
 export const ALERT_FORMATS = ['json', 'slack', 'discord', 'text', 'alertmanager'] as const;
@@ -10,41 +14,47 @@ export interface Receiver {
   /** The scheme, host and port of the URL, which may be shown. */
   readonly origin: string;
   readonly format: AlertFormat | 'heartbeat';
-  /** How long a problem must last; for a heartbeat, the time between two calls. */
+  /** How long a problem must last before it is sent. For a heartbeat, it is the time between two calls. */
   readonly afterMs: number;
-  /** It came from a backup, and gets nothing until it is resumed. */
+  /** Whether the receiver came from a backup, and gets nothing until it is resumed. */
   readonly isPaused: boolean;
 }
 
 /** One problem, as a leader observes it. `kind` and `subject` identify it, while its message may change. */
 export interface Finding {
   readonly kind: string;
-  /** A host, process, function or receiver. Empty: the cluster. */
+  /** The name of a host, process, function or receiver. It is empty for the cluster. */
   readonly subject: string;
   readonly severity: 'critical' | 'warning';
   readonly message: string;
   readonly hint: string;
-  /** The time that a new leader may need to find it again. */
+  /** The time that a new leader may need to find the problem again. */
   readonly relearnMs: number;
-  /** Planned work causes it for up to this long, so it is not sent earlier. */
+  /** Planned work causes the problem for up to this long, so it is not sent earlier. */
   readonly patienceMs?: number;
-  /** It comes and goes, as in a crash loop. A shorter absence does not interrupt it. */
+  /**
+   * The problem comes and goes, as in a crash loop. An absence that is shorter than this does not interrupt
+   * it.
+   */
   readonly gapMs?: number;
-  /** It is sent again when this rises. */
+  /** The problem is sent again when this rises. */
   readonly level?: number;
-  /** It reports something that has happened, so it has no reminder and no message at its end. */
+  /** A notice reports something that has happened, so it has no reminder and no message at its end. */
   readonly isNotice?: true;
 }
 
 export interface Alert extends Finding {
-  /** `pending`: it has not lasted long enough. `due`: the receiver may not know its present state. `sent`: the receiver knows that it is open. */
+  /**
+   * A `pending` alert has not lasted long enough. For a `due` one, the receiver may lack its present state.
+   * For a `sent` one, the receiver has got the message that it is open.
+   */
   readonly phase: 'pending' | 'due' | 'sent';
   readonly sinceMs: number;
-  /** 0: never. */
+  /** When the alert was last sent, or 0 if it never was. */
   readonly sentMs: number;
-  /** How often it has returned or become worse. Each time doubles the wait for its next message. */
+  /** How often the problem has returned or become worse. Each time doubles the wait for its next message. */
   readonly repeats: number;
-  /** It became critical after it was due as a warning. */
+  /** The alert became critical after it was due as a warning. */
   readonly wasWarning?: true;
 }
 
@@ -58,7 +68,7 @@ export interface Failure {
 /** The state of one receiver's alerts, from which the next leader continues. */
 export interface Ledger {
   readonly alerts: readonly Alert[];
-  /** Alerts that have ended lately, oldest first. */
+  /** The alerts that have ended lately, oldest first. */
   readonly ended: readonly { readonly key: string; readonly atMs: number; readonly repeats: number }[];
   /** When the budget of messages is full again. */
   readonly refilledMs: number;
@@ -71,24 +81,24 @@ export interface BucketPlace {
   readonly endpoint: string;
   readonly region: string;
   readonly bucket: string;
-  /** Without a slash at either end. It may be empty. */
+  /** The prefix of the objects' keys, without a slash at either end. It may be empty. */
   readonly prefix: string;
 }
 
 export interface BackupSchedule extends BucketPlace {
-  /** JSON of `BucketCredentials` (ports/bucket.ts). */
+  /** The JSON of `BucketCredentials` (ports/bucket.ts). */
   readonly credentials: Encrypted;
   readonly cron: string;
-  /** Absent: UTC. */
+  /** The time zone of `cron`, by default UTC. */
   readonly timeZone?: string;
   readonly keep: number;
-  /** It came from a backup, and does not run until it is resumed. */
+  /** Whether the schedule came from a backup, and does not run until it is resumed. */
   readonly isPaused: boolean;
 }
 
-/** No backup contains this, so a restored cluster is another owner. */
+/** The progress of scheduled backups. No backup contains it, so a restored cluster is another owner. */
 export interface BackupProgress {
-  /** A random id in the names of this cluster's objects. Empty before its first upload. */
+  /** A random id in the names of this cluster's objects. It is empty before the first upload. */
   readonly owner: string;
   /** The start of the last verified backup in the bucket. */
   readonly coveredMs: number;
@@ -103,14 +113,14 @@ export interface BackupProgress {
 
 export const NO_PROGRESS: BackupProgress = { owner: '', coveredMs: 0, unverified: [] };
 
-/** Absent parts stay as they are. */
+/** One change of the upkeep state. Absent parts stay as they are. */
 export interface UpkeepEdit {
   readonly receivers?: readonly Receiver[];
-  /** The name of a receiver. */
+  /** The name of a receiver to remove. */
   readonly removed?: string;
   readonly ledger?: Ledger & { readonly receiver: string };
   readonly schedule?: BackupSchedule | null;
   readonly progress?: BackupProgress;
-  /** Of a scheduled or a manual backup. */
+  /** The time of the last backup, whether it was scheduled or manual. */
   readonly lastBackupMs?: number;
 }

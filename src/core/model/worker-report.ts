@@ -1,7 +1,11 @@
 /**
- * Messages from a worker to the leader. Changes are numbered by the worker's `version` counter, so these messages may be reordered, lost or
- * duplicated and still merge to the same view: the highest version of a sandbox wins, and an inventory removes a missing sandbox unless
- * that sandbox is newer than the inventory.
+ * The messages from a worker to the leader: heartbeats with the latest changes of its sandboxes, a hello for
+ * each new leader, and on request an inventory of all sandboxes. worker-view.ts merges them into the leader's
+ * view.
+ *
+ * Changes are numbered by the worker's `version` counter, so the messages may be reordered, lost or
+ * duplicated and still merge to the same view. The highest version of a sandbox wins, and an inventory
+ * removes a missing sandbox unless that is newer than the inventory.
  */
 import type { Digest, RevisionId } from '../../lib/ids.ts';
 import type { Fence, Incarnation } from './fence.ts';
@@ -20,17 +24,20 @@ export interface WorkerCapacity {
 export interface MemoryUsage {
   readonly revisions: readonly RevisionId[];
   readonly mebibytes: readonly number[];
-  /** Their number. */
+  /** The number of each revision's sandboxes. */
   readonly sandboxes: readonly number[];
-  /** The use of its largest sandbox. */
+  /** The use of each revision's largest sandbox. */
   readonly largest: readonly number[];
-  /** The lowest use of a ready sandbox, with its template: a start needs at least this. 0: none is ready. */
+  /**
+   * The lowest use of a ready sandbox of each revision, with its template, or 0 if none is ready. A start
+   * needs at least this.
+   */
   readonly least: readonly number[];
 }
 
 /** The sandboxes of `revisions[i]` use `millis[i]` thousandths of a core together. Idle revisions are missing. */
 export interface CpuUsage {
-  /** All that the worker's sandboxes can use. */
+  /** The number of cores that the worker's sandboxes can use in all. */
   readonly cores: number;
   readonly revisions: readonly RevisionId[];
   readonly millis: readonly number[];
@@ -38,56 +45,68 @@ export interface CpuUsage {
 
 /** A worker's measurements. The leader keeps the latest of each (fleet/readings.ts). */
 export interface WorkerReadings {
-  /** Sent every few seconds while it has measured sandboxes, in a hello, and when a sandbox has grown. */
+  /**
+   * This is sent every few seconds while the worker has measured sandboxes, in a hello, and when a sandbox
+   * has grown.
+   */
   readonly memory?: MemoryUsage | undefined;
-  /** Sent with `memory`. */
+  /** This is sent together with `memory`. */
   readonly cpu?: CpuUsage | undefined;
-  /** Undefined: the worker cannot measure its host. */
+  /** The memory that the host has left, if the worker can measure it. */
   readonly room?: MemoryRoom | undefined;
-  /** The starts that have left its queue. Undefined: its driver has no queue. */
+  /** The number of starts that have left the worker's queue, if its driver has one. */
   readonly begunStarts?: number | undefined;
 }
 
-/** Sent periodically, and at once on a change. */
+/** The message that a worker sends periodically, and at once on a change. */
 export interface WorkerHeartbeat extends WorkerReadings {
   readonly kind: 'heartbeat';
   readonly incarnation: Incarnation;
-  /** Rises by one with each heartbeat of this incarnation. */
+  /** This number rises by one with each heartbeat of this incarnation (run of the worker's process). */
   readonly seq: number;
   /** The NATS server that the worker is connected to. */
   readonly natsServer: string;
   readonly capacity: WorkerCapacity;
   readonly cordoned: boolean;
-  /** Cordoned, and its sandboxes are to be moved to other workers. */
+  /** Whether the worker is cordoned, and its sandboxes are to be moved to other workers. */
   readonly draining: boolean;
-  /** Its process is about to exit, and waits for the notice `running-calls`. */
+  /** The worker's process is about to exit, and waits for the notice `running-calls`. */
   readonly stopping?: true;
   readonly driver: string;
-  /** Human-readable: how sandboxes are isolated from the host, e.g. "none; programs use the host's network". */
+  /**
+   * A text for people on how sandboxes are isolated from the host, such as "none; programs use the host's
+   * network".
+   */
   readonly isolation: string;
-  /** It can run images, and functions without egress. */
+  /** Whether the worker can run images, and functions without egress. */
   readonly isolates: boolean;
-  /** The host ports that its jails may reach, as `hostPortsText` writes them. Undefined: it has no jails. */
+  /**
+   * The host ports that its jails (isolated sandboxes) may reach, as `hostPortsText` writes them. It is
+   * absent without jails.
+   */
   readonly hostPorts?: string;
-  /** The same for all workers on one machine or Kubernetes node. */
+  /** An id that is the same for all workers on one machine or Kubernetes node. */
   readonly hostId?: string;
-  /** Its version (capabilities.ts). Undefined: 0. */
+  /** The worker's version (capabilities.ts). An absent one counts as 0. */
   readonly specVersion?: number;
-  /** The public key for which the leader seals secrets. Undefined: it cannot open secrets. */
+  /** The public key for which the leader seals secrets. It is absent if the worker cannot open secrets. */
   readonly sealingKey?: string | undefined;
-  /** Sent in a hello, and every few seconds. */
+  /** This is sent in a hello, and every few seconds. */
   readonly info?: ProcessInfo | undefined;
-  /** Functions select workers by these. Sorted by name. */
+  /** The labels by which functions select workers, sorted by name. */
   readonly labels: readonly Label[];
-  /** Highest fence that this worker has seen. It is persisted before the worker acts under it. */
+  /** The highest fence that this worker has seen. It is persisted before the worker acts under it. */
   readonly fence: Fence;
-  /** Last command applied under `fence` by this incarnation; 0: none. */
+  /** The number of the last command that this incarnation has applied under `fence`, or 0. */
   readonly lastCommand: number;
   /** `changes` covers versions in (sinceVersion, version]. A receiver whose version is below sinceVersion asks for an inventory. */
   readonly sinceVersion: number;
   readonly version: number;
   readonly changes: readonly SandboxStatus[];
-  /** Unpacked artifacts added and removed in the same range of versions. No digest is in both lists. */
+  /**
+   * The unpacked artifacts that were added and removed in the same range of versions. No digest is in both
+   * lists.
+   */
   readonly artifactsAdded: readonly Digest[];
   readonly artifactsRemoved: readonly Digest[];
 }
@@ -98,12 +117,15 @@ export interface RevisionCounts {
   readonly ready: number;
 }
 
-/** The answer to the first beacon of a term. With it the leader can place sandboxes and count the scale before the inventory arrives. */
+/**
+ * The response to the first beacon of a term. With it the leader can place sandboxes and count the scale
+ * before the inventory arrives.
+ */
 export interface WorkerHello {
   readonly kind: 'hello';
   readonly heartbeat: WorkerHeartbeat;
   readonly counts: readonly RevisionCounts[];
-  /** Its unpacked artifacts, up to the number that it reports. */
+  /** The worker's unpacked artifacts, up to a limit. */
   readonly artifacts: readonly Digest[];
 }
 

@@ -1,11 +1,16 @@
 /**
- * Decides which messages a replica processes.
+ * Decides which messages a replica processes. raft.ts calls `admit` first for each one. The founders are the
+ * cluster's first members, an incarnation is one run of a replica's process, and "the thesis" is Ongaro's on
+ * Raft.
  *
- *   AD1  sender and receiver have the same founders: the majorities of another list are not ours. The list of a replica that started empty
- *        is only a guess, and is not compared once the membership has changed;
- *   AD2  a sender need not be a member here, since this log may lack its addition (thesis 4.1);
- *   AD3  a replica whose removal is committed has no effect, whatever its term (thesis 4.2.3). It receives a notice, and stops;
- *   AD4  messages of another epoch or of an earlier incarnation are dropped.
+ *   AD1  Sender and receiver must have the same founders, because the majorities of another list are not
+ *        ours. The list of a replica that started empty is only a guess, and is not compared once the
+ *        membership has changed.
+ *   AD2  A sender need not be a member here, since this log may lack its addition (thesis 4.1).
+ *   AD3  A replica whose removal is committed has no effect, whatever its term (thesis 4.2.3). It receives a
+ *        notice, and stops.
+ *   AD4  Messages of another epoch or of an earlier incarnation are dropped, except by an empty replica that
+ *        adopts a higher epoch (rejoin.ts).
  */
 import { orderIncarnation } from '../model/fence.ts';
 import { admitHistory } from './divergence.ts';
@@ -15,7 +20,7 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { RaftMessage } from './types.ts';
 
-/** False: refused. */
+/** Returns whether to process the message, and updates the record of its sender. */
 export function admit(s: RaftState, message: RaftMessage, hasOtherHistory: boolean): boolean {
   const isOurs = message.to === s.id && message.from !== s.id && message.cluster === s.config.cluster;
   if (s.failed || s.isRemoved || !isOurs || !hasSameFounders(s, message)) return false;
@@ -52,7 +57,7 @@ function admitIncarnation(s: RaftState, peer: Peer, message: RaftMessage): boole
     peer.incarnation = message.incarnation;
     peer.reset(s.log.lastIndex);
     peer.hasDiverged = false;
-    // The leader that we followed was restarted: it does not lead any more.
+    // The leader that this replica followed has restarted, so it does not lead any more.
     if (s.role === 'follower' && s.leader === peer.id && message.body.kind !== 'append') {
       becomeFollower(s, s.term, '');
     }
@@ -60,7 +65,10 @@ function admitIncarnation(s: RaftState, peer: Peer, message: RaftMessage): boole
   return true;
 }
 
-/** AD3. It is not stored: after a restart, the first request gets the same notice. */
+/**
+ * Handles the notice of this replica's removal (AD3). That is not stored, because after a restart the first
+ * request gets the same notice.
+ */
 export function onRemoved(s: RaftState): void {
   becomeFollower(s, s.term, '');
   s.isRemoved = true;

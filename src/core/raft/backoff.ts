@@ -1,14 +1,17 @@
 /**
- * Stretches the election timeout while leaders keep losing their term. A new leader has work to do for every function. On a machine where
- * that outlasts the timeout, each successor would lose its term the same way.
+ * Stretches the election timeout while leaders keep losing their term. A new leader has work to do for every
+ * function. On a machine where that outlasts the timeout, each successor would lose its term the same way.
+ * `RaftState` (state.ts) records each new term here, and roles.ts and quorum.ts read the timeout.
  *
- *   BO1  it delays only campaigns and a leader's step-down. The time for which a leader may act without a quorum stays the same;
- *   BO2  a term that ends by a hint or a transfer says nothing about the machine's speed, and ends the backoff.
+ *   BO1  The backoff delays only campaigns and a leader's step-down. The time for which a leader may act
+ *        without a quorum stays the same.
+ *   BO2  A term that ends by a hint (the leader's process is gone) or by a transfer of leadership is no
+ *        evidence of a slow machine, and ends the backoff.
  */
 
-/** In stretched election timeouts: a term that lasts longer was stable. */
+/** A term that lasts longer than this many stretched election timeouts counts as stable. */
 const STABLE_TIMEOUTS = 6;
-/** By the number of short terms in a row. One is no pattern. */
+/** The factor of the timeout, indexed by the number of short terms in a row. A single one changes nothing. */
 const FACTORS = [1, 1, 2, 4, 8, 16];
 
 export class ElectionBackoff {

@@ -79,7 +79,7 @@ export function voteRequest(s: RaftState, pre: boolean): RaftBody {
   return { kind: 'vote-request', pre, lastIndex, lastTerm, hint: s.campaignHint, force: s.campaignForce };
 }
 
-/** Our own vote became durable. */
+/** Counts a candidate's vote for itself, once that is durable. */
 export function countOwnVote(s: RaftState): void {
   if (s.role !== 'candidate' || s.vote !== s.id || !s.isHardDurable) return;
   s.votes.set(s.id, true);
@@ -99,12 +99,16 @@ function tally(s: RaftState): void {
     s.campaignHint &&
     s.votes.size - granted > Math.max(0, s.otherVoters.length - s.quorum)
   ) {
-    // EL6. The leader that is gone does not answer, and without it there is no majority. Of two voters, it has just granted the PreVote.
+    // The leader that is gone does not reply, and without it there is no majority, so the candidate gives up
+    // and tries again soon (EL6). In a cluster of two voters, the other one has just granted the PreVote, so
+    // there the candidate waits for its reply.
     yieldCampaign(s);
   }
 }
 
-/** EL2: there is a leader, as far as this replica can tell. */
+/**
+ * Whether this replica leads, or has had a recent message from a leader that is not known to be gone (EL2).
+ */
 function isLeaderFresh(s: RaftState): boolean {
   if (s.role === 'leader') return true;
   return s.leader !== '' && !s.leaderGone && s.nowMs - s.leaderContactMs < s.config.electionTimeoutMs;
@@ -122,7 +126,7 @@ export function onVoteRequest(s: RaftState, from: ReplicaId, term: number, reque
       if (s.leader !== '') s.probe = s.leader;
       return;
     }
-    // Its heartbeat shows the candidate that the leader is alive.
+    // The leader's heartbeat shows the candidate that the leader is alive.
     if (s.role === 'leader') s.wantHeartbeat = true;
     return refuse(s, from, term, request);
   }
@@ -165,7 +169,7 @@ function answerVote(s: RaftState, from: ReplicaId, term: number, request: VoteRe
   s.send(from, { kind: 'vote-reply', pre: request.pre, granted, asked });
 }
 
-/** EL5. Both sides come to the same result. */
+/** Whether this pre-candidate must yield to the other one (EL5). Both sides come to the same result. */
 function hasPrecedence(s: RaftState, other: ReplicaId, { lastIndex, lastTerm }: VoteRequest): boolean {
   return !s.log.isAtLeast(lastIndex, lastTerm) || other < s.id;
 }
@@ -191,7 +195,10 @@ export function onVoteReply(
   tally(s);
 }
 
-/** Two "no responders" in a row: the leader is gone, until anything comes from it (EL3). */
+/**
+ * Handles a hint: two probes in a row have found no subscriber on the leader's subject. The leader counts as
+ * gone until it sends another append or chunk (EL3).
+ */
 export function onHint(s: RaftState, leader: ReplicaId): void {
   if (s.role !== 'follower' || s.leader !== leader || s.leaderGone || !s.voter) return;
   s.backoff.reset();
@@ -213,6 +220,7 @@ function answerDeferred(s: RaftState, from: ReplicaId): void {
   else refuse(s, from, deferred.term, deferred.request);
 }
 
+/** Handles the leader's request to take over. The replica campaigns at once, without a PreVote. */
 export function onTimeoutNow(s: RaftState, from: ReplicaId): void {
   if (s.role !== 'follower' || s.leader !== from || !mayCampaign(s)) return;
   s.backoff.reset();

@@ -1,4 +1,9 @@
-/** What a leader sends to its peers: heartbeats, appends within a window, snapshot chunks, and the request to take over. */
+/**
+ * Sends the leader's messages to its peers: heartbeats, appends, chunks of a snapshot, and the request to
+ * take over the leadership. Inputs mostly set `wantHeartbeat` or `wantAppend`, and raft.ts calls
+ * `flushLeader` before it returns its output, so several inputs share a message. A peer's window is the
+ * number of appends that may be unacknowledged (progress.ts).
+ */
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
@@ -6,7 +11,7 @@ import type { Peer } from './progress.ts';
 import { beginRound } from './quorum.ts';
 import type { RaftState } from './state.ts';
 
-/** Once per Ready: sends what the inputs since the last one made necessary. */
+/** Sends the heartbeats and appends that the inputs since the last `Ready` have made necessary. */
 export function flushLeader(s: RaftState): void {
   if (s.role !== 'leader') return;
   if (s.wantHeartbeat) {
@@ -22,7 +27,10 @@ export function flushLeader(s: RaftState): void {
   }
 }
 
-/** It repeats no data, because each read and commit causes a heartbeat. Its reply shows whether data was lost. */
+/**
+ * Sends a heartbeat. It repeats no data, because reads and commits cause many heartbeats. Its reply shows
+ * whether data was lost.
+ */
 function heartbeat(s: RaftState, peer: Peer): void {
   if (peer.feeding.mode === 'snapshot') {
     sendChunk(s, peer, 0);
@@ -56,7 +64,7 @@ function sendAppend(
   if (last !== undefined && peer.feeding.mode === 'replicate') peer.sent(last.index);
 }
 
-/** Sends a peer what it lacks, as far as its window allows. */
+/** Sends a peer the entries that it lacks, as far as its window allows. */
 export function feed(s: RaftState, peer: Peer): void {
   for (;;) {
     const { feeding } = peer;
@@ -81,7 +89,10 @@ function startSnapshot(s: RaftState, peer: Peer): void {
   sendChunk(s, peer);
 }
 
-/** @param maxBytes 0: it only asks which byte the peer needs next */
+/**
+ * Sends the peer its next chunk of the snapshot. With `maxBytes` 0, it only asks which byte the peer needs
+ * next.
+ */
 export function sendChunk(s: RaftState, peer: Peer, maxBytes: number = limits.chunkBytes): void {
   const { feeding } = peer;
   const { snapshot } = s.log;
@@ -101,8 +112,9 @@ export function sendChunk(s: RaftState, peer: Peer, maxBytes: number = limits.ch
 }
 
 /**
- * The voter with the highest durable index, on a tie the lowest id, among those heard within an election timeout. A leader that hears nobody
- * keeps naming the last successor, which may still receive its heartbeats.
+ * Chooses the follower that campaigns first if the leader is lost. It is the voter with the highest durable
+ * index, and on a tie the lowest id, among those that sent a message within an election timeout. If there is
+ * none, the leader keeps naming the last successor, which may still receive its heartbeats.
  */
 function chooseSuccessor(s: RaftState): ReplicaId | '' {
   let best: Peer | undefined;
@@ -124,6 +136,7 @@ export function beginTransfer(s: RaftState, to: ReplicaId): boolean {
   return true;
 }
 
+/** Asks the target of a transfer to campaign, once it has the whole log. */
 export function continueTransfer(s: RaftState): void {
   const { transfer } = s;
   if (transfer === undefined || transfer.sent) return;

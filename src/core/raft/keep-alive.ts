@@ -1,10 +1,12 @@
 /**
- * Messages that keep a term alive while the replica's thread is blocked. Another thread repeats them
+ * Keep-alives are messages that keep a term alive while the replica's main thread is blocked. raft-driver.ts
+ * gets them through raft.ts, and another thread repeats them
  * (docs/internals/adr/0052-work-cannot-end-a-term.md).
  *
- *   KA1  a keep-alive is true for the whole term, and confirms no entry and no round. So it may arrive at any time, and any number of times;
- *   KA2  it only resets a timer of its receiver. It never lets a leader act;
- *   KA3  like every message, it waits until the term and the vote are durable.
+ *   KA1  A keep-alive is true for the whole term, and confirms no entry and no round of heartbeats. So it may
+ *        arrive at any time, and any number of times.
+ *   KA2  It only resets a timer of its receiver. It never lets a leader act.
+ *   KA3  Like every message, it waits until the term and the vote are durable.
  */
 import { voteRequest } from './election.ts';
 import type { RaftState } from './state.ts';
@@ -22,7 +24,10 @@ const HEARTBEAT: RaftBody = {
 };
 const REPLY: RaftBody = { kind: 'append-reply', ok: true, index: 0, hintTerm: 0, refused: 0, round: 0 };
 
-/** The keep-alives to send now. Undefined while the term and the vote are not yet durable (KA3). */
+/**
+ * Returns the keep-alives of the present role, or undefined while the term and the vote are not durable
+ * (KA3).
+ */
 export function keepAlives(s: RaftState): RaftMessage[] | undefined {
   if (!s.maySend) return undefined;
   if (s.failed || s.isRemoved || !s.voter) return [];

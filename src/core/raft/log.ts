@@ -1,9 +1,10 @@
 /**
- * The in-memory tail of the log, over the latest snapshot.
+ * A replica's Raft log in memory: the latest snapshot and the recent entries. `RaftState` (state.ts) has one,
+ * and passes new entries on to the store, which writes them to disk.
  *
- *   RL1  entries are contiguous from snapshot.index + 1;
- *   RL2  `durable` never exceeds what the store has confirmed, and falls when a suffix is replaced;
- *   RL3  nothing at or below `commit` is ever replaced.
+ *   RL1  The entries are contiguous from `firstIndex`.
+ *   RL2  `durable` never exceeds the index that the store has confirmed, and falls when a suffix is replaced.
+ *   RL3  Nothing at or below `commit` is ever replaced.
  */
 import { assert } from '../../lib/assert.ts';
 import type { LogEntry, Snapshot, SnapshotMark } from './types.ts';
@@ -11,6 +12,10 @@ import type { LogEntry, Snapshot, SnapshotMark } from './types.ts';
 export class RaftLog {
   #entries: LogEntry[];
   #snapshot: Snapshot | undefined;
+  /**
+   * The index and term of the entry before the first one in memory. It may be below the snapshot's
+   * (`compact`).
+   */
   #mark: SnapshotMark;
   #durable: number;
   commit: number;
@@ -47,7 +52,7 @@ export class RaftLog {
     return this.#snapshot;
   }
 
-  /** Undefined where the entry is compacted away or not there. */
+  /** Returns the entry's term, or undefined if the entry is compacted or beyond the end. */
   termAt(index: number): number | undefined {
     if (index === this.#mark.index) return this.#mark.term;
     return this.#entries[index - this.#mark.index - 1]?.term;
@@ -57,7 +62,10 @@ export class RaftLog {
     return this.#entries[index - this.#mark.index - 1];
   }
 
-  /** Entries from `from`, at least one where there is one, up to `maxBytes` of data or `to`. */
+  /**
+   * Returns the entries from `from` to `to`, or fewer if they exceed `maxBytes`. The first is returned
+   * whatever its size.
+   */
   slice(from: number, to: number, maxBytes: number): LogEntry[] {
     const out: LogEntry[] = [];
     let bytes = 0;
@@ -71,7 +79,10 @@ export class RaftLog {
     return out;
   }
 
-  /** Appends what is new, replacing a conflicting suffix; returns the first index written, 0 for none. */
+  /**
+   * Appends the entries that are new, and replaces a conflicting suffix. Returns the first index written, or
+   * 0 for none.
+   */
   merge(entries: readonly LogEntry[]): number {
     for (const [i, entry] of entries.entries()) {
       if (this.termAt(entry.index) === entry.term) continue;
@@ -99,7 +110,10 @@ export class RaftLog {
     this.#durable = Math.min(this.#durable, index - 1);
   }
 
-  /** The store confirmed a batch that ended here; it counts unless the entry was replaced since. */
+  /**
+   * Call this when the store has confirmed a batch that ended with this entry. It counts unless the entry was
+   * replaced since.
+   */
   confirmDurable(index: number, term: number): void {
     if (this.termAt(index) === term) this.#durable = Math.max(this.#durable, index);
   }
@@ -111,7 +125,10 @@ export class RaftLog {
     return true;
   }
 
-  /** A snapshot from the leader replaces everything; it is durable once the store says so (RL2). */
+  /**
+   * Replaces the whole log by a snapshot from the leader. That is durable only once the store confirms it
+   * (RL2).
+   */
   restore(snapshot: Snapshot): void {
     assert(snapshot.index > this.commit, 'a snapshot may only move the commit index forward');
     this.#snapshot = snapshot;
@@ -122,8 +139,9 @@ export class RaftLog {
   }
 
   /**
-   * The state machine's own snapshot; entries below `keepFrom` are dropped. A snapshot that is older than the log's own, which came from
-   * the leader meanwhile, changes nothing: with it in place, a peer below the log's first entry would be sent it for ever.
+   * Adopts a snapshot of this replica's own state, and drops the entries below `keepFrom`. It changes nothing
+   * if a newer snapshot has come from the leader meanwhile. With the older one in place, a peer below the
+   * log's first entry would be sent it for ever.
    */
   compact(snapshot: Snapshot, keepFrom: number): void {
     assert(snapshot.index <= this.commit, 'only applied state is compacted');
@@ -137,7 +155,10 @@ export class RaftLog {
     this.#mark = { index: mark, term };
   }
 
-  /** The largest index at or below `index` whose term is at or below `term` (fast backtracking, thesis 3.5). */
+  /**
+   * Returns the last entry at or below `index` whose term is at most `term`. So a leader can skip a whole
+   * conflicting term (fast backtracking, section 3.5 of Ongaro's thesis on Raft).
+   */
   findConflict(index: number, term: number): { index: number; term: number } {
     let at = Math.min(index, this.lastIndex);
     for (; at > this.#mark.index; at--) {
@@ -149,11 +170,14 @@ export class RaftLog {
     return here <= term ? { index: at, term: here } : { index: at - 1, term: 0 };
   }
 
+  /** Whether a log that ends with this entry is at least as complete as this one. */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
-  /** This log is at least as complete as one that ends there: the other side of {@link isUpToDate}. */
+  /**
+   * Whether this log is at least as complete as one that ends with this entry. It mirrors {@link isUpToDate}.
+   */
   isAtLeast(lastIndex: number, lastTerm: number): boolean {
     return this.lastTerm > lastTerm || (this.lastTerm === lastTerm && this.lastIndex >= lastIndex);
   }

@@ -1,14 +1,17 @@
 /**
- * The members of a cluster, as its log records them (thesis 4.1; docs/internals/adr/0043-membership.md).
+ * The membership is the list of a cluster's replicas, as its Raft log records it (section 4.1 of Ongaro's
+ * thesis on Raft; docs/internals/adr/0043-membership.md). This file has its types and their operations, and
+ * changes.ts decides when a leader may change it. The founders are the cluster's first members.
  *
- *   MB1  a replica uses the last membership in its log, committed or not; a truncation restores the one before;
- *   MB2  a log without a membership entry means the founders, who all vote.
+ *   MB1  A replica uses the last membership in its log, committed or not. A truncation restores the one
+ *        before.
+ *   MB2  While a log has no membership entry, the members are the founders, who all vote.
  */
 import { assert } from '../../lib/assert.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 
-/** Addresses are HOST:PORT. The core only stores them. */
+/** The API addresses of a replica, each as HOST:PORT. The core only stores them. */
 export interface Address {
   readonly id: ReplicaId;
   readonly grpc: string;
@@ -16,29 +19,32 @@ export interface Address {
 }
 
 export interface Member extends Address {
-  /** It receives the log, and counts for no majority. */
+  /** A learner receives the log, and counts for no majority. */
   readonly isLearner: boolean;
 }
 
 export interface Membership {
-  /** Of its log entry; 0: the founders. */
+  /** The index of this membership's log entry, or 0 for the founders. */
   readonly index: number;
-  /** The `memberHash` of all messages. It never changes, so a lagging founder still accepts them. */
+  /**
+   * The hash of the founders' ids, which all messages carry as `memberHash`. It never changes, so a lagging
+   * founder still accepts them.
+   */
   readonly foundersHash: number;
   readonly members: readonly Member[];
-  /** Ids that are never accepted again, oldest first. */
+  /** The ids of removed replicas, oldest first. They are not accepted again. */
   readonly removed: readonly ReplicaId[];
 }
 
 export interface MembershipCodec {
-  /** The data of a log entry. */
+  /** Returns the data of a log entry that records the membership. */
   readonly encode: (membership: Membership) => Uint8Array;
-  /** @param data of any entry or snapshot */
+  /** Returns the membership in the data of any entry or snapshot, if there is one. */
   readonly find: (data: Uint8Array) => Membership | undefined;
 }
 
 export type MembershipChange =
-  /** As a learner. For a learner that exists, it corrects the addresses. */
+  /** `add` adds the replica as a learner. For a learner that exists, it corrects the addresses. */
   ({ readonly kind: 'add' } & Address) | { readonly kind: 'promote' | 'remove'; readonly id: ReplicaId };
 
 export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
@@ -51,13 +57,15 @@ export function memberOf({ members }: Membership, id: ReplicaId): Member | undef
   return members.find((member) => member.id === id);
 }
 
-/** MB2. Their addresses are in the configuration. */
+/**
+ * Returns the membership of the founders (MB2). It has no addresses, because those are in the configuration.
+ */
 export function foundedBy(ids: readonly ReplicaId[]): Membership {
   const members = ids.map((id) => ({ id, grpc: '', http: '', isLearner: false }));
   return { index: 0, foundersHash: hashMembers(ids), members, removed: [] };
 }
 
-/** The index is left to the caller. */
+/** Returns the membership after the change. The caller must set its index. */
 export function withChange(before: Membership, change: MembershipChange): Membership {
   const { id } = change;
   if (change.kind === 'promote') {
@@ -86,21 +94,21 @@ export class MembershipHistory {
     return this.at(Number.POSITIVE_INFINITY);
   }
 
-  /** @param index not below the log's snapshot */
+  /** Returns the membership in force at this index, which must not be below the log's snapshot. */
   at(index: number): Membership {
     const found = this.#all.findLast((membership) => membership.index <= index);
     assert(found !== undefined, 'every index has a membership');
     return found;
   }
 
-  /** The log was replaced from `index` on. */
+  /** Call this when the log was written from `index` on, with the memberships among the new entries. */
   replaceFrom(index: number, written: readonly Membership[]): void {
     if (written.length === 0 && this.latest.index < index) return;
     this.#all = [...this.#all.filter((membership) => membership.index < index), ...written];
   }
 }
 
-/** FNV-1a over the sorted ids. */
+/** Returns the FNV-1a hash of the sorted ids. */
 function hashMembers(members: readonly ReplicaId[]): number {
   let hash = 0x811c9dc5;
   for (const char of members.toSorted().join(',')) {

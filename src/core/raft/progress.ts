@@ -1,11 +1,18 @@
-/** What the leader knows about one peer's log, and how it replicates to it. */
+/**
+ * A replica's record of one peer. On the leader it tracks how much of the log the peer has, and which appends
+ * are unacknowledged. feeding.ts sends by it, and replication.ts updates it from the replies. On every
+ * replica it also has the peer's incarnation (run of its process) and the time of its last message.
+ */
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import { NO_INCARNATION, type Incarnation } from '../model/fence.ts';
 
 /**
- * `probe`: one append at a time until the logs are known to meet. `replicate`: pipelined. `snapshot`: one chunk at a time.
+ * The way in which the leader sends to a peer.
+ * - `probe`: it sends one append at a time, until it knows where the two logs match.
+ * - `replicate`: it sends appends without waiting for each reply.
+ * - `snapshot`: it sends a snapshot, one chunk at a time.
  */
 export type Feeding =
   | { readonly mode: 'probe'; paused: boolean }
@@ -14,40 +21,43 @@ export type Feeding =
       readonly mode: 'snapshot';
       readonly index: number;
       readonly term: number;
-      /** Of the chunk in flight. */
+      /** The offset of the chunk in flight. */
       offset: number;
       sentRound: number;
     };
 
 export class Peer {
   readonly id: ReplicaId;
-  /** Durable and matching up to here. */
+  /** The index up to which the peer's log is durable and matches the leader's. */
   match = 0;
   next = 1;
   feeding: Feeding = { mode: 'probe', paused: false };
-  /** Last index of each unacknowledged append, oldest first. */
+  /** The last index of each unacknowledged append, oldest first. */
   #inflight: number[] = [];
   incarnation: Incarnation = NO_INCARNATION;
-  /** 0: not heard yet. */
+  /** The command version that the peer has announced, or 0 before its first message. */
   commandVersion = 0;
   voter = true;
-  /** This incarnation has committed other entries (divergence.ts). */
+  /** Whether this incarnation of the peer has committed other entries (divergence.ts). */
   hasDiverged = false;
-  /** When it was last asked for its incarnation, because it has diverged. */
+  /** When the peer was last asked for its incarnation, because it has diverged. */
   askedMs: number = Number.NEGATIVE_INFINITY;
   lastHeardMs: number = Number.NEGATIVE_INFINITY;
-  /** Highest confirmation round that this peer echoed in the leader's term. */
+  /** The highest round of heartbeats (quorum.ts) that the peer has echoed in the leader's term. */
   ackedRound = 0;
-  /** When it last echoed no new round, as in a keep-alive or in the reply to one. */
+  /** When the peer last replied without a new round, as in a keep-alive or in the reply to one. */
   repeatedMs: number = Number.NEGATIVE_INFINITY;
-  /** When it last reported a sound disk, in a survey. */
+  /** When the peer last reported a sound disk in a survey (handover.ts). */
   soundDiskMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(id: ReplicaId) {
     this.id = id;
   }
 
-  /** A leader knows nothing about a peer's log when its term begins (async-raft#109), nor after the peer restarted. */
+  /**
+   * Forgets the peer's progress. A leader knows nothing about a peer's log when its term begins
+   * (async-raft#109), nor after the peer has restarted.
+   */
   reset(lastIndex: number): void {
     this.match = 0;
     this.next = lastIndex + 1;
@@ -60,7 +70,10 @@ export class Peer {
     return this.#inflight.length < limits.raftInflightAppends;
   }
 
-  /** Everything was sent to this peer. Otherwise another append follows as soon as the window has room. */
+  /**
+   * Whether all entries were sent to this peer. Otherwise another append follows as soon as the peer can take
+   * one.
+   */
   hasBeenSentAll(lastIndex: number): boolean {
     return this.feeding.mode === 'replicate' && this.next > lastIndex;
   }

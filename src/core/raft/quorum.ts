@@ -1,10 +1,16 @@
 /**
- * What a majority of voters has confirmed: commitment, and rounds of contact.
+ * The leader's decisions that need a majority of the voters: which entries are committed, and whether it may
+ * stay the leader (CheckQuorum). Each heartbeat begins a numbered round, and followers echo the number in
+ * their replies. A round that a majority has echoed is confirmed. raft.ts calls these functions on ticks, and
+ * replication.ts and snapshot.ts call them for replies.
  *
- *   QU1  an entry commits when a majority of voters holds it durably and it is of the leader's own term (Raft, figure 8);
- *   QU2  every message of the leader carries a confirmation round; CheckQuorum and ReadIndex count echoes of rounds;
- *   QU3  a learner, or a replica without a vote, counts for nothing here;
- *   QU4  keep-alives show that a round is late because a replica is busy, not because of the network. They delay the step-down, for a limited time.
+ *   QU1  An entry commits when a majority of voters has it durably and it is of the leader's own term (figure
+ *        8 of the Raft paper).
+ *   QU2  The leader's appends and snapshot chunks carry its round. CheckQuorum and ReadIndex (reads.ts) count
+ *        the echoes.
+ *   QU3  A learner, or a replica that has lost its vote, counts for no majority.
+ *   QU4  Keep-alives (keep-alive.ts) show that a round is late because a replica is busy, not because of the
+ *        network. They delay the step-down, for a limited time.
  */
 import { limits } from '../../lib/limits.ts';
 import { announceRemoval } from './changes.ts';
@@ -16,8 +22,9 @@ import type { RaftState } from './state.ts';
 const MAX_ROUND_STARTS = 256;
 
 /**
- * In election timeouts: the longest time that a follower waits for its leader. A leader that stepped down earlier would leave followers
- * that still accept it without one. Until then it does not act (`Raft.mayAct`).
+ * A leader without a majority steps down after this many election timeouts, which is the longest time that a
+ * follower waits for its leader. Stepping down earlier would leave followers that still accept it without a
+ * leader. Meanwhile it stops acting (`Raft.mayAct`).
  */
 const QUORUM_PATIENCE = 2;
 
@@ -29,7 +36,10 @@ export function tickLeader(s: RaftState): void {
   if (s.nowMs >= s.nextHeartbeatMs) s.wantHeartbeat = true;
 }
 
-/** How long a leader waits for a majority before it steps down. Keep-alives of busy replicas extend that time, up to a limit (QU4). */
+/**
+ * Returns how long a leader waits for a majority before it steps down. Keep-alives of busy replicas extend
+ * that time, up to a limit (QU4).
+ */
 function patienceMsOf(s: RaftState): number {
   const usualMs = QUORUM_PATIENCE * s.backoff.timeoutMs(s.nowMs);
   if (s.nowMs - s.quorumContactMs <= usualMs) return usualMs;
@@ -39,13 +49,16 @@ function patienceMsOf(s: RaftState): number {
 
 export function beginRound(s: RaftState): void {
   s.round++;
-  // When it is full the oldest are kept, because they are confirmed first. Otherwise a leader that begins rounds faster than they are
-  // answered would drop each start before its echo, and step down while everybody follows it.
+  // When the list is full, the oldest starts stay, because they are confirmed first. Otherwise a leader that
+  // begins rounds faster than they are echoed would drop each start before its echo, and step down while
+  // everybody follows it.
   if (s.roundStarts.length < MAX_ROUND_STARTS) s.roundStarts.push({ round: s.round, startMs: s.nowMs });
   confirmRounds(s);
 }
 
-/** QU2: a peer that answers in our term followed us at the moment the round began. */
+/**
+ * Records a peer's echo of a round. It proves that the peer followed this leader when the round began (QU2).
+ */
 export function noteRound(s: RaftState, peer: Peer, round: number): void {
   if (round <= peer.ackedRound) {
     peer.repeatedMs = s.nowMs;
@@ -66,12 +79,13 @@ function confirmRounds(s: RaftState): void {
   while (s.roundStarts.length > 0 && (s.roundStarts[0]?.round ?? 0) <= confirmed) {
     startMs = Math.max(startMs, s.roundStarts.shift()?.startMs ?? 0);
   }
-  // An older contact does not let a leader act. If all replies are that late, the leader must step down.
+  // A round that began an election timeout ago or earlier does not let a leader act. If all replies are that
+  // late, the leader must step down.
   if (s.nowMs - startMs < s.config.electionTimeoutMs) s.quorumContactMs = startMs;
   serveConfirmedReads(s);
 }
 
-/** Commits the last entry that a majority of voters holds durably, if it is of the leader's own term (QU1). */
+/** Commits the last entry that a majority of voters has durably, if it is of the leader's own term (QU1). */
 export function maybeCommit(s: RaftState): void {
   if (s.role !== 'leader') return;
   const matches = [s.log.durable];

@@ -1,14 +1,16 @@
 /**
- * ReadIndex (thesis 6.4): a read that promises freshness waits for an entry of the leader's own term to commit, and for a
- * confirmation round that began after the read. No lease reads.
+ * ReadIndex (section 6.4 of Ongaro's thesis on Raft): reads that must see every committed change. Such a read
+ * waits until an entry of the leader's own term is committed, and until a majority has confirmed a round of
+ * heartbeats that began after the read (quorum.ts). There are no reads under a lease. The control plane
+ * requests reads through raft.ts, and rejoin.ts uses one to confirm a commit index.
  */
 import { limits } from '../../lib/limits.ts';
 import type { PendingRead, RaftState } from './state.ts';
 
-/** False: this replica does not lead, or too many reads wait. */
+/** Queues a read. Returns false if this replica does not lead, or if too many reads wait. */
 export function requestRead(s: RaftState, waiter: PendingRead['waiter']): boolean {
   if (s.role !== 'leader' || s.reads.length >= limits.raftProposals) return false;
-  // The round that the next flush begins, not one that was sent already.
+  // The read waits for the round that the next flush begins, not for one that was sent already.
   s.wantHeartbeat = true;
   s.reads.push({ index: s.log.commit, round: s.round + 1, waiter });
   return true;
@@ -20,7 +22,8 @@ export function serveConfirmedReads(s: RaftState): void {
     const read = s.reads[0];
     if (read === undefined || read.round > s.confirmedRound) return;
     s.reads.shift();
-    // Before the own term's first commit the commit index may be stale: the index that is known now is used (etcd#7331).
+    // A read from before the term's first commit may have a stale index, so it gets at least that of the
+    // term's first entry (etcd#7331).
     const index = Math.max(read.index, s.termStartIndex);
     const { waiter } = read;
     if (waiter.kind === 'read') s.readResults.push({ ctx: waiter.ctx, index });

@@ -1,19 +1,21 @@
 /**
- * A replica that was started on an empty or damaged directory has forgotten how it voted. It regains its vote when
+ * The rejoin, by which a replica gets the right to vote. One that was started on an empty or damaged
+ * directory has forgotten how it voted and which entries it acknowledged. A new replica catches up in the
+ * same way. raft.ts and admission.ts call these functions.
  *
- *   RJ1  every other voter has sent its term, so that no vote it may have given is above what it learned. A learner has given none;
- *   RJ2  the leader gave it a commit index confirmed by a round that began after this rejoin did;
- *   RJ3  it durably holds the log up to that index, and every artifact that its state names;
- *   RJ4  and then it votes only in terms above every one it learned;
- *   RJ5  neither RJ1 nor RJ2 rests on a membership that may still be truncated.
- *
- * A new replica catches up in the same way.
- *
- *   RJ6  if every other founder has answered in term 0, no vote and no entry exists that it could have forgotten. It may then take its
- *        vote without a leader, which starts a new cluster. A message with a term forbids that: a later member may have the data.
+ *   RJ1  Every other voter must have sent its term, so that no forgotten vote is above the terms that the
+ *        replica has learned. A learner has given no vote, and needs no terms.
+ *   RJ2  The leader must have sent a commit index, confirmed by a round that began after this rejoin did.
+ *   RJ3  The replica must durably have the log up to that index, and every artifact that its state names.
+ *   RJ4  It then votes only in terms above every one that it has learned.
+ *   RJ5  Neither RJ1 nor RJ2 rests on a membership that may still be truncated.
+ *   RJ6  If every other founder (first member of the cluster) has replied in term 0, no vote and no entry
+ *        exists that the replica could have forgotten. It may then take its vote without a leader, which
+ *        starts a new cluster. A message with a term forbids that, because a later member may have the data.
  *
  * After `recover --force` the members use a higher epoch, and an empty replica learns it from them. One that
- * holds a log of the old epoch does not: an entry of that log may bear the index and term of another one now.
+ * has a log of the old epoch does not, because an entry of that log may now share its index and term with
+ * another one.
  */
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { Incarnation } from '../model/fence.ts';
@@ -34,7 +36,8 @@ export function beginRejoin(s: RaftState, nonce: number): void {
 }
 
 /**
- * A message of another epoch. @returns whether to go on with it: only where this replica just learned that epoch
+ * Handles a message of another epoch.
+ * @returns whether to process the message, which is so only if this replica has just adopted its epoch
  */
 export function bridgeEpochs(s: RaftState, message: RaftMessage): boolean {
   if (message.epoch < s.epoch) {
@@ -45,7 +48,7 @@ export function bridgeEpochs(s: RaftState, message: RaftMessage): boolean {
   }
   if (s.rejoin === undefined || s.log.lastIndex > 0) return false;
   s.setEpoch(message.epoch);
-  // The answers so far were given under the old epoch.
+  // The replies so far were sent under the old epoch, so the rejoin begins again.
   beginRejoin(s, s.rejoin.nonce);
   return true;
 }
@@ -55,9 +58,10 @@ function replyTo(s: RaftState, to: ReplicaId, nonce: number, knownIncarnationMs 
 }
 
 /**
- * A message of an earlier incarnation of its sender, or of a second process under its id. A replica that lost its directory has lost its
- * last incarnation with it; if its clock was set back meanwhile, all of its messages look like this. The reply names the known incarnation,
- * and the sender takes a later one.
+ * Handles a message from an earlier incarnation (run of the process) of its sender, or from a second process
+ * under its id. A replica that lost its directory has lost its last incarnation with it. If its clock was set
+ * back meanwhile, all of its messages look like this. The reply names the known incarnation, and the sender
+ * takes a later one.
  */
 export function onEarlierIncarnation(s: RaftState, { from, body }: RaftMessage, known: Incarnation): void {
   if (body.kind === 'rejoin-request') replyTo(s, from, body.nonce, known.ms);
@@ -77,7 +81,8 @@ export function tickRejoin(s: RaftState): void {
 
 export function onRejoinRequest(s: RaftState, from: ReplicaId, nonce: number): void {
   replyTo(s, from, nonce);
-  // RJ5. The request is repeated.
+  // A leader confirms its commit index only under a committed membership (RJ5). The sender repeats its
+  // request.
   if (s.peers.has(from) && s.membership.index <= s.log.commit)
     requestRead(s, { kind: 'rejoin', peer: from, nonce });
 }
@@ -97,7 +102,7 @@ export function onRejoinReply(
   }
   rejoin.answered.add(from);
   rejoin.highestTerm = Math.max(rejoin.highestTerm, term);
-  // The first is enough (RJ2). Later ones would rise with every registration.
+  // The first confirmed index is enough (RJ2). Later ones would rise with every registration.
   if (rejoin.confirmedCommit === 0) rejoin.confirmedCommit = reply.confirmedCommit;
   finishRejoin(s);
 }
@@ -108,7 +113,10 @@ export function onArtifacts(s: RaftState, appliedIndex: number): void {
   finishRejoin(s);
 }
 
-/** The voters whose terms a rejoining replica still needs, to know which votes it may have forgotten (RJ1). */
+/**
+ * Returns the voters whose terms a rejoining replica still needs, to know which votes it may have forgotten
+ * (RJ1).
+ */
 export function awaitedBy({ rejoin, isElectable, otherVoters }: RaftState): ReplicaId[] {
   if (rejoin === undefined || !isElectable) return [];
   return otherVoters.map(({ id }) => id).filter((id) => !rejoin.answered.has(id));

@@ -1,7 +1,9 @@
 /**
- * Appends: a follower checks, writes and acknowledges them; the leader tracks the acknowledgements.
+ * The replication of the log. A follower checks each append of the leader against its own log, writes the
+ * entries and acknowledges them. The leader tracks the acknowledgements, and steps back in the log after a
+ * refusal. raft.ts calls these functions for each such message, and feeding.ts sends the appends.
  *
- *   RP1  an acknowledged index is durable on the follower and matches the leader's log.
+ *   RP1  An acknowledged index is durable on the follower, and matches the leader's log.
  */
 import type { ReplicaId } from '../../lib/ids.ts';
 import { continueTransfer, feed } from './feeding.ts';
@@ -45,7 +47,7 @@ export function onAppend(s: RaftState, from: ReplicaId, append: Append): void {
   const { prevIndex, prevTerm, entries } = append;
   const lastNew = prevIndex + entries.length;
   if (prevIndex < s.log.firstIndex - 1) {
-    // Compacted here, therefore committed, therefore equal.
+    // The previous entry is compacted here. So it is committed, and equal to the leader's.
     s.matched = Math.max(s.matched, prevIndex === 0 && entries.length === 0 ? 0 : s.log.commit);
     return acknowledge(s, from);
   }
@@ -64,10 +66,11 @@ export function onAppend(s: RaftState, from: ReplicaId, append: Append): void {
   if (written > 0) s.wrote(written);
   s.matched = Math.max(s.matched, lastNew);
   s.log.commitTo(Math.min(append.commit, lastNew));
-  // With something to write, the acknowledgement follows its fsync.
+  // If there is something to write, the acknowledgement follows its fsync (`acknowledgeDurable`).
   if (written === 0 || s.log.durable >= lastNew) acknowledge(s, from);
 }
 
+/** Records a message from the leader of the present term, and postpones the next election. */
 export function followLeader(s: RaftState, from: ReplicaId, round: number, successor: ReplicaId | ''): void {
   const isNew = s.role !== 'follower' || s.leader !== from;
   if (isNew) becomeFollower(s, s.term, from);
@@ -86,7 +89,7 @@ function acknowledge(s: RaftState, leader: ReplicaId): void {
   s.send(leader, { kind: 'append-reply', ok: true, index, hintTerm: 0, refused: 0, round: s.leaderRound });
 }
 
-/** The store confirmed a write: the follower acknowledges it. */
+/** Call this when the store has confirmed a write. A follower then acknowledges the entries. */
 export function acknowledgeDurable(s: RaftState): void {
   if (s.role !== 'follower' || s.leader === '') return;
   if (Math.min(s.log.durable, s.matched) > s.lastAcked) acknowledge(s, s.leader);

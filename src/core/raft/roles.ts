@@ -1,11 +1,18 @@
-/** The four roles and the legal ways between them. Every transition is one of these functions. */
+/**
+ * The transitions between a replica's four roles: follower, pre-candidate, candidate and leader. Every change
+ * of role is one of these functions, and each asserts that it is legal. The election timer is here too.
+ * election.ts explains when a replica campaigns.
+ */
 import { assert } from '../../lib/assert.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { RaftState } from './state.ts';
 
 const NO_DATA: Uint8Array = new Uint8Array(0);
 
-/** any role → follower; a higher term is adopted, an equal one keeps the vote: a heartbeat must not clear it. */
+/**
+ * Makes a replica of any role a follower. It adopts a higher term. In an equal term it keeps its vote,
+ * because a heartbeat must not clear that.
+ */
 export function becomeFollower(s: RaftState, term: number, leader: ReplicaId | ''): void {
   assert(term >= s.term, 'a follower never goes back in time');
   assert(!(s.role === 'leader' && term === s.term && leader !== ''), 'two leaders in one term');
@@ -40,7 +47,10 @@ function leaveLeadership(s: RaftState): void {
   s.successor = '';
 }
 
-/** follower | pre-candidate | candidate → pre-candidate. Nothing durable changes (thesis 9.6). */
+/**
+ * Makes any replica but a leader a pre-candidate, which asks whether it would get votes. Nothing durable
+ * changes (section 9.6 of Ongaro's thesis on Raft).
+ */
 export function becomePreCandidate(s: RaftState): void {
   assert(s.role !== 'leader', 'a leader does not campaign');
   assert(s.voter, 'a replica without a vote does not campaign');
@@ -51,7 +61,10 @@ export function becomePreCandidate(s: RaftState): void {
   resetElectionTimer(s);
 }
 
-/** follower (transfer) | pre-candidate → candidate, in the next term, voting for itself. */
+/**
+ * Makes a pre-candidate, or a follower that was asked to take over, a candidate of the next term. It votes
+ * for itself.
+ */
 export function becomeCandidate(s: RaftState): void {
   assert(
     s.role === 'pre-candidate' || s.role === 'follower',
@@ -62,13 +75,13 @@ export function becomeCandidate(s: RaftState): void {
   s.leader = '';
   s.setTerm(s.term + 1);
   s.setVote(s.id);
-  // The own vote counts once it is durable.
+  // The replica's own vote counts only once it is durable (`countOwnVote`).
   s.votes = new Map();
   s.roleChanged();
   resetElectionTimer(s);
 }
 
-/** candidate → leader, with a no-op of its own term as the first entry. */
+/** Makes a candidate the leader. Its first entry is an empty one of its own term, the no-op. */
 export function becomeLeader(s: RaftState): void {
   assert(s.role === 'candidate', 'only a candidate is elected');
   s.role = 'leader';
@@ -89,8 +102,9 @@ export function becomeLeader(s: RaftState): void {
 }
 
 /**
- * The named successor waits the base timeout, everyone else 50–100 % longer, so that votes do not split. Before a
- * successor is known the usual randomization applies; a campaign that failed is tried again sooner.
+ * Sets the time of the next campaign. The follower that the leader has named as its successor waits for the
+ * base timeout, and the others 50–100 % longer, so that votes do not split. Without a leader, the wait is
+ * random around the base timeout. A campaign that fails is tried again sooner.
  */
 export function resetElectionTimer(s: RaftState): void {
   const base = s.backoff.timeoutMs(s.nowMs);

@@ -1,8 +1,12 @@
 /**
- * Snapshots travel in chunks bound to one index and term, one chunk at a time. A transfer resumes where it was, within the leader's term.
+ * The transfer of a snapshot to a follower that needs entries which the leader has compacted. raft.ts calls
+ * `onChunk` on the follower, and `onChunkReply` on the leader. A snapshot travels one chunk at a time, and
+ * each chunk names its index and term. An interrupted transfer resumes where it was, within the leader's
+ * term.
  *
- * Each heartbeat has an empty chunk. Chunks and their replies keep their order, also behind a slow link or disk. So a chunk is lost if the
- * reply to a later round still asks for it, and only then is it sent again.
+ * Each heartbeat has an empty chunk, which asks for the next byte that the follower needs. Chunks and their
+ * replies keep their order, also behind a slow link or disk. So a chunk is lost if the reply to a later round
+ * of heartbeats still asks for it, and only then is it sent again.
  */
 import type { ReplicaId } from '../../lib/ids.ts';
 import { feed, sendChunk } from './feeding.ts';
@@ -34,7 +38,8 @@ export function onChunkReply(s: RaftState, from: ReplicaId, reply: ChunkReply): 
 export function onChunk(s: RaftState, from: ReplicaId, chunk: Chunk): void {
   followLeader(s, from, chunk.round, s.successor);
   const { index, lastTerm } = chunk;
-  // Already here, or being written: the reply waits for that (RaftState.send). Entries after it were acknowledged and stay.
+  // The follower has this state already, or is writing it, and then the reply waits for the write
+  // (`RaftState.send`). Entries after it were acknowledged, and must stay.
   if (index <= s.log.commit) return reply(s, from, chunk, chunk.total, true);
   if (s.log.termAt(index) === lastTerm && index <= s.log.durable) {
     s.log.commitTo(index);

@@ -1,6 +1,8 @@
 /**
- * Measures for how much of the last seconds a replica has waited for its disk and for each peer. It runs only while the leader suspects a
- * fault. handover.ts compares the results.
+ * A survey measures for how much of the last `WINDOW_MS` a replica has waited for its disk and for each peer.
+ * It runs only while the leader suspects a fault. It takes a sample every `SAMPLE_MS`, in which each target
+ * (the disk or a peer) may count as prompt or as late. handover.ts drives it, and compares the leader's
+ * results with a follower's.
  *
  *   SV1  waits are counted in samples, and sockets are read before each one. So the replica's own pause is no wait;
  *   SV2  time without a punctual sample is neither late nor prompt. A replica that is short of CPU appears neither sick nor sound.
@@ -10,18 +12,21 @@ import type { ReplicaId } from '../../lib/ids.ts';
 export const WINDOW_MS = 3_000;
 const SAMPLE_MS = 50;
 const SAMPLES_PER_PING = 2;
-/** SV2: the longest intervals between two samples that count in full. */
+/** The longest interval between two samples that counts in full, for lateness and for promptness (SV2). */
 const PUNCTUAL_MS = { late: 80, prompt: 150 } as const;
-/** A reply to an older ping is not compared. */
+/** A reply to a ping that is older than this is not used for a comparison. */
 export const FRESH_MS = 1_000;
-/** From the first late sample to the last: a shorter stall is no sickness. */
+/**
+ * Lateness counts only if this much time lies between its first and its last sample. A shorter stall is no
+ * reason to hand over.
+ */
 const LASTING_MS = 2_000;
 
-/** No replica has this id. */
+/** The target that stands for the replica's own disk. No replica has this id. */
 export const DISK = '';
 export type Target = ReplicaId | typeof DISK;
 
-/** In samples: a wait is prompt below the first, and late from the second on. */
+/** Thresholds of a wait, in samples. It is prompt below `slow`, and late from `late` on. */
 const DISK_WAIT = { slow: 6, late: 14 } as const;
 const LINK_WAIT = { slow: 2, late: 2 } as const;
 
@@ -37,25 +42,26 @@ export class Survey {
   #dueMs = Number.POSITIVE_INFINITY;
   #untilMs = Number.NEGATIVE_INFINITY;
   #samples: Sample[] = [];
-  /** Of the last sample. A ping has the number of its sample. */
+  /** The number of the last sample. A ping has the number of its sample. */
   #number = 0;
-  /** By peer: the first ping without a reply. */
+  /** For each peer, the number of the first ping that has no reply yet. */
   readonly #awaited = new Map<ReplicaId, number>();
 
-  /** Infinity: it does not run. */
+  /** The time at which `tick` is due, or Infinity if no survey runs. */
   get dueMs(): number {
     return this.#dueMs;
   }
 
-  /** Runs for another window. */
+  /** Starts the survey if necessary, and makes it run for another window. */
   extend(nowMs: number): void {
     if (this.#dueMs === Number.POSITIVE_INFINITY) this.#dueMs = nowMs;
     this.#untilMs = nowMs + WINDOW_MS;
   }
 
   /**
-   * @param diskSinceMs when the running test of the disk began; Infinity: none runs
-   * @returns the number of a ping to send to all peers now
+   * Takes a sample, or ends the survey if its time is over.
+   * @param diskSinceMs when the running test of the disk began, or Infinity if none runs
+   * @returns the number of a ping to send to all peers now, if one is due
    */
   tick(nowMs: number, peers: readonly ReplicaId[], diskSinceMs: number): number | undefined {
     if (nowMs > this.#untilMs) {
@@ -84,14 +90,21 @@ export class Survey {
     return number;
   }
 
-  /** @returns when the ping was sent; undefined: too long ago, or its reply was overtaken */
+  /**
+   * Records a peer's reply to a ping.
+   * @returns when the ping was sent, or undefined if that is too long ago or a later reply has overtaken this
+   * one
+   */
   onReply(from: ReplicaId, ping: number, nowMs: number): number | undefined {
     if (ping > this.#number || ping < (this.#awaited.get(from) ?? Infinity)) return undefined;
     this.#awaited.set(from, ping + SAMPLES_PER_PING);
     return this.#between(nowMs - FRESH_MS, nowMs).find(({ number }) => number === ping)?.atMs;
   }
 
-  /** In the window that ends at `endMs`. 0 unless the lateness lasts. */
+  /**
+   * Returns for how long the target was late in the window that ends at `endMs`, or 0 if that did not last
+   * for `LASTING_MS`.
+   */
   lateMs(target: Target, endMs: number): number {
     const samples = this.#between(endMs - WINDOW_MS, endMs).filter(
       ({ late, afterMs }) => late.includes(target) && afterMs <= PUNCTUAL_MS.late,
@@ -100,7 +113,7 @@ export class Survey {
     return spanMs < LASTING_MS ? 0 : samples.reduce((sum, { afterMs }) => sum + afterMs, 0);
   }
 
-  /** In the window that ends at `endMs`. */
+  /** Returns for how long the target was prompt in the window that ends at `endMs`. */
   promptMs(target: Target, endMs: number): number {
     const samples = this.#between(endMs - WINDOW_MS, endMs).filter(({ prompt }) => prompt.includes(target));
     return Math.round(samples.reduce((sum, { afterMs }) => sum + Math.min(afterMs, PUNCTUAL_MS.prompt), 0));
