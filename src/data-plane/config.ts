@@ -1,4 +1,8 @@
-/** The settings and ports of a data plane. */
+/**
+ * The settings of the data plane role (data-plane.ts), their defaults, and the ports through which it reaches
+ * the outside world. The entry points in bin/processes supply them. The limits of a report to the leader are
+ * here too.
+ */
 import type { ClusterTime } from '../core/clock/cluster-time.ts';
 import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
 import type { Bus } from '../ports/bus.ts';
@@ -28,40 +32,45 @@ export interface PublicConfig {
 }
 
 export interface DataPlaneConfig {
-  /** When it stops, it leaves the cluster. */
+  /** Whether the data plane leaves the cluster when it stops. */
   readonly isEphemeral?: boolean;
   readonly cluster: ClusterId;
   readonly id: DataPlaneId;
-  /** The id of its machine, as workers report it. Undefined: no sandbox counts as near. */
+  /** The id of this machine, as workers report it. Without it, no sandbox counts as near. */
   readonly hostId?: string | undefined;
   readonly caller: ListenAddress;
-  /** `https`: the listener for callers speaks TLS. */
+  /** With `https`, the listener for callers uses TLS. */
   readonly callerScheme: 'http' | 'https';
-  /** For browsers. Undefined: it has no such listeners, and receives no certificates. */
+  /** The listeners for browsers. A data plane without them receives no certificates. */
   readonly public?: PublicConfig | undefined;
-  /** How other data planes are called. */
+  /** The scheme by which other data planes are called. */
   readonly peerScheme: 'tcp' | 'tls';
   readonly peer: ListenAddress;
-  /** For `/metrics` and the health checks. Undefined: the listener for callers serves `/metrics`. */
+  /**
+   * The listener for `/metrics` and the health checks. Without it, the listener for callers serves
+   * `/metrics`.
+   */
   readonly admin?: ListenAddress | undefined;
-  /** The host name for callers and peers; undefined: the listening hosts. */
+  /**
+   * The host name under which callers and peers reach this data plane. It defaults to the listening hosts.
+   */
   readonly advertiseHost: string | undefined;
   /** The origin for callers, where they cannot reach that host. */
   readonly advertiseUrl?: string | undefined;
-  /** `Host: <name>.<domain>` names a function. */
+  /** The domain under which `Host: <name>.<domain>` names a function. */
   readonly domain: string;
   /** A routed host also matches with this suffix. `baton dev` sets `.localhost`, which needs no DNS entry. */
   readonly routeAliasSuffix?: string;
-  /** Shared by the data planes of the cluster. Authenticates forwarded requests. */
+  /** The token that authenticates forwarded requests. All data planes of the cluster share it. */
   readonly peerToken: string;
-  /** Whether its headers about the caller are believed. */
+  /** Whether a proxy at this address is trusted, so that its headers about the caller count. */
   readonly isTrustedProxy: (address: string) => boolean;
   readonly reportIntervalMs: number;
-  /** How long a request for an unknown function may wait for a leader's answer. */
+  /** How long a request for an unknown function may wait for a leader's reply. */
   readonly lookupTimeoutMs: number;
   /** How long requests wait after a restart for a leader to confirm the functions in the table file. */
   readonly startupGateMs: number;
-  /** Timeout of one request to the leader. */
+  /** The timeout of one request to the leader. */
   readonly leaderTimeoutMs: number;
   readonly demandFirstResendMs: number;
   readonly demandMaxResendMs: number;
@@ -74,7 +83,7 @@ export interface DataPlaneConfig {
   readonly streamGraceMs: number;
   /** Every request that takes this long is recorded. */
   readonly slowRequestMs: number;
-  /** Logs every request. */
+  /** Whether every request is logged. */
   readonly accessLog: boolean;
 }
 
@@ -99,8 +108,9 @@ export const DATA_PLANE_DEFAULTS: Omit<DataPlaneConfig, 'cluster' | 'id' | 'call
     accessLog: false,
   };
 
+/** Remembers across restarts that the data plane has reached a leader, for `/readyz?joined`. */
 export interface JoinRecord {
-  /** This version has reached a leader with this configuration, in this process or an earlier one. */
+  /** Whether this version has reached a leader with this configuration, in this process or an earlier one. */
   readonly hasJoined: boolean;
   /** Call this when a leader has confirmed the data plane. */
   record(): void;
@@ -108,64 +118,69 @@ export interface JoinRecord {
 
 /** The further listeners of a data plane whose ports belong to its host. */
 export interface HostListeners {
-  /** For the calls of the host's own functions. */
+  /** The listener for the calls of the host's own functions. */
   readonly relay: ListenAddress;
   readonly relayFront: HttpFront;
-  /** Like `admin`, but only this data plane serves it. */
+  /** A listener like `admin`, which only this data plane serves. */
   readonly ownAdmin: ListenAddress;
   readonly ownAdminFront: HttpFront;
-  /** Other data planes are configured for the same ports. */
+  /** Whether other data planes are configured for the same ports. */
   hasSiblings(): boolean;
-  /** Of all data planes of the host that respond. It never rejects. */
+  /** Returns the metrics of all data planes of the host that respond. It never rejects. */
   metrics(): Promise<string>;
 }
 
 export interface DataPlanePorts {
   readonly clock: Clock;
-  /** The source of `clock.wall`, which this role keeps current. Undefined: that is the machine's own time. */
+  /**
+   * The source of `clock.wall`, which this role keeps current. Without it, that is the machine's own time.
+   */
   readonly clusterTime?: ClusterTime;
   readonly random: Random;
   readonly bus: Bus;
-  /** For callers. */
+  /** The listener for callers. */
   readonly front: HttpFront;
-  /** Needed if `public` is set. */
+  /** The listeners for browsers, which are needed if `public` is set. */
   readonly publicFront?: PublicFront | undefined;
-  /** For other data planes. */
+  /** The listener for other data planes. */
   readonly peerFront: HttpFront;
-  /** Needed if `admin` is set. */
+  /** The listener for monitoring, which is needed if `admin` is set. */
   readonly adminFront?: HttpFront | undefined;
   readonly host?: HostListeners | undefined;
   readonly upstream: Upstream;
   readonly tableFile: TableFile;
-  /** Undefined: no response is compressed. */
+  /** Without a deflater, no response is compressed. */
   readonly deflater?: Deflater;
-  /** Undefined: no JWT is accepted. */
+  /** Without this port, no JWT is accepted. */
   readonly jwt?: JwtPort;
   /** Keeps the key sets of JWT issuers over a restart. */
   readonly keySetFile?: TableFile;
   /** The keys in `tls.peers`, of which one must have signed a voucher. */
   readonly peers?: Pick<ReadonlySet<string>, 'has'> | undefined;
-  /** Without it, asynchronous calls are refused. */
+  /** The queue of asynchronous calls. Without it, they are rejected. */
   readonly callStore?: CallStore | undefined;
-  /** Undefined: tracing is off. */
+  /** Without a tracer, tracing is off. */
   readonly tracer?: Tracer | undefined;
-  /** Undefined: no version and no certificate is reported. */
+  /**
+   * The facts about this process for its reports. Without them, no version and no certificate is reported.
+   */
   readonly facts?: ProcessFacts;
-  /** Undefined: `/readyz?joined` needs a leader after each start. */
+  /** Without this record, `/readyz?joined` needs a leader after each start. */
   readonly joinRecord?: JoinRecord;
   readonly logger: Logger;
-  /** Renders the metrics of the process. Undefined: they are not exported. */
+  /** Renders the metrics of the process. Without it, they are not exported. */
   readonly processMetrics?: () => Promise<string>;
 }
 
 /**
- * Limits of one report, so that it always fits a message. Of the withdrawn endpoints, those with most requests in flight come first, because
- * the leader takes a missing one as drained.
+ * The most rows of each list in one report (data-plane-report.ts), so that the report always fits a message.
+ * Of the withdrawn endpoints, those with the most requests in flight come first, because the leader takes a
+ * missing one as drained.
  */
 export const reportBounds: {
   readonly loads: number;
   readonly withdrawing: number;
-  /** With more of them, request counts and nested calls wait for a later report. */
+  /** With more withdrawn endpoints than this, request counts and nested calls wait for a later report. */
   readonly withdrawingWithCounts: number;
   /** Busy endpoints share `withdrawingWithCounts` with the withdrawn ones. */
   readonly busy: number;

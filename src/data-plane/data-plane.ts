@@ -1,6 +1,10 @@
 /**
- * The data-plane role: queue, throttle, load balancer and proxy. It gets its tables from the leader's broadcasts and from its table file.
- * Requests to warm functions need neither a leader nor the bus. This file has the order of its start and its stop.
+ * The data plane role: it queues requests, balances them over sandboxes, and proxies them. It gets its tables
+ * from the leader's broadcasts and from its table file, so requests to warm functions need neither a leader
+ * nor the bus.
+ *
+ * The entry points in bin/processes create it. This file has the order of its start and its stop, and
+ * parts.ts creates and connects its parts.
  */
 import type { Endpoint } from '../core/model/sandbox.ts';
 import { within } from '../lib/waiting.ts';
@@ -8,7 +12,10 @@ import type { DataPlaneConfig, DataPlanePorts } from './config.ts';
 import type { DataPlaneFigures } from './monitoring/metrics.ts';
 import { Parts } from './parts.ts';
 
-/** Requests that still wait are refused this long before shutdown, so that callers can read the response. */
+/**
+ * Requests that still wait are rejected this long before the end of a stop, so that callers can read the
+ * response.
+ */
 const LAST_WORD_MS = 250;
 
 export class DataPlane {
@@ -16,7 +23,7 @@ export class DataPlane {
   readonly #config: DataPlaneConfig;
   readonly #ports: DataPlanePorts;
   readonly #parts: Parts;
-  /** It waits for its asynchronous calls before it stops. */
+  /** Whether `stop` has been called. The data plane then first waits for its asynchronous calls. */
   #isFinishing = false;
 
   constructor(config: DataPlaneConfig, ports: DataPlanePorts) {
@@ -53,18 +60,21 @@ export class DataPlane {
         () => this.#parts.confirmation.isConfirmed,
       );
     } catch (error) {
-      // It may have requests already, as an owner or from the ports that did open.
+      // The data plane may already have requests: forwarded by its peers, or from the ports that did open.
       await this.stop();
       throw error;
     }
   }
 
-  /** A leader that knows this incarnation has sent all functions and endpoints. Before that, the tables may be as old as their file. */
+  /**
+   * Whether a leader that knows this run of the process has sent all functions and endpoints. Before that,
+   * the tables may be as old as their file.
+   */
   get isConfirmed(): boolean {
     return this.#parts.confirmation.isConfirmed;
   }
 
-  /** It has had no contact with a leader for longer than an election takes. */
+  /** Whether the data plane has had no contact with a leader for longer than an election takes. */
   get isCutOff(): boolean {
     return this.#parts.link.isLeaseOver;
   }
@@ -79,9 +89,10 @@ export class DataPlane {
   }
 
   /**
-   * Serves on until its asynchronous calls have ended, since they may call other functions, and it may be the only data plane. Then lets
-   * requests in flight finish for up to `drainGraceMs`. Requests still queued shortly before the end are refused.
-   * @param onWait gets the number of running calls, once a second
+   * Stops the data plane. It serves on until its asynchronous calls have ended, since they may call other
+   * functions, and it may be the only data plane. Then it lets requests in flight finish for up to
+   * `drainGraceMs`. Requests that are still queued shortly before the end are rejected.
+   * @param onWait is called with the number of running calls, once a second
    */
   async stop(onWait: (running: number) => void = () => undefined): Promise<void> {
     if (this.#isFinishing) return;
@@ -98,7 +109,8 @@ export class DataPlane {
     );
     const drained = this.#parts.calls.drain(drainGraceMs);
     const closed = this.#parts.listeners.closeForCallers(drainGraceMs);
-    // Peers forward requests to the owner while it is reachable, so the peer listener closes later and lets them finish.
+    // Other data planes forward requests to this one while it is reachable, so the peer listener closes later
+    // and lets them finish.
     await within(this.#ports.clock, drainGraceMs / 2, closed);
     this.#parts.reporter?.onPeerListenerClosed();
     await Promise.all([closed, drained, peerFront.close(endMs - clock.now())]);

@@ -1,4 +1,8 @@
-/** Connects the gate and its parts to a data plane's ports and tables. */
+/**
+ * Creates the parts of a data plane's access control, and connects them to its ports and tables. parts.ts
+ * calls it once. The main part is the gate (gate.ts), which admits or rejects each request. The others check
+ * JWTs and the vouchers of calling functions, and apply rate limits.
+ */
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import type { JwtPort } from '../../ports/jwt.ts';
 import { encodeRateUsage } from '../../wire/data-plane-codec.ts';
@@ -19,6 +23,7 @@ export interface Access extends FaultSource {
   readonly rateLimits: RateLimits;
 }
 
+/** Stands in for a missing JWT port, so that no token is accepted. */
 const NO_ISSUERS: JwtPort = {
   fetchKeySet: () => Promise.reject(new Error('this data plane has no JWT port')),
   verify: () => Promise.resolve({ kind: 'unknown-key' }),

@@ -1,20 +1,30 @@
-/** The header `WWW-Authenticate` of a refused bearer token (RFC 6750, section 3). */
+/**
+ * Builds the header `WWW-Authenticate` for a request whose bearer token is missing or rejected (RFC 6750,
+ * section 3). gate.ts adds it to the error response, so that a client learns which token it needs.
+ */
 import type { HeaderList } from '../../ports/http-front.ts';
 import type { ErrorReason } from '../http/answers.ts';
 
-/** A request without a credential gets no error code. */
+/**
+ * The RFC's error code for each reason that concerns the credential. A request without a credential gets no
+ * code.
+ */
 const ERROR_CODES: Partial<Record<ErrorReason, string>> = {
   'missing-credential': '',
   'invalid-credential': 'invalid_token',
   'insufficient-scope': 'insufficient_scope',
 };
-/** A value that needs no escapes in a quoted string. Two fit into the 4 KiB that nginx has for response headers. */
+/**
+ * Matches a value that needs no escapes in a quoted string. Two of the longest fit into the 4 KiB that nginx
+ * has for response headers.
+ */
 const QUOTABLE = /^[\x20\x21\x23-\x5b\x5d-\x7e]{1,1024}$/;
 
 export const isChallenged = (reason: ErrorReason): boolean => reason in ERROR_CODES;
 
 /**
- * Returns no header for a refusal that does not concern the credential.
+ * Returns the header, or none for a reason that does not concern the credential. Parameters that are empty or
+ * not `QUOTABLE` are left out.
  * @param metadataUrl leads an OAuth client to the issuer (RFC 9728, section 5.1)
  */
 export function challengeOf(

@@ -1,9 +1,15 @@
 /**
- * Decides whether a request may reach its function, before it is buffered or queued (docs/functions/access.md).
+ * Decides whether a request may reach its function, by the function's settings (docs/functions/access.md).
+ * reception.ts calls it before the request is buffered or queued. It sends the response to a rejected request
+ * or a CORS preflight itself.
  *
- *   GA1  the order is: visibility, origin, credential, body size, rate limit. So only callers with a credential use up a limit;
- *   GA2  an outsider gets nothing from an internal function's settings: no CORS header, no 413 and no 429;
- *   GA3  the decision needs only this data plane's tables and, for a JWT, the issuer's last key set.
+ * A caller identifies itself with a key, a JWT or a voucher: a signed proof that the request comes from a
+ * function or from the holder of an API token. An internal function is hidden from callers without a voucher.
+ *
+ *   GA1  The order of the checks is: visibility, origin, credential, body size, rate limit. So only callers
+ *        with a credential use up a limit.
+ *   GA2  An outsider gets nothing from an internal function's settings: no CORS header, no 413 and no 429.
+ *   GA3  The decision needs only this data plane's tables and, for a JWT, the issuer's last key set.
  */
 import { admitsCaller, isInternalAt } from '../../core/access/callers.ts';
 import { allowsOrigin, isOwnOrigin, preflightHeaders } from '../../core/access/cors.ts';
@@ -32,9 +38,12 @@ import type { ResourceMetadata } from './resource-metadata.ts';
 import type { Vouchers } from './vouchers.ts';
 
 export interface Admission {
-  /** Use it instead of the original request. It lacks the caller's key, enforces `maxBody`, and adds CORS headers to the response. */
+  /**
+   * The request to use instead of the original. It lacks the caller's key, enforces `maxBody`, and adds CORS
+   * headers to the response.
+   */
   readonly request: InboundRequest;
-  /** Undefined: an anonymous caller of a public function. */
+  /** The caller's identity, which is undefined for an anonymous caller of a public function. */
   readonly caller: CallerIdentity | undefined;
   /** The caller's key, which must be removed from the query too. */
   readonly secret: string | undefined;
@@ -49,7 +58,7 @@ export interface GateOptions {
   readonly metrics: DataPlaneMetrics;
 }
 
-/** A request at the gate. */
+/** A request that is being checked, with its function and the callback for its admission. */
 interface Entrant {
   readonly request: InboundRequest;
   readonly callId: string;
@@ -59,11 +68,17 @@ interface Entrant {
 }
 
 const NO_SETTINGS: FunctionSettings = {};
-/** `oldRevisions` restricts only some of a function's addresses, which `isInternalAt` finds. */
+/**
+ * The settings that may make the gate reject or change a request. `oldRevisions` is left out, because it
+ * restricts only some of a function's addresses, which `isInternalAt` finds.
+ */
 const RESTRICTIONS = settingsWithEffect('restricts-callers', 'restricts-requests').filter(
   (name) => name !== 'oldRevisions',
 );
-/** Some senders, such as Amazon SNS, send a password only after this challenge. A browser would open a dialog for it. */
+/**
+ * A challenge that also offers Basic authentication. Some senders, such as Amazon SNS, send a password only
+ * after it. Browsers do not get it, because they would open a dialog.
+ */
 const WITH_BASIC: HeaderList = [
   ['www-authenticate', 'Basic realm="baton"'],
   ['www-authenticate', 'Bearer'],
@@ -77,14 +92,17 @@ export class Gate {
     this.#options = options;
   }
 
-  /** The address is not hidden, and {@link admit} would pass the request on unchanged, without a caller. */
+  /**
+   * Whether the request can skip the gate: the address is not hidden, and {@link admit} would pass the
+   * request on unchanged, without a caller.
+   */
   isOpen(fn: RoutedFunction, request: InboundRequest, address: FunctionName): boolean {
     const { settings } = fn;
     const isPlain = settings === undefined || !hasRestriction(settings);
     return isPlain && !isInternalAt(fn, address) && headerOf(request.headers, VOUCHER_HEADER) === undefined;
   }
 
-  /** GA2: the request must be handled as if the address did not exist. */
+  /** Whether the request must be handled as if the address did not exist (GA2). */
   hides(fn: RoutedFunction, request: InboundRequest, address: FunctionName = fn.name): boolean {
     if (!isInternalAt(fn, address)) return false;
     const caller = this.#vouchedFor(fn, request);
@@ -92,7 +110,10 @@ export class Gate {
     return caller === undefined || (from !== undefined && !admitsCaller(fn, from));
   }
 
-  /** Responds to a preflight or a refused request. Otherwise calls `onAdmitted`: at once, unless a JWT must be verified. */
+  /**
+   * Responds to a preflight or a rejected request. Otherwise it calls `onAdmitted`: at once, unless a JWT
+   * must be verified.
+   */
   admit(
     fn: RoutedFunction,
     request: InboundRequest,
@@ -124,7 +145,9 @@ export class Gate {
     }
   }
 
-  /** Responds if a request that leads to no function asks for the OAuth metadata of one. */
+  /**
+   * Responds, and returns true, if a request that leads to no function asks for the OAuth metadata of one.
+   */
   servesMetadata(request: InboundRequest, callId: string): boolean {
     return this.#options.resourceMetadata.serves(request, callId);
   }
@@ -134,12 +157,13 @@ export class Gate {
     return text === undefined ? undefined : this.#options.vouchers.read(text, this.#options.specs.voucherKey);
   }
 
+  /** Returns the caller that the request's voucher names, if that voucher is valid for this function. */
   #vouchedFor({ name }: RoutedFunction, request: InboundRequest): CallerIdentity | undefined {
     const voucher = this.voucherOf(request);
     return voucher !== undefined && reaches(voucher, name) ? voucher.caller : undefined;
   }
 
-  /** Browsers send no credential with a preflight. */
+  /** Responds, and returns true, if the request is a CORS preflight. Browsers send no credential with one. */
   #answersPreflight(entrant: Entrant, cors: CorsRule): boolean {
     const { request, callId } = entrant;
     if (request.method !== 'OPTIONS') return false;
@@ -158,7 +182,10 @@ export class Gate {
     return true;
   }
 
-  /** Headers that do not contain the key are the function's own. */
+  /**
+   * Admits a request with a valid key. Only the headers that contain the key are removed, because the others
+   * are the function's own.
+   */
   #checkKey(entrant: Entrant): void {
     const { request, fn } = entrant;
     const admits = (secret: string): boolean => {
@@ -204,7 +231,10 @@ export class Gate {
     });
   }
 
-  /** The challenge leads an OAuth client to the issuer (RFC 9728, section 5.1). */
+  /**
+   * Rejects a request to a function with `access: jwt`, unless it asks for the OAuth metadata. The challenge
+   * leads an OAuth client to the issuer (RFC 9728, section 5.1).
+   */
   #refuseJwt(entrant: Entrant, reason: ErrorReason, message: string | undefined): void {
     const { request, callId, settings } = entrant;
     const { resourceMetadata } = this.#options;
@@ -221,6 +251,9 @@ export class Gate {
     ]);
   }
 
+  /**
+   * Applies the last two checks, of the body size and the rate limit, and admits the request if it passes.
+   */
   #limit(entrant: Entrant, caller: CallerIdentity | undefined, headers: HeaderList, secret?: string): void {
     const { request, fn, settings, onAdmitted } = entrant;
     const { maxBody, rateLimit, cors } = settings;
@@ -262,8 +295,9 @@ export class Gate {
 }
 
 /**
- * Browsers apply no CORS to WebSocket, so the server checks the origin (RFC 6455, section 10.2). As with `fetch`, the function's own pages
- * need no entry. A page cannot set headers here, so those of any proxy count.
+ * Whether the request's origin may open a WebSocket. Browsers apply no CORS to it, so the server checks the
+ * origin (RFC 6455, section 10.2). As with `fetch`, the function's own pages need not be listed. A page
+ * cannot set headers on such a request, so the forwarding headers of any proxy count.
  */
 function mayUpgrade({ headers }: InboundRequest, cors: CorsRule): boolean {
   const origin = headerOf(headers, 'origin');

@@ -1,4 +1,8 @@
-/** A request under its function's settings: its body is bounded by `maxBody`, and every response to it has the CORS headers. */
+/**
+ * Wraps a request to apply two settings of its function: the body is bounded by `maxBody`, and every response
+ * gets the CORS headers. gate.ts wraps the requests that it admits or rejects. The gate checks a declared
+ * length itself, so only a body of unknown length is counted here, as it streams.
+ */
 import { withCors } from '../../core/access/cors.ts';
 import type { AccessSettings, CorsRule } from '../../core/model/access.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
@@ -24,7 +28,7 @@ export class GuardedRequest implements InboundRequest {
   #isAnswered = false;
   #isTooLarge = false;
 
-  /** @param headers those that the function may receive */
+  /** @param headers the request headers that the function may receive */
   constructor(
     request: InboundRequest,
     { cors, maxBody }: AccessSettings,
@@ -68,7 +72,9 @@ export class GuardedRequest implements InboundRequest {
     this.#request.abort();
   }
 
-  /** The function receives no byte beyond the limit, and no end of the body. */
+  /**
+   * Returns a body that fails at the limit. The function receives no byte beyond it, and no end of the body.
+   */
   #bounded(source: ByteSource, maxBytes: number): ByteSource {
     let bytes = 0;
     return {
@@ -79,7 +85,7 @@ export class GuardedRequest implements InboundRequest {
             if (bytes <= maxBytes) return sink.write(chunk);
             if (this.#isTooLarge) return false;
             this.#isTooLarge = true;
-            // The reader may still be starting the body.
+            // The failure is deferred, because the reader may still be starting the body.
             queueMicrotask(() => {
               this.#refuse();
               sink.fail(TOO_LARGE);
@@ -99,7 +105,7 @@ export class GuardedRequest implements InboundRequest {
     };
   }
 
-  /** A response that has begun cannot become a 413. */
+  /** Reports the body as too large. A response that has begun cannot become a 413, so it is aborted. */
   #refuse(): void {
     if (this.#isAnswered) this.#request.abort();
     this.#onGone?.('too-large');

@@ -1,4 +1,8 @@
-/** Checks JWTs. A verification takes about 0.4 ms, so a valid token is remembered until it expires or its key set changes. */
+/**
+ * Checks a caller's JWT against a function's rule, for gate.ts, and derives the caller's identity from it.
+ * key-sets.ts provides the issuer's public keys. A verification takes about 0.4 ms, so a valid token is
+ * remembered until it expires or its key set changes.
+ */
 import { hash } from 'node:crypto';
 import { judgeClaims } from '../../core/access/jwt-claims.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
@@ -19,15 +23,22 @@ interface Remembered {
   readonly caller: CallerIdentity;
   readonly expiresMs: number;
   readonly keySet: KeySet;
-  /** As JSON, because functions with equal rules share tokens. */
+  /**
+   * The rule that the token has passed. It is compared as JSON, because functions with equal rules share
+   * tokens.
+   */
   readonly rule: string;
 }
 
 const COMPACT_JWS = /^[\w-]+\.[\w-]+\.[\w-]*$/;
-/** Tokens are found by the end of their signature: V8 hashes every character of a key. */
+/**
+ * Remembered tokens are looked up by this many characters at the end of their signature, because V8 hashes
+ * every character of a map's key.
+ */
 const TAIL_CHARS = 24;
-/** OpenID Connect Core 1.0, section 2. */
+/** The longest subject, as in OpenID Connect Core 1.0, section 2. */
 const SUBJECT_CHARS = 255;
+/** Matches the characters of a subject that are percent-encoded in the caller's identity. */
 const NOT_PLAIN = /[^\x21-\x24\x26-\x7e]+/g;
 
 const invalid = (message: string): Refusal => ({ reason: 'invalid-credential', message });
@@ -37,7 +48,10 @@ export class JwtCheck {
   readonly #jwt: JwtPort;
   readonly #keySets: KeySets;
   readonly #remembered = new RecentMap<string, Remembered>(limits.rememberedTokens);
-  /** By source, so that an issuer that does not respond delays no other's callers. */
+  /**
+   * The number of running verifications for each issuer. Each has its own limit, so that an issuer that does
+   * not respond delays no other's callers.
+   */
   readonly #waiting = new Map<Source, number>();
   readonly #ruleTexts = new WeakMap<JwtRule, string>();
 
@@ -47,7 +61,7 @@ export class JwtCheck {
     this.#keySets = keySets;
   }
 
-  /** Undefined: the token needs {@link verify}. */
+  /** Returns the caller of a remembered token, or undefined if the token needs {@link verify}. */
   recall(token: string, rule: JwtRule): CallerIdentity | undefined {
     const known = this.#remembered.get(token.slice(-TAIL_CHARS));
     if (known?.token !== token || known.expiresMs <= this.#clock.wall()) return undefined;
@@ -82,6 +96,7 @@ export class JwtCheck {
       return { reason, message: `${ANSWERS[reason].message}: ${source.failure ?? 'no response yet'}` };
     }
     let verdict = await this.#jwt.verify(token, keySet, this.#clock.wall());
+    // The issuer may have added a key since the last fetch.
     if (verdict.kind === 'unknown-key' && !waits && source.keySet === keySet)
       await this.#keySets.refresh(source, rule);
     if (verdict.kind === 'unknown-key' && source.keySet !== keySet) {
@@ -91,7 +106,10 @@ export class JwtCheck {
     return this.#conclude(verdict, token, keySet, rule);
   }
 
-  /** After a time without requests, the issuer may have withdrawn a key long ago. Requests do not wait for an issuer that is known to be down. */
+  /**
+   * Whether the key set is so old that requests must wait for a new one. After a time without requests, the
+   * issuer may have withdrawn a key long ago. Requests do not wait for an issuer that is known to be down.
+   */
   #isOverdue({ refreshAtMs, failure }: Source): boolean {
     return failure === undefined && this.#clock.now() >= refreshAtMs + limits.keySetAgeMs;
   }
@@ -127,7 +145,10 @@ export class JwtCheck {
   }
 }
 
-/** A token without a subject is a caller of its own. Its holder could vary the signature, but not the claims. */
+/**
+ * Names the caller of a token without a subject, by a hash of the token's payload. Its holder could vary the
+ * signature, but not the payload.
+ */
 function unnamed(token: string): string {
   return `unnamed-${hash('sha256', token.split('.')[1] ?? '', 'base64url').slice(0, 22)}`;
 }

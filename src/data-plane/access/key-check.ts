@@ -1,4 +1,8 @@
-/** Finds the key of a secret. Hashing costs more than the rest of the gate, so the secrets of valid keys are remembered, only in memory. */
+/**
+ * Finds the function's key that matches the secret which a caller has sent, for gate.ts. The table has only
+ * the hashes of secrets. Hashing costs more than the rest of the gate, so the secrets of valid keys are
+ * remembered, only in memory.
+ */
 import { hash } from 'node:crypto';
 import type { KeyIndex } from '../../core/access/key-index.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
@@ -7,19 +11,26 @@ import type { Digest, FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 
 export class KeyCheck {
-  /** V8 compares a map's keys only if their seeded hashes are equal, so the time does not reveal a prefix of a secret. */
+  /**
+   * The valid secrets that were seen recently. V8 compares a map's keys only if their seeded hashes are
+   * equal, so the time of a lookup does not reveal a prefix of a secret.
+   */
   readonly #remembered = new RecentMap<string, { readonly key: RoutedKey; readonly caller: CallerIdentity }>(
     limits.rememberedTokens,
   );
 
-  /** Every call consults `keys`, so a revocation applies at once. Undefined: the function has no such key. */
+  /**
+   * Returns the caller's identity, or undefined if the function has no such key. Every call consults `keys`,
+   * so a revocation applies at once.
+   */
   callerOf(secret: string, uid: FunctionUid, keys: KeyIndex): CallerIdentity | undefined {
     const known = this.#remembered.get(secret);
     const key = keys.find(uid, known?.key.hash ?? (hash('sha256', secret) as Digest));
     if (key === undefined) return undefined;
     if (key === known?.key) return known.caller;
     const caller = `key:${key.name}` as const;
-    // A header's value is a slice that would keep all headers of its request in memory.
+    // The secret is copied, because a header's value is a slice that would keep all headers of its request in
+    // memory.
     this.#remembered.set(Buffer.from(secret).toString(), { key, caller });
     return caller;
   }

@@ -1,8 +1,9 @@
 /**
- * The public keys of JWT issuers.
+ * Fetches and caches the key sets of JWT issuers: the public keys with which jwt-check.ts verifies tokens.
+ * They are also saved to a file. Failed fetches appear as faults in the data plane's reports.
  *
- *   KS1  callers cannot make a data plane fetch a key set more often than `FETCHES` allows;
- *   KS2  a failed fetch leaves the last key set in use, also after a restart.
+ *   KS1  Callers cannot make a data plane fetch a key set more often than `FETCHES` allows.
+ *   KS2  A failed fetch leaves the last key set in use, also after a restart.
  */
 import { keySetUrl, type IssuerUsers } from '../../core/access/issuer-users.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
@@ -14,7 +15,7 @@ import type { JwtPort, KeySet } from '../../ports/jwt.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 import type { TableFile } from '../../ports/table-file.ts';
 
-/** KS1: this many at once, then one per `limits.keySetPauseMs`. */
+/** A key set may be fetched this many times in a burst, and then once per `limits.keySetPauseMs` (KS1). */
 const FETCHES = 3;
 
 export interface KeySetsOptions {
@@ -25,15 +26,18 @@ export interface KeySetsOptions {
   readonly onFetch: (result: 'ok' | 'failed') => void;
 }
 
-/** The keys of one issuer. */
+/** The key set of one issuer, and the state of its fetches. */
 export interface Source {
-  /** The same object until the issuer changes its keys. Undefined: no fetch has succeeded. */
+  /**
+   * The key set, which stays the same object until the issuer changes its keys. It is undefined until one is
+   * fetched or loaded.
+   */
   keySet: KeySet | undefined;
   refreshAtMs: number;
-  /** KS1: when all of `FETCHES` are available again. */
+  /** The time at which a whole burst of `FETCHES` is allowed again (KS1). */
   restedAtMs: number;
   fetching: Promise<void> | undefined;
-  /** Why the last fetch failed, for callers. Undefined: it did not. */
+  /** The reason, for callers, why the last fetch failed. It is undefined if that succeeded. */
   failure: string | undefined;
 }
 
@@ -48,7 +52,7 @@ export class KeySets {
     this.#options = options;
   }
 
-  /** KS2. A damaged file is ignored. */
+  /** Loads the key sets that an earlier process has saved (KS2). A damaged file is ignored. */
   async load(): Promise<void> {
     const { file, logger } = this.#options;
     try {
@@ -61,14 +65,17 @@ export class KeySets {
     }
   }
 
-  /** Refreshes an old key set in the background. */
+  /** Returns the source for the rule's issuer, and refreshes its key set in the background if that is due. */
   of(rule: JwtRule): Source {
     const source = this.#at(keySetUrl(rule));
     if (this.#options.clock.now() >= source.refreshAtMs) void this.refresh(source, rule);
     return source;
   }
 
-  /** The issuers in use whose last fetch failed. They are fetched again, so that a fault ends without a new request. */
+  /**
+   * Returns a fault for each issuer in use whose last fetch failed. These are fetched again, so that a fault
+   * ends without a new request.
+   */
   faults(users: IssuerUsers): Fault[] {
     const faults: Fault[] = [];
     for (const [url, detail] of this.#failures) {
@@ -83,7 +90,10 @@ export class KeySets {
     return faults;
   }
 
-  /** Resolves at once if KS1 forbids a fetch. Never rejects. */
+  /**
+   * Fetches the key set, or joins a running fetch. It resolves at once if KS1 forbids a fetch, and never
+   * rejects.
+   */
   refresh(source: Source, rule: JwtRule): Promise<void> {
     if (source.fetching !== undefined) return source.fetching;
     const now = this.#options.clock.now();

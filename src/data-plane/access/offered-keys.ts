@@ -1,12 +1,16 @@
-/** Finds a caller's key in the places where senders of webhooks can put one, and removes it from the request. */
+/**
+ * Finds a caller's key in a request, and removes it so that the function does not see it. gate.ts first tries
+ * the usual places: `X-Api-Key` and a bearer token. Senders of webhooks cannot always use those, so a key
+ * also counts in any other header, in Basic authentication, or in the query.
+ */
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { headerOf } from '../http/headers.ts';
 
-/** As api/resources/key-secret.ts makes them. */
+/** Matches the secret of a key, in the form in which key-secret.ts creates it. */
 const SECRET = /baton_key_[0-9a-f]{64}/g;
 const BEARER = /^bearer /i;
 const BASIC = /^basic /i;
-/** Each costs a hash. */
+/** The most keys that are tried from other places, because each costs a hash. */
 const MAX_OFFERED = 4;
 
 export function bearerOf(headers: HeaderList): string | undefined {
@@ -18,7 +22,9 @@ export function usualKeyOf(headers: HeaderList): string | undefined {
   return headerOf(headers, 'x-api-key') ?? bearerOf(headers);
 }
 
-/** Texts with the form of a key: in any header, as the user or the password, or in the query. */
+/**
+ * Returns the texts that have the form of a key: in any header, as the user or the password, or in the query.
+ */
 export function otherKeysOf({ headers, target }: InboundRequest): string[] {
   const texts = [...headers.map(plainValueOf), target.split(/\?(.*)/s)[1] ?? ''];
   return [...new Set(texts.join('\n').match(SECRET))].slice(0, MAX_OFFERED);
@@ -38,6 +44,7 @@ export function targetWithout(target: string, secret: string): string {
   return others.length === 0 ? target.slice(0, mark) : target.slice(0, mark + 1) + others.join('&');
 }
 
+/** Returns a header's value, decoded if it is Basic authentication. */
 function plainValueOf([name, value]: HeaderList[number]): string {
   const isBasic = name === 'authorization' && BASIC.test(value);
   return isBasic ? Buffer.from(value.slice('basic '.length), 'base64').toString('latin1') : value;

@@ -1,8 +1,11 @@
 /**
- * Keeps the calls of a preview's functions inside the preview (docs/functions/ci.md#previews).
+ * Keeps the calls of a preview's functions inside that preview (docs/functions/ci.md#previews). A preview is
+ * a temporary copy of functions under other names. reception.ts asks here before it looks up the called
+ * function.
  *
- *   PV1  a call to a function, by its name, a route or a revision's address, goes to the function of that name in the preview;
- *   PV2  it never falls back to another function, unless `allowCalls` lists that one.
+ *   PV1  A call to a function, by its name, a route or a revision's address, goes to the function of that
+ *        name in the preview.
+ *   PV2  The call never falls back to another function, unless `allowCalls` lists that one.
  */
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import { joinAddress, splitAddress } from '../../core/model/address.ts';
@@ -13,13 +16,16 @@ import { isLabel, type FunctionName } from '../../lib/ids.ts';
 type Functions = Pick<SpecReplica, 'find' | 'functionAt'>;
 
 export interface PreviewCall {
-  /** Undefined: no function of the preview can have the address. */
+  /** The address to call instead. It is undefined if no function of the preview can have that address. */
   readonly address: FunctionName | undefined;
   /** The message for a function that does not exist. */
   readonly notFound: string;
 }
 
-/** @param caller from a valid voucher @returns undefined if the call goes where it was sent */
+/**
+ * Returns where a call goes instead, or undefined if it goes where it was sent.
+ * @param caller the calling function, as a valid voucher names it
+ */
 export function previewCall(
   functions: Functions,
   caller: FunctionName | undefined,
@@ -33,7 +39,7 @@ export function previewCall(
   if (fn?.settings?.preview?.name === preview.name || preview.allowCalls?.includes(name) === true)
     return undefined;
   const own = calledName(preview, name) as FunctionName;
-  // Without such a function, the address may lead to a tag.
+  // Without a function of that name, the address may lead to a tag of the original function.
   const found = functions.functionAt(own);
   const isPossible = isLabel(own) && (found === undefined || found.settings?.preview?.name === preview.name);
   return {
@@ -42,7 +48,10 @@ export function previewCall(
   };
 }
 
-/** A function is not in the table during its first trial start, and while its last sandboxes stop. Its name decides then. */
+/**
+ * Returns the preview that the caller belongs to, if any. A function is not in the table during its first
+ * trial start, and while its last sandboxes stop. Its name decides then.
+ */
 function previewOf(
   functions: Functions,
   caller: FunctionName,

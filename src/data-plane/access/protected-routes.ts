@@ -1,10 +1,21 @@
-/** Gives the adapter of a Lambda project the headers by which it admits callers to protected routes (core/model/protected-routes.ts). */
+/**
+ * Adjusts the headers by which the adapter of a Lambda project, inside its sandbox, admits callers to the
+ * project's protected routes. attempt.ts calls it for each request.
+ *
+ * Other functions may call those routes only while the function is internal. That setting can change after
+ * the adapter was packaged, so the data plane applies it. core/model/protected-routes.ts explains the rule,
+ * and derives the two fields of the revision that are read here.
+ */
 import { functionOf, type CallerIdentity } from '../../core/model/access.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
 import { ACCESS_HEADER, GATEWAY_HEADER, PRIVATE_SUFFIX } from '../../lib/formats.ts';
 import { CALLER_HEADER, headerOf } from '../http/headers.ts';
 
-/** Changes the headers of a request to a sandbox or its owner. */
+/**
+ * Changes the headers of a request to a sandbox, or to the data plane that owns its revision. It announces
+ * that the function is internal, or it removes the identity of a calling function that is not a permitted
+ * gateway, so that the adapter cannot admit it.
+ */
 export function applyPresentAccess(
   headers: [string, string][],
   { announcesInternal, onlyGatewaysOf }: RoutedRevision,
@@ -18,7 +29,10 @@ export function applyPresentAccess(
     headers.splice(at, 1);
 }
 
-/** As in the adapters, the copy of a gateway in a preview counts too. */
+/**
+ * Whether the caller is a gateway of the project. As in the adapters, a gateway's copy in a preview counts
+ * too. An empty `project` permits any, because the adapter then checks the project itself.
+ */
 function isGatewayOf(project: string, caller: string): boolean {
   return (
     project === '' ||

@@ -1,4 +1,8 @@
-/** Applies rate limits, and exchanges their usage with the other data planes through the leader (core/access/rate-limiter.ts). */
+/**
+ * Applies the `rateLimit` of functions, for gate.ts. The token buckets are in rate-limiter.ts. A limit holds
+ * for the whole cluster, but no request waits for a message: each data plane decides alone, and sends its
+ * usage to the others through the leader.
+ */
 import { clientBehindProxies, clientNetwork } from '../../core/access/client-address.ts';
 import { RateLimiter } from '../../core/access/rate-limiter.ts';
 import type { CallerIdentity, RateLimit, RateUsage } from '../../core/model/access.ts';
@@ -14,7 +18,7 @@ export interface RateLimitsOptions {
   readonly clock: Clock;
   readonly isTrustedProxy: (address: string) => boolean;
   readonly limitOf: (uid: FunctionUid) => RateLimit | undefined;
-  /** Without a leader, the usage is lost. */
+  /** Sends this data plane's usage to the leader. Without a leader, that usage is lost. */
   readonly send: (usage: readonly RateUsage[]) => void;
 }
 
@@ -31,7 +35,7 @@ export class RateLimits {
     return this.#limiter.size;
   }
 
-  /** @returns 0 if the request is admitted, otherwise the time until the next one is */
+  /** Counts a request. Returns 0 if it is admitted, and otherwise the time until the next one is. */
   take(
     uid: FunctionUid,
     limit: RateLimit,
@@ -48,7 +52,7 @@ export class RateLimits {
     return waitMs;
   }
 
-  /** The leader also returns this data plane's own usage. */
+  /** Subtracts the usage of another data plane. The leader also returns this one's own, which is ignored. */
   onUsage({ dataPlane, rows }: NonNullable<SpecBatch['usage']>): void {
     const { clock, limitOf, self } = this.#options;
     if (dataPlane === self) return;
@@ -62,7 +66,10 @@ export class RateLimits {
     this.#timer?.cancel();
   }
 
-  /** The functions of a worker share its address, so they are always counted by name. */
+  /**
+   * Returns whose bucket a request uses: that of the whole function, of the caller's identity, or of its
+   * network. The functions of a worker share its address, so calling functions are counted by name instead.
+   */
   #subjectOf({ per }: RateLimit, request: InboundRequest, caller: CallerIdentity | undefined): string {
     if (per === 'function') return '';
     if (caller !== undefined && (per === 'key' || caller.startsWith('function:')))

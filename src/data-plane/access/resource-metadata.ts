@@ -1,8 +1,11 @@
 /**
- * The OAuth metadata of a function with `access: jwt` (RFC 9728), by which a client without a token finds the issuer.
+ * Serves the OAuth metadata of a function with `access: jwt` (RFC 9728), by which a client without a token
+ * finds the issuer. gate.ts calls it, also for the metadata's URL in a challenge.
  *
- *   PRM1  the metadata of a URL is at that URL with WELL_KNOWN inserted: after the host, as the RFC has it, or after the path;
- *   PRM2  it only replaces a refusal or a `no-route` of the data plane, so it takes no request from a function, and passes none to one.
+ *   PRM1  The metadata of a URL is at that URL with `WELL_KNOWN` inserted: after the host, as in the RFC, or
+ *         after the path.
+ *   PRM2  The metadata only replaces a rejection or a `no-route` of the data plane. So it takes no request
+ *         from a function, and passes none to one.
  */
 import { isInternalAt } from '../../core/access/callers.ts';
 import { scopesToRequest } from '../../core/access/jwt-issuers.ts';
@@ -34,7 +37,7 @@ export class ResourceMetadata {
     this.#metrics = metrics;
   }
 
-  /** Responds if the request asks for the metadata of a function with `access: jwt`. */
+  /** Responds, and returns true, if the request asks for the metadata of a function with `access: jwt`. */
   serves(request: InboundRequest, callId: string): boolean {
     const asked = pathOf(request);
     if ((request.method !== 'GET' && request.method !== 'HEAD') || !INSERTED.test(asked)) return false;
@@ -48,7 +51,7 @@ export class ResourceMetadata {
     return true;
   }
 
-  /** The URL of a refused request, and that of its metadata. Undefined: it has no metadata. */
+  /** Returns the URL of a rejected request and that of its metadata, or undefined if it has no metadata. */
   resourceOf(request: InboundRequest): { readonly url: string; readonly metadataUrl: string } | undefined {
     const { host } = request;
     const path = pathOf(request);
@@ -57,14 +60,15 @@ export class ResourceMetadata {
     const { origin, prefix } = this.#baseOf(request);
     const standard = WELL_KNOWN + (path === '/' ? '' : path);
     const owner = this.#functionAt(host, standard);
-    // A function that has a route for the metadata serves its own. One that merely has the rest of the host knows nothing of it.
+    // A function that has a route for the metadata serves its own. One that merely has the rest of the host
+    // does not, so the URL with `WELL_KNOWN` after the path is given instead.
     const isServed = owner === fn || (owner !== undefined && owner !== this.#functionAt(host, '/'));
     const metadataUrl =
       origin + (isServed && prefix === '' ? standard : prefix + path.replace(/\/?$/, `${WELL_KNOWN}$&`));
     return { url: origin + prefix + path, metadataUrl };
   }
 
-  /** As an anonymous caller finds it. */
+  /** Returns the function that an anonymous caller reaches at this host and path. */
   #functionAt(host: string, path: string): RoutedFunction | undefined {
     const isHidden = (address: FunctionName): boolean => {
       const fn = this.#specs.functionAt(address);
@@ -74,7 +78,9 @@ export class ResourceMetadata {
     return 'address' in found && !isHidden(found.address) ? this.#specs.functionAt(found.address) : undefined;
   }
 
-  /** The caller's URL up to the request's path. `prefix` is the part that a trusted proxy has removed. */
+  /**
+   * Returns the caller's URL up to the request's path. `prefix` is the part that a trusted proxy has removed.
+   */
   #baseOf(request: InboundRequest): { readonly origin: string; readonly prefix: string } {
     const { proto, host, prefix } = callerToTell(request, request.target, request.host, this.#isTrustedProxy);
     return { origin: `${proto}://${host}`, prefix };
@@ -83,7 +89,10 @@ export class ResourceMetadata {
 
 const pathOf = ({ target }: InboundRequest): string => target.split('?', 1)[0] ?? '';
 
-/** Clients send `resource` to the issuer, which makes it the token's audience, and they ask for the scopes. */
+/**
+ * Returns the metadata document. Clients send `resource` to the issuer, which makes it the token's audience,
+ * and they ask for the scopes that are listed.
+ */
 function documentOf(url: string, rule: JwtRule): object {
   const { issuer, audience } = rule;
   const isOrigin = !/\/\/.*\//.test(url);

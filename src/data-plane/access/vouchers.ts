@@ -1,4 +1,8 @@
-/** Reads the vouchers of workers and replicas (wire/voucher.ts). Each signature is verified once. */
+/**
+ * Checks vouchers for gate.ts. A voucher is a signed header with which a worker or a replica proves that a
+ * request comes from a function, or from the holder of an API token (wire/voucher.ts). A verified voucher is
+ * remembered, so that its signature is not checked again. Its expiry and its signer are checked each time.
+ */
 import { RecentMap } from '../../core/access/recent-map.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
@@ -29,7 +33,10 @@ export class Vouchers {
     );
   }
 
-  /** @param publicKey undefined: no leader has sent one */
+  /**
+   * Returns the voucher if it is valid.
+   * @param publicKey is undefined until a leader has sent one, and no voucher is valid then
+   */
   read(text: string, publicKey: string | undefined): Voucher | undefined {
     if (publicKey !== this.#publicKey) this.#verified = new RecentMap(limits.rememberedTokens);
     this.#publicKey = publicKey;

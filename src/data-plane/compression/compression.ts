@@ -1,4 +1,10 @@
-/** The last stage of a function's response, in the data plane that its caller reached (ADR 85). */
+/**
+ * Compresses a function's response with gzip, if rules.ts allows that (ADR 85). It is the last stage of the
+ * response: observed-request.ts calls it, in the data plane that the caller has reached.
+ *
+ * A body that has already arrived is compressed whole, and any other as a stream (gzip-body.ts). While the
+ * deflater is busy, responses stay uncompressed.
+ */
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { Deflater } from '../../ports/deflater.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
@@ -26,7 +32,10 @@ export class Compression {
     this.#results = results;
   }
 
-  /** Calls `request.respond`, possibly in a later turn. */
+  /**
+   * Calls `request.respond` with the compressed or the plain response, possibly in a later turn of the event
+   * loop.
+   */
   respond(request: InboundRequest, status: number, given: HeaderList, body: ByteSource | undefined): void {
     if (!isCompressible(status, given)) return request.respond(status, given, body);
     if (status === 304) return request.respond(status, notModifiedHeaders(request.headers, given), body);

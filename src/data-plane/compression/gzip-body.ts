@@ -1,19 +1,26 @@
 /**
- * Compresses a response body as it arrives. It reads ahead from its creation.
+ * Compresses a response body piece by piece as it arrives, for compression.ts. It begins to read when it is
+ * created, so that a body that is already complete can be taken whole instead.
  *
- *   GZ1  no byte waits for a later one: a piece consists of the bytes that have arrived;
- *   GZ2  a piece that the deflater refuses is sent uncompressed, within the same gzip stream;
- *   GZ3  only a body that has ended gets the end of a gzip stream. A failure stays a failure;
- *   GZ4  the source resumes only when the caller takes more. Bytes that waited for a slow caller would outlive V8's young generation.
+ *   GZ1  No byte waits for a later one: a piece consists of the bytes that have arrived.
+ *   GZ2  A piece that the deflater refuses is sent uncompressed, within the same gzip stream.
+ *   GZ3  Only a body that has ended gets the end of a gzip stream. A failure stays a failure.
+ *   GZ4  The source resumes only when the caller takes more. Bytes that waited for a slow caller would
+ *        outlive V8's young generation.
  */
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 import type { Deflater } from '../../ports/deflater.ts';
 import { GZIP_HEADER, gzipEnd, storedBlocks } from './gzip-format.ts';
 import { MIN_BODY_BYTES } from './rules.ts';
 
-/** The source pauses when so much is unread before the start, while the body may still turn out to be whole. */
+/**
+ * The source pauses when this much is unread before `start`, while the body may still turn out to be whole.
+ */
 const WHOLE_BYTES = 65_536;
-/** The same after the start. A smaller piece comes from a live stream, and does not queue for the deflater. */
+/**
+ * The source pauses at this size after `start`. A smaller piece comes from a live stream, and is sent
+ * uncompressed rather than queue for the deflater.
+ */
 const FULL_PIECE_BYTES = 32_768;
 
 export class GzipBody implements ByteSource, ByteSink {
@@ -37,7 +44,9 @@ export class GzipBody implements ByteSource, ByteSink {
     source.start(this);
   }
 
-  /** Instead of `start`: the plain body, if all of it has arrived and it has no trailers. */
+  /**
+   * Returns the plain body if all of it has arrived and it has no trailers. `start` must not be called then.
+   */
   whole(): Uint8Array | undefined {
     return this.#hasEnded && (this.#trailers?.length ?? 0) === 0 ? this.#takeUnread() : undefined;
   }
@@ -62,7 +71,7 @@ export class GzipBody implements ByteSource, ByteSink {
   write(chunk: Uint8Array): boolean {
     if (chunk.length > 0) this.#unread.push(chunk);
     this.#unreadBytes += chunk.length;
-    // One read of a socket may contain many chunks, and the end.
+    // The next step is deferred, because one read of a socket may contain many chunks, and the end.
     if (this.#state === 'ready' && this.#unread.length === 1) queueMicrotask(() => this.#advance());
     this.#isSourcePaused = this.#unreadBytes >= (this.#sink === undefined ? WHOLE_BYTES : FULL_PIECE_BYTES);
     return !this.#isSourcePaused;
@@ -116,7 +125,7 @@ export class GzipBody implements ByteSource, ByteSink {
     else this.#advance();
   }
 
-  /** @param isCopy the result shares no memory with the source */
+  /** @param isCopy whether the result must share no memory with the source */
   #takeUnread(isCopy = false): Uint8Array {
     const chunks = this.#unread;
     this.#unread = [];

@@ -1,6 +1,12 @@
-/** The parts of a gzip stream (RFC 1952) around its compressed blocks. */
+/**
+ * The parts of a gzip stream (RFC 1952) around its compressed blocks. The deflater returns only those blocks,
+ * so compression.ts and gzip-body.ts add the header and the end. That lets one stream mix compressed and
+ * uncompressed blocks.
+ */
 
-/** The magic number and the method DEFLATE; no flags, no time, and an unknown operating system. */
+/**
+ * The header has the magic number and the method DEFLATE, no flags, no time, and an unknown operating system.
+ */
 export const GZIP_HEADER: Uint8Array = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
 
 const EMPTY_FINAL_BLOCK = 0x0003;
@@ -8,8 +14,9 @@ const EMPTY_STORED_BLOCK = Uint8Array.of(0, 0, 0, 0xff, 0xff);
 const MAX_STORED_BYTES = 0xffff;
 
 /**
- * Blocks that carry bytes without compression (RFC 1951, section 3.2.4). An empty one follows, as after zlib's Z_SYNC_FLUSH: until then,
- * Go's decoder holds up to 32 KiB back (`dataBlock` in compress/flate/inflate.go).
+ * Returns blocks that carry the bytes without compression (RFC 1951, section 3.2.4). An empty one follows, as
+ * after zlib's Z_SYNC_FLUSH. Without it, Go's decoder withholds up to 32 KiB (`dataBlock` in
+ * compress/flate/inflate.go).
  */
 export function storedBlocks(bytes: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
@@ -21,7 +28,7 @@ export function storedBlocks(bytes: Uint8Array): Uint8Array[] {
   return [...parts, EMPTY_STORED_BLOCK];
 }
 
-/** Both arguments describe the plain bytes. */
+/** Returns the final block and the trailer of a stream. Both arguments describe the uncompressed bytes. */
 export function gzipEnd(crc32: number, length: number): Uint8Array {
   const end = Buffer.allocUnsafe(10);
   end.writeUInt16LE(EMPTY_FINAL_BLOCK, 0);

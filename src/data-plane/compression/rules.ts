@@ -1,16 +1,21 @@
-/** Decides which responses are compressed, and their headers (docs/reference/requests.md#compression). */
+/**
+ * Decides which responses are compressed, and rewrites their headers
+ * (docs/reference/requests.md#compression). compression.ts asks two questions. `isCompressible` looks only at
+ * the response, and also decides whether it gets `Vary`. `takesGzip` looks at the request.
+ */
 import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { namesOwnHost } from '../http/browser-requests.ts';
 import { compressedTag } from '../http/entity-tags.ts';
 import { hasToken, headerOf, valuesOf } from '../http/headers.ts';
 
-/** A smaller body or piece fits one packet anyway. */
+/** A body or piece below this size is not compressed, because it fits one packet anyway. */
 export const MIN_BODY_BYTES = 1_024;
 
 const TEXT = /^text\/|^[^;]*[/+-](?:json|jsonl|ndjson|xml|yaml|javascript|wasm|ttf|otf)\s*(?:;|$)/i;
+/** Matches the content types of message streams, which are not compressed. */
 const MESSAGES = /^(?:text\/event-stream|application\/(?:grpc|connect\+))/i;
-/** These describe or sign the body's bytes. */
+/** These headers describe or sign the body's bytes, which therefore must not change. */
 const BINDS_BYTES: ReadonlySet<string> = new Set([
   'content-encoding',
   'content-range',
@@ -22,7 +27,10 @@ const BINDS_BYTES: ReadonlySet<string> = new Set([
 ]);
 const UNCHANGED_STATUSES: ReadonlySet<number> = new Set([101, 204, 205, 206]);
 
-/** Whether some callers get this response compressed. For a 304: whether they may have got the stored one so. */
+/**
+ * Whether some callers get this response compressed. For a 304, the question is whether they may have got
+ * their stored response compressed.
+ */
 export function isCompressible(status: number, headers: HeaderList): boolean {
   if (status !== 304 && Number(headerOf(headers, 'content-length')) < MIN_BODY_BYTES) return false;
   const type = headerOf(headers, 'content-type');
@@ -31,20 +39,25 @@ export function isCompressible(status: number, headers: HeaderList): boolean {
   return !headers.some(bindsBytes) && !forbidsTransform(headers) && !isSizedDownload(headers);
 }
 
-/** Such a field may also be announced as a trailer. */
+/** Whether the header is one of `BINDS_BYTES`, or announces one as a trailer. */
 function bindsBytes([name, value]: HeaderList[number]): boolean {
   return name === 'trailer'
     ? [...BINDS_BYTES].some((field) => hasToken(value, field))
     : BINDS_BYTES.has(name);
 }
 
-/** A browser needs its length to show the progress, and to resume it. */
+/**
+ * Whether the response is a download with a length, which a browser needs to show the progress and to resume.
+ */
 function isSizedDownload(headers: HeaderList): boolean {
   const isAttachment = /^attachment\b/i.test(headerOf(headers, 'content-disposition') ?? '');
   return isAttachment && headerOf(headers, 'content-length') !== undefined;
 }
 
-/** HTTP/1.0, which nginx uses by default, has no chunks. Without its length, a response that breaks off would look complete. */
+/**
+ * Whether the response to this request may be compressed. HTTP/1.0, which nginx uses by default, is excluded
+ * because it has no chunks: without its length, a response that breaks off would look complete.
+ */
 export function takesGzip({ method, headers, isGrpc, protocol }: InboundRequest): boolean {
   return (
     acceptsGzip(valuesOf(headers, 'accept-encoding') ?? '') &&
@@ -62,7 +75,7 @@ function forbidsTransform(headers: HeaderList): boolean {
   return headers.some(([name, value]) => name === 'cache-control' && hasToken(value, 'no-transform'));
 }
 
-/** RFC 9110, section 12.5.3. */
+/** Whether `Accept-Encoding` allows gzip, and does not prefer the plain body (RFC 9110, section 12.5.3). */
 function acceptsGzip(accepted: string): boolean {
   const weights = new Map<string, number>();
   for (const item of accepted.toLowerCase().split(',')) {
@@ -73,7 +86,10 @@ function acceptsGzip(accepted: string): boolean {
   return gzip > 0 && gzip >= (weights.get('identity') ?? 0);
 }
 
-/** BREACH: another site makes a browser send guesses with the visitor's credentials, and the compressed size shows which one is in the page. */
+/**
+ * Whether the request has credentials and comes from another site, as in the BREACH attack. There, a site
+ * makes a browser send guesses, and the compressed size shows which one is in the page.
+ */
 function mayLeakSecret(headers: HeaderList): boolean {
   const hasPassword = /^basic /i.test(headerOf(headers, 'authorization') ?? '');
   if (!hasPassword && headerOf(headers, 'cookie') === undefined) return false;
@@ -94,8 +110,9 @@ export function gzipHeaders(headers: HeaderList): HeaderList {
 }
 
 /**
- * A cache finds the response that a 304 renews by its tag (RFC 9111, section 4.3.4), and replaces the stored headers with those of the 304.
- * So a 304 without `Vary` gets none.
+ * Returns the headers of a 304, with the compressed response's tag if the caller has sent that. A cache finds
+ * the response that a 304 renews by its tag (RFC 9111, section 4.3.4). It then replaces the stored headers
+ * with those of the 304, so a 304 without `Vary` gets none.
  */
 export function notModifiedHeaders(request: HeaderList, given: HeaderList): HeaderList {
   const headers = headerOf(given, 'vary') === undefined ? given : withVary(given);

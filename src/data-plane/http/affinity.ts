@@ -1,11 +1,16 @@
 /**
- * Session affinity. The caller holds a revision's number and a sandbox's token, so every data plane reads them alike: in the cookie of
- * `loadBalancing: cookie`, or as a prefix of the function's own `affinityHeader`. Only the data plane where a request arrives handles these;
- * it exchanges the token with a revision's owner in a header.
+ * Session affinity, which keeps a caller on one sandbox. reception.ts reads it from a request, and
+ * invocation-options.ts adds it to the response.
  *
- * A function that sends the id `4f2a` receives `4f2a`, while its client sees `baton.3.1x9kq2.4f2a`. An id without a prefix may reach any
- * sandbox, as may asynchronous calls. Over HTTPS, the cookie has `Secure; SameSite=None`. A response that sets it loses headers such as
- * `CDN-Cache-Control`, so that no shared cache stores it.
+ * The caller stores a revision's number and a sandbox's token, so every data plane routes it alike. They are
+ * in the cookie of `loadBalancing: cookie`, or in a prefix of the function's own `affinityHeader`. Only the
+ * data plane where a request arrives handles these. If it forwards the request to the data plane that owns
+ * the revision, the two exchange the token in `AFFINITY_HEADER`.
+ *
+ * A function that sends the id `4f2a` receives `4f2a`, while its client sees `baton.3.1x9kq2.4f2a`. An id
+ * without a prefix may reach any sandbox, as may asynchronous calls. Over HTTPS, the cookie has `Secure;
+ * SameSite=None`. A response that sets it loses headers such as `CDN-Cache-Control`, so that no shared cache
+ * stores it.
  */
 import { keepsCallers, type RoutingSpec } from '../../core/model/function.ts';
 import type { FunctionName } from '../../lib/ids.ts';
@@ -21,10 +26,13 @@ const VALUE = /^(\d{1,15})\.([0-9a-z-]{1,16})$/;
 const PREFIX = /^baton\.(\d{1,15})\.([0-9a-z]{1,16})\./;
 
 export interface Affinity {
-  /** Without this and `header`, the request was forwarded, and the other data plane tells the caller. */
+  /**
+   * The name of the cookie. Without this and `header`, the request was forwarded, and the first data plane
+   * passes the token to the caller.
+   */
   readonly cookieName: string | undefined;
   readonly header?: string;
-  /** The revision's number; 0: none. */
+  /** The revision's number, or 0 if the caller has sent none. */
   readonly revision: number;
   readonly token: string;
 }
@@ -41,26 +49,28 @@ export function affinityOf(
   return { cookieName: undefined, header, revision: Number(revision), token };
 }
 
-/** The function gets its header back as it sent it. */
+/** Removes the prefix from a request, so that the function gets its header back as it sent it. */
 export function removeAffinityPrefix(headers: [string, string][], header: string): void {
   for (const field of headers) if (field[0] === header) field[1] = field[1].replace(PREFIX, '');
 }
 
-/** Each address has its own cookie, because functions that are called by path share a host. */
+/** Reads the cookie. Each address has its own, because functions that are called by path share a host. */
 function affinityOfCookie(headers: HeaderList, address: FunctionName): Affinity {
   const cookieName = `baton-affinity-${address}`;
   const [, revision = '0', token = NO_TOKEN] = VALUE.exec(cookieOf(headers, cookieName)) ?? [];
   return { cookieName, revision: Number(revision), token };
 }
 
+/** Reads the token of a request that another data plane has forwarded. */
 export function affinityOfHop(headers: HeaderList): Affinity | undefined {
   const token = headers.find(([name]) => name === AFFINITY_HEADER)?.[1];
   return token === undefined ? undefined : { cookieName: undefined, revision: 0, token };
 }
 
 /**
- * Adds the prefix to the function's header in a response, or the cookie unless the caller has it already.
- * @param served `token` undefined: the owner has served the request, and its header has the token
+ * Adds the prefix to the function's header in a response, or sets the cookie unless the caller has it
+ * already.
+ * @param served has no `token` if the owner has served the request; the owner's header then has it
  */
 export function addAffinity(
   headers: [string, string][],

@@ -1,6 +1,7 @@
 /**
- * The platform's own error responses. `X-Baton-Error` and a JSON body distinguish them from a function's response. Callers of gRPC get a
- * status and a message instead of the body.
+ * The error responses that a data plane sends itself: their codes, statuses and messages. The stages of a
+ * request send them with `respondError`. `X-Baton-Error` and a JSON body distinguish them from a function's
+ * response. Callers of gRPC get a status and a message instead of the body.
  */
 import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts';
 
@@ -219,14 +220,17 @@ export type ErrorReason =
    */
   | 'call-ended';
 
-/** Those of gRPC (its statuscodes.md). */
+/** The status codes of gRPC (its statuscodes.md). */
 const DEADLINE_EXCEEDED = 4;
 const PERMISSION_DENIED = 7;
 const RESOURCE_EXHAUSTED = 8;
-/** What clients make of a 404 (gRPC's http-grpc-status-mapping.md); NOT_FOUND is for functions to say. */
+/**
+ * The status that gRPC clients derive from a 404 (http-grpc-status-mapping.md). NOT_FOUND is left to
+ * functions.
+ */
 const UNIMPLEMENTED = 12;
 const INTERNAL = 13;
-/** Worth another try. */
+/** The status that marks a call as worth another try. */
 const UNAVAILABLE = 14;
 const UNAUTHENTICATED = 16;
 
@@ -300,7 +304,7 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   'call-ended': answer(409, INTERNAL, 'the call has already ended'),
 };
 
-/** The response to a request whose body cannot be passed on. */
+/** The error for each reason why a request's body cannot be passed on. */
 export const BODY_FAILURES: Readonly<Record<Exclude<Gone, 'left'>, ErrorReason>> = {
   stalled: 'request-timeout',
   'too-large': 'too-large',
@@ -317,7 +321,7 @@ export function respondError(
   extra: HeaderList = [],
 ): void {
   const { status, grpcStatus, retryAfterSeconds } = ANSWERS[reason];
-  // Only a data plane hears of another owner, and looks for this status.
+  // Only another data plane receives `not-owner`, so that error keeps its HTTP form.
   const isGrpc = request.isGrpc === true && reason !== 'not-owner';
   const headers: HeaderList[number][] = [
     ['content-type', isGrpc ? 'application/grpc' : 'application/json'],
@@ -334,7 +338,7 @@ export function respondError(
   request.respond(status, headers, body);
 }
 
-/** The message of a response that {@link respondError} has made. */
+/** Returns the message of a response that {@link respondError} has made. */
 export function errorMessageOf(headers: HeaderList, body: Uint8Array | undefined): string | undefined {
   try {
     if (body !== undefined) return String((JSON.parse(decoder.decode(body)) as { message: unknown }).message);
@@ -345,7 +349,10 @@ export function errorMessageOf(headers: HeaderList, body: Uint8Array | undefined
   }
 }
 
-/** Printable ASCII stays as it is (gRPC's PROTOCOL-HTTP2.md). */
+/**
+ * Encodes a text for `grpc-message`. Printable ASCII other than `%` stays as it is (gRPC's
+ * PROTOCOL-HTTP2.md).
+ */
 function percentEncoded(message: string): string {
   return message.replace(/[^\x20-\x24\x26-\x7e]+/g, encodeURIComponent);
 }

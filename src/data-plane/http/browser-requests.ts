@@ -1,4 +1,8 @@
-/** Recognizes a browser's pages and their files. Browsers send `Sec-Fetch-*` only over HTTPS and to localhost. */
+/**
+ * Recognizes a browser's requests for pages and for their files. visit.ts uses this to keep a browser on one
+ * revision while traffic is split. Browsers send the `Sec-Fetch-*` headers only over HTTPS and to localhost,
+ * so most checks fall back to other headers.
+ */
 import { hasHashedName } from '../../lib/hashed-name.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { headerOf } from './headers.ts';
@@ -9,7 +13,10 @@ const FRAMES: ReadonlySet<string | undefined> = new Set(['iframe', 'frame', 'emb
 const CODE = /\.(?:m?js|css|wasm)$/;
 const PROXY_HEADER = /^(?:via|forwarded|cdn-loop|x-real-ip|x-forwarded-.*)$/;
 
-/** `page`: it replaces the open page. `part`: a form, frame or prefetch, which belongs to the open page. Undefined: no navigation. */
+/**
+ * Classifies a navigation, and returns undefined for any other request. A `page` replaces the open page. A
+ * `part` is a form, frame or prefetch, which belongs to the open page.
+ */
 export function navigationOf({ method, headers }: RequestHead): 'page' | 'part' | undefined {
   const mode = headerOf(headers, 'sec-fetch-mode');
   const destination = headerOf(headers, 'sec-fetch-dest');
@@ -36,13 +43,19 @@ export function isSameOrigin(headers: HeaderList): boolean {
   return site === undefined ? namesOwnHost(headers) === true : site === 'same-origin';
 }
 
-/** For requests without `Sec-Fetch-Site`. @returns undefined if they name no page */
+/**
+ * Whether `Origin` or `Referer` names the request's own host, or undefined if there is neither. This is the
+ * fallback for requests without `Sec-Fetch-Site`.
+ */
 export function namesOwnHost(headers: HeaderList): boolean | undefined {
   const page = headerOf(headers, 'origin') ?? headerOf(headers, 'referer');
   return page === undefined ? undefined : page.split('/', 3)[2] === headerOf(headers, 'host');
 }
 
-/** The path in `Referer`. Undefined: there is none, or it is that of a script or style sheet that loads further files. */
+/**
+ * Returns the path in `Referer`. Returns undefined if there is none, or if it is that of code, such as a
+ * script or style sheet that loads further files.
+ */
 export function referringPageOf(headers: HeaderList): string | undefined {
   const path = /^https?:\/\/[^/]+(\/[^?]*)/.exec(headerOf(headers, 'referer') ?? '')?.[1];
   return path === undefined || CODE.test(path) ? undefined : path;
@@ -61,7 +74,11 @@ export function isPage(status: number, response: HeaderList): boolean {
   return status === 200 && isHtml(headerOf(response, 'content-type'));
 }
 
-/** `hashed`: its name belongs to one build. `code`: another script or style sheet. Undefined: neither, or it cannot be sent twice. */
+/**
+ * Classifies a request for a file of a build. A `hashed` file has a name that belongs to one build, and
+ * `code` is any other script, style sheet or WebAssembly module. Returns undefined for other requests, and
+ * for those that cannot be sent twice.
+ */
 export function buildFileOf(request: RequestHead, target: string): 'hashed' | 'code' | undefined {
   if (request.method !== 'GET' || request.body !== undefined || request.upgrade !== undefined)
     return undefined;
@@ -70,7 +87,10 @@ export function buildFileOf(request: RequestHead, target: string): 'hashed' | 'c
   return CODE.test(path) ? 'code' : undefined;
 }
 
-/** The server of a single-page application responds to any unknown path with its page. */
+/**
+ * Whether the response shows that the revision lacks the file. Besides a 404, HTML in place of a script or
+ * style sheet counts: the server of a single-page application responds to any unknown path with its page.
+ */
 export function isMissingFile(request: RequestHead, status: number, response: HeaderList): boolean {
   if (status !== 200) return status === 404;
   const destination = headerOf(request.headers, 'sec-fetch-dest');

@@ -1,6 +1,11 @@
+/**
+ * Turns bytes in memory into a body that can be streamed (ports/byte-stream.ts). It serves for the stored
+ * request of an asynchronous call (stored-request.ts), and for the copy of a body that is sent again
+ * (once-body.ts).
+ */
 import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
 
-/** A body that is in memory. */
+/** Returns a body that writes the bytes as one chunk, and ends when its sink takes more. */
 export function sourceOf(bytes: Uint8Array): ByteSource {
   let paused: ByteSink | undefined;
   let isCancelled = false;

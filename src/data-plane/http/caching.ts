@@ -1,12 +1,18 @@
-/** Reads what a function declares about the caching of its response. */
+/**
+ * Reads and changes the caching headers of a function's response. affinity.ts and visit.ts need that when
+ * they add a cookie, because a shared cache would give one caller's cookie to all.
+ */
 import type { HeaderList } from '../../ports/http-front.ts';
 import { headerOf, valuesOf } from './headers.ts';
 
-/** Directives of Cache-Control; a quoted argument may contain commas. */
+/** Matches one directive of `Cache-Control`. A quoted argument may contain commas. */
 const DIRECTIVE = /(?:[^,"]|"[^"]*")+/g;
-/** Directives that let a shared cache store a response, or part of it (RFC 9111, section 5.2.2). */
+/**
+ * Matches the directives that may let a shared cache store a response, or part of it (RFC 9111, section
+ * 5.2.2).
+ */
 const SHARING = /^(?:public|private|s-maxage)(?:=|$)/i;
-/** A CDN or nginx obeys these instead of Cache-Control (RFC 9213, section 2.2). */
+/** Matches the headers that a CDN or nginx obeys instead of `Cache-Control` (RFC 9213, section 2.2). */
 const CDN_HEADER = /(?:^|-)cdn-cache-control$|^surrogate-control$|^x-accel-expires$/;
 const FORBIDS_REUSE = /^(?:private|no-store|no-cache)$/i;
 const LIFETIME = /^(?:max-age|s-maxage|stale-while-revalidate)=(.*)$/i;
@@ -25,11 +31,11 @@ export function mayBeShared(status: number, response: HeaderList): boolean {
   const expires = headerOf(response, 'expires');
   // A value that is no date, such as 0, means that it has expired (RFC 9111, section 5.3).
   if (expires !== undefined) return expires.endsWith('GMT');
-  // Many applications omit the rule of the stored response from its 304.
+  // A 304 counts as shared, because many applications omit the rule of the stored response from it.
   return status === 304 || directives.some((directive) => directive.toLowerCase() === 'public');
 }
 
-/** Set-Cookie does not prevent caching (RFC 9111, section 7.3): a shared cache would give one caller's cookie to all. */
+/** Forbids shared caches to store the response. `Set-Cookie` alone does not (RFC 9111, section 7.3). */
 export function makePrivate(headers: [string, string][]): void {
   const directives = directivesOf(headers).filter((directive) => !SHARING.test(directive));
   const others = headers.filter(([name]) => name !== 'cache-control' && !CDN_HEADER.test(name));

@@ -1,4 +1,8 @@
-/** What a function is told of its caller: as the connection shows it, or as a trusted proxy in front of the data plane says. */
+/**
+ * Determines a request's client address, host, scheme, port and path prefix, which a function receives in the
+ * `X-Forwarded-*` headers (headers.ts). They come from the connection, or from the headers of a trusted proxy
+ * in front of the data plane. Rate limits, redirects to HTTPS and traces use them too.
+ */
 import { clientBehindProxies } from '../../core/access/client-address.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { headerOf, valuesOf, type Caller } from './headers.ts';
@@ -13,7 +17,9 @@ const DEFAULT_PORTS = { http: '80', https: '443' } as const;
 
 type Arrived = Pick<InboundRequest, 'headers' | 'target' | 'remoteAddress' | 'isEncrypted'>;
 
-/** Whom the function is told of: a trusted proxy is believed. */
+/**
+ * Returns the caller as the function is to see it. The headers of a trusted proxy override the connection.
+ */
 export function callerToTell(
   request: Arrived,
   target: string,
@@ -31,8 +37,9 @@ export function callerToTell(
 }
 
 /**
+ * Returns the caller as the connection and `Host` show it.
  * @param target the path and query that the function gets
- * @param stripped the prefix that a host route removed; undefined: no host route matched
+ * @param stripped the prefix that a host route removed, or undefined if no host route matched
  */
 export function callerOf(request: Arrived, target: string, functionName: string, stripped?: string): Caller {
   const { headers, remoteAddress } = request;
@@ -44,7 +51,10 @@ export function callerOf(request: Arrived, target: string, functionName: string,
   return { client: remoteAddress, host, proto, port: portOf(host) ?? DEFAULT_PORTS[proto], prefix };
 }
 
-/** @param seen what the connection shows, where the proxy says nothing */
+/**
+ * Returns the caller as a proxy's headers describe it.
+ * @param seen supplies the values that the proxy has not sent, or that are malformed
+ */
 export function callerByProxy(headers: HeaderList, seen: Caller): Caller {
   const forwarded = firstForwarded(headerOf(headers, 'forwarded') ?? '');
   const said = (name: string, allowed: RegExp): string | undefined => {
@@ -52,7 +62,7 @@ export function callerByProxy(headers: HeaderList, seen: Caller): Caller {
     return value !== undefined && allowed.test(value) ? value : undefined;
   };
   const host = said('x-forwarded-host', HOST) ?? seen.host;
-  // Traefik names the scheme of a WebSocket.
+  // Traefik sends `ws` or `wss` as the scheme of a WebSocket.
   const scheme = said('x-forwarded-proto', SCHEME) ?? said('x-forwarded-scheme', SCHEME);
   const isSecure =
     scheme === undefined ? said('x-forwarded-ssl', /^on$/i) !== undefined : /^(?:https|wss)$/i.test(scheme);
@@ -70,7 +80,7 @@ export function callerByProxy(headers: HeaderList, seen: Caller): Caller {
   };
 }
 
-/** All addresses that proxies have recorded, the client's first. Undefined: none. */
+/** Returns all addresses that proxies have recorded, the client's first, or undefined if there are none. */
 export function forwardedFor(headers: HeaderList): string | undefined {
   const fromElement = (element: string): string => firstForwarded(element).get('x-forwarded-for') ?? '';
   return (
@@ -78,7 +88,10 @@ export function forwardedFor(headers: HeaderList): string | undefined {
   );
 }
 
-/** The first element of `Forwarded` (RFC 7239, section 4), which is about the caller, by the names of the older headers. */
+/**
+ * Parses the first element of `Forwarded` (RFC 7239, section 4), which is about the caller. The keys are the
+ * names of the equivalent `X-Forwarded-*` headers.
+ */
 function firstForwarded(value: string): ReadonlyMap<string, string> {
   const pairs = value.split(',', 1)[0]?.split(';') ?? [];
   return new Map(

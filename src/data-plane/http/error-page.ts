@@ -1,4 +1,7 @@
-/** The platform's errors as a page, for a person whose browser navigates to a function. It loads nothing else. */
+/**
+ * Renders an error of the platform as an HTML page, for a person whose browser navigates to a function.
+ * observed-request.ts sends it in place of the JSON body. The page loads nothing else.
+ */
 import type { HeaderList } from '../../ports/http-front.ts';
 import { ATTEMPT_HEADER, headerOf } from './headers.ts';
 
@@ -31,7 +34,10 @@ const STYLE =
 
 const encoder = new TextEncoder();
 
-/** An attempt of an asynchronous call has the headers of its submitter, but its response is stored. */
+/**
+ * Whether the request is a browser's navigation. An attempt of an asynchronous call is not: it has the
+ * headers of its submitter, but its response is stored.
+ */
 export function wantsPage(request: HeaderList): boolean {
   return (
     headerOf(request, 'sec-fetch-dest') === 'document' && headerOf(request, ATTEMPT_HEADER) === undefined

@@ -1,11 +1,18 @@
 /**
- * A packaged file's time is fixed, or a hash of its content (packaging/artifact/archive.ts). Such times have no order, but servers respond with
- * 304 unless the file is later than `If-Modified-Since`. So a sandbox does not get that condition, and the data plane compares for equality.
+ * Recognizes the artificial modification times of packaged files, for headers.ts. Such a time is fixed, or a
+ * hash of the file's content (packaging/artifact/archive.ts).
+ *
+ * These times have no order, but servers respond with 304 unless the file is later than `If-Modified-Since`.
+ * A changed file could thus look unchanged. So a sandbox does not get that condition, and the data plane
+ * compares the times for equality.
  */
 import { FILE_TIMES_END_MS, FIXED_FILE_TIME_MS } from '../../lib/file-times.ts';
 import type { ByteSink } from '../../ports/byte-stream.ts';
 
-/** Builders of reproducible images also give all files one time: Nix and Jib the first second, and buildpacks that of 1980. */
+/**
+ * The times that do not depend on a file's content. Builders of reproducible images also give all files one
+ * time: Nix and Jib the first second, and buildpacks that of 1980.
+ */
 const FIXED_TIMES_MS: ReadonlySet<number> = new Set([
   0,
   FIXED_FILE_TIME_MS,
@@ -13,15 +20,19 @@ const FIXED_TIMES_MS: ReadonlySet<number> = new Set([
   Date.UTC(1980, 0, 1, 0, 0, 1),
 ]);
 
+/** A sink that drops a body, for example that of a response which is replaced by a 304. */
 export const DISCARD: ByteSink = { write: () => true, end: () => undefined, fail: () => undefined };
 
-/** @param date a header's value. It counts only in a GET or HEAD, and in their responses */
+/**
+ * Whether a header's value is an artificial time. That counts only in a GET or HEAD, and in their responses.
+ */
 export function isArtificialDate(method: string, date: string | undefined): date is string {
   if (date === undefined || (method !== 'GET' && method !== 'HEAD')) return false;
   const timeMs = Date.parse(date);
   return timeMs >= 0 && timeMs < FILE_TIMES_END_MS;
 }
 
+/** Whether both times are the same hash of a file's content, so that the file is unchanged. */
 export function isSameContentTime(since: string, lastModified: string | undefined): boolean {
   const timeMs = Date.parse(since);
   return !FIXED_TIMES_MS.has(timeMs) && timeMs === Date.parse(lastModified ?? '');

@@ -1,4 +1,8 @@
-/** `grpc-timeout`: how long the caller of a gRPC call still waits (gRPC's PROTOCOL-HTTP2.md). */
+/**
+ * Reads and rewrites `grpc-timeout`, the time for which the caller of a gRPC call still waits (gRPC's
+ * PROTOCOL-HTTP2.md). arrival.ts turns it into a deadline when the call arrives. invocation-options.ts sends
+ * the time that is left to the sandbox.
+ */
 import type { HeaderList } from '../../ports/http-front.ts';
 import { headerOf } from './headers.ts';
 
@@ -15,13 +19,13 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 /** The header has room for eight digits. */
 const MOST = 99_999_999;
 
-/** Infinite if there is none. */
+/** Returns the call's deadline, which is infinite without a valid header. */
 export function deadlineOf(headers: HeaderList, nowMs: number): number {
   const [, value, unit = ''] = TIMEOUT.exec(headerOf(headers, NAME) ?? '') ?? [];
   return value === undefined ? Number.POSITIVE_INFINITY : nowMs + Number(value) * (UNIT_MS[unit] ?? 1);
 }
 
-/** The time that the call has waited here counts. */
+/** Sets the header to the time that is left, so that the call's wait in this data plane counts. */
 export function withTimeLeft(headers: HeaderList, leftMs: number): [string, string][] {
   const ms = Math.max(1, Math.floor(leftMs));
   const timeout = ms <= MOST ? `${ms}m` : `${Math.floor(ms / 1_000)}S`;

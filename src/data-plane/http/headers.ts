@@ -1,9 +1,11 @@
 /**
- * Converts headers between callers and sandboxes. Hop-by-hop headers and those named in Connection are removed. Forwarding headers and all
- * `x-baton-` headers are set by the platform.
+ * Converts the headers of requests and responses between callers and sandboxes, and has the helpers with
+ * which the data plane reads header lists. Hop-by-hop headers and those named in `Connection` are removed.
+ * The forwarding headers and all `x-baton-` headers are set by the platform, so a caller cannot forge them.
  *
- * A caller's `X-Forwarded-Ssl`, `-Scheme` or `-Protocol` is dropped if it names a wrong scheme. From a trusted proxy, the scheme `wss`
- * counts as `https`, as do `X-Forwarded-Scheme: https` and `X-Forwarded-Ssl: on`.
+ * A caller's `X-Forwarded-Ssl`, `-Scheme` or `-Protocol` is dropped if it names a wrong scheme. From a
+ * trusted proxy, the scheme `wss` counts as `https`, as do `X-Forwarded-Scheme: https` and `X-Forwarded-Ssl:
+ * on`.
  */
 import { isCallId } from '../../lib/call-id.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
@@ -27,8 +29,10 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'expect',
 ]);
 
+/** The headers that are dropped from a caller's request, because the data plane writes its own or none. */
 const OVERWRITTEN: ReadonlySet<string> = new Set([
-  'content-length', // the client frames the request itself
+  // The proxy's client frames the request itself.
+  'content-length',
   'host',
   'forwarded',
   'x-forwarded-for',
@@ -49,16 +53,21 @@ const OTHER_SCHEMES: ReadonlySet<string> = new Set([
 const SECURE = /\b(?:on|ssl|https|wss)\b/i;
 
 export const INTERNAL = 'x-baton-';
-/** Only the attempts of asynchronous calls have it. */
+/** The header that marks an attempt of an asynchronous call. No other request has it. */
 export const ATTEMPT_HEADER = 'x-baton-attempt';
-/** When the asynchronous call was accepted. It is the same in all attempts, also after the retry of a dead letter. */
+/**
+ * The header with the time at which an asynchronous call was accepted. It is the same in all attempts, also
+ * after the retry of a dead letter.
+ */
 export const RECEIVED_HEADER = 'x-baton-received-at';
-/** The identity that the gate has admitted. */
+/** The header with the caller's identity, as gate.ts has admitted it. */
 export const CALLER_HEADER = 'x-baton-caller';
-/** The leader sets these in the calls of triggers (control-plane/triggers/requests.ts). */
+/** The leader sets these headers in the calls of triggers (control-plane/triggers/requests.ts). */
 const TRIGGER_HEADER = /^x-baton-(?:trigger|tick|cron|source|stream|subject|sequence)$/;
 
-/** Names listed by Connection, in lower case; undefined if there are only the usual ones. */
+/**
+ * Returns the names that `Connection` lists, in lower case, or undefined if there are only the usual ones.
+ */
 function connectionNamed(headers: HeaderList): ReadonlySet<string> | undefined {
   let named: Set<string> | undefined;
   for (const [name, value] of headers) {
@@ -73,21 +82,21 @@ function connectionNamed(headers: HeaderList): ReadonlySet<string> | undefined {
   return named;
 }
 
-/** What a function is told of its caller. */
+/** The facts about a caller that its function receives (see caller.ts). */
 export interface Caller {
   /** The addresses that the request came from, separated by commas. */
   readonly client: string;
-  /** Behind trusted proxies: the last address that is none of them. */
+  /** The last of those addresses that is no trusted proxy. It is set only behind one. */
   readonly realIp?: string;
   /** The authority that the caller used, with the port. Functions build their own URLs from it. */
   readonly host: string;
   readonly proto: 'http' | 'https';
   readonly port: string;
-  /** The part of the path before the function's own: `/function/hello`. */
+  /** The part of the path before the function's own, such as `/function/hello`. */
   readonly prefix: string;
 }
 
-/** Headers from a caller to a sandbox or to the owner. */
+/** Converts a caller's headers for a sandbox, or for the data plane that owns the revision. */
 export function requestHeaders(
   { method, headers }: RequestHead,
   caller: Caller,
@@ -113,7 +122,10 @@ export function requestHeaders(
   return out;
 }
 
-/** Evaluates the condition that {@link requestHeaders} has withheld. `If-None-Match` outranks it (RFC 9110, 13.1.3). */
+/**
+ * Evaluates the `If-Modified-Since` that {@link requestHeaders} has withheld (see file-times.ts).
+ * `If-None-Match` outranks it (RFC 9110, section 13.1.3).
+ */
 export function isUnchangedFile(
   { method, headers }: RequestHead,
   status: number,
@@ -129,20 +141,26 @@ export function isUnchangedFile(
   );
 }
 
-/** Without a rule, a browser would keep a file that looks decades old for years (RFC 9111, 4.2.2). */
+/**
+ * Adds `no-cache` to a file with an artificial time and no caching rule. Otherwise a browser would cache a
+ * file that looks decades old for years (RFC 9111, section 4.2.2).
+ */
 export function addCacheRule(method: string, response: [string, string][]): void {
   if (!isArtificialDate(method, headerOf(response, 'last-modified'))) return;
   if (!response.some(([name]) => name === 'cache-control' || name === 'expires'))
     response.push(['cache-control', 'no-cache']);
 }
 
-/** What else `te` may say concerns one connection alone. */
+/** Whether `te` asks for trailers. Its other values concern only one connection, and are not passed on. */
 function takesTrailers(headers: HeaderList): boolean {
   const wishes = headerOf(headers, 'te');
   return wishes !== undefined && hasToken(wishes, 'trailers');
 }
 
-/** CGI and WSGI programs cannot tell `X_Forwarded_For` from `X-Forwarded-For`. */
+/**
+ * Whether a caller's header is dropped. Underscores count as hyphens, because CGI and WSGI programs cannot
+ * tell `X_Forwarded_For` from `X-Forwarded-For`.
+ */
 function isOurs(given: string, value: string, { proto }: Caller): boolean {
   // gunicorn takes the root of its application from this one.
   if (given === 'script_name') return true;
@@ -151,7 +169,10 @@ function isOurs(given: string, value: string, { proto }: Caller): boolean {
   return HOP_BY_HOP.has(name) || OVERWRITTEN.has(name) || name.startsWith(INTERNAL);
 }
 
-/** Headers of a forwarded request to the sandbox. Those that the first data plane set about the caller are kept. */
+/**
+ * Converts the headers of a forwarded or stored request for the sandbox. Those that the first data plane has
+ * set about the caller stay.
+ */
 export function requestHeadersFromPeer(headers: HeaderList): [string, string][] {
   const out: [string, string][] = [];
   for (const [name, value] of headers) {
@@ -167,7 +188,10 @@ export function requestHeadersFromPeer(headers: HeaderList): [string, string][] 
   return out;
 }
 
-/** Headers from a sandbox to the caller. The `x-baton-` headers of an owner are kept. */
+/**
+ * Converts the headers of a response for the caller. `x-baton-` headers stay only if they come from another
+ * data plane.
+ */
 export function responseHeaders(headers: HeaderList, callId: string, fromPeer: boolean): [string, string][] {
   const named = connectionNamed(headers);
   const out: [string, string][] = [];
@@ -181,7 +205,7 @@ export function responseHeaders(headers: HeaderList, callId: string, fromPeer: b
 }
 
 export function headerOf(headers: HeaderList, wanted: string): string | undefined {
-  // Runs several times for every request, so it uses no iterators.
+  // This runs several times for every request, so it uses no iterators.
   for (let i = 0; i < headers.length; i++) {
     const header = headers[i];
     if (header?.[0] === wanted) return header[1];
@@ -189,13 +213,13 @@ export function headerOf(headers: HeaderList, wanted: string): string | undefine
   return undefined;
 }
 
-/** All lines of a header, as one list. */
+/** Returns the values of all lines of a header, as one list. */
 export function valuesOf(headers: HeaderList, wanted: string): string | undefined {
   const values = headers.filter(([name]) => name === wanted).map(([, value]) => value);
   return values.length > 0 ? values.join(', ') : undefined;
 }
 
-/** The caller's own call id, if it is safe to write into logs and headers. */
+/** Returns the caller's own call id, if it is safe to write into logs and headers. */
 export function callerCallId(headers: HeaderList): string | undefined {
   const given = headerOf(headers, 'x-call-id');
   return given !== undefined && isCallId(given) ? given : undefined;

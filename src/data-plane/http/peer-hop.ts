@@ -1,4 +1,9 @@
-/** The extra headers of a request that is forwarded to the data plane that owns its revision. */
+/**
+ * The extra headers of a hop: a request that one data plane forwards to another. A revision with a
+ * concurrency limit has an owner, the only data plane that sends requests to its sandboxes. owner-attempt.ts
+ * writes these headers, and peer-reception.ts in the owner reads them. A token that all data planes share
+ * authenticates the request.
+ */
 import { CURRENT_VERSION } from '../../core/model/capabilities.ts';
 import { compareFence, type Fence } from '../../core/model/fence.ts';
 import { versionOfSettings, type FunctionSettings } from '../../core/model/settings.ts';
@@ -17,7 +22,7 @@ export interface Hop {
   readonly queueMs: number;
   /** The last endpoint batch that the sender has applied. */
   readonly position: TablePosition;
-  /** The caller has named no revision. */
+  /** Whether the caller has named no revision, so that the owner may choose another one. */
   readonly followsRoutes?: boolean;
 }
 
@@ -37,7 +42,10 @@ export function hopHeaders(hop: Hop, token: string): [string, string][] {
   ];
 }
 
-/** The data plane where a request arrives enforces the function's settings. One of the last release, with an outdated table, has not. */
+/**
+ * Whether the sender's version can enforce the function's settings. That is the task of the data plane where
+ * a request arrives. One of the last release, with an outdated table, has not done it.
+ */
 export function senderKnows(headers: HeaderList, settings: FunctionSettings | undefined): boolean {
   return settings === undefined || Number(headerOf(headers, SETTINGS) ?? 0) >= versionOfSettings(settings);
 }
@@ -46,12 +54,14 @@ export function hasPeerToken(headers: HeaderList, token: string): boolean {
   return sameText(headerOf(headers, TOKEN) ?? '', token);
 }
 
-/** Whether this is a forwarded request. Its path is for the function. */
+/**
+ * Whether this is a forwarded request. Its path then belongs to the function, and not to the peer listener.
+ */
 export function isHop(headers: HeaderList): boolean {
   return headerOf(headers, HOP) !== undefined;
 }
 
-/** Undefined: the request has no valid token or is malformed. */
+/** Parses the hop's headers. Returns undefined if the request has no valid token or is malformed. */
 export function readHop(headers: HeaderList, token: string): Hop | undefined {
   if (!hasPeerToken(headers, token)) return undefined;
   const fields = (headerOf(headers, HOP) ?? '').split(' ').map(Number);
@@ -70,7 +80,7 @@ export function isAhead(theirs: TablePosition, ours: TablePosition): boolean {
   return (compareFence(theirs.fence, ours.fence) || theirs.seq - ours.seq) > 0;
 }
 
-/** Compares in a time that depends only on the lengths. */
+/** Compares two texts in a time that depends only on their lengths. */
 function sameText(given: string, expected: string): boolean {
   let difference = given.length ^ expected.length;
   for (let i = 0; i < expected.length; i++) difference |= (given.charCodeAt(i) || 0) ^ expected.charCodeAt(i);

@@ -1,8 +1,10 @@
 /**
- * Gives a stripped prefix back to the redirects and cookie paths of a response, like nginx's `proxy_redirect` and `proxy_cookie_path`.
- * A path that already has the prefix stays, because its function has read `X-Forwarded-Prefix`.
+ * Puts a path prefix that was stripped from the request back into the redirects and cookie paths of the
+ * response, like nginx's `proxy_redirect` and `proxy_cookie_path`. reply.ts calls it, if mount.ts has decided
+ * so. A path that already has the prefix stays, because its function has read `X-Forwarded-Prefix`.
  */
 
+/** The place of a function in its caller's URLs. */
 export interface Mount {
   /** The caller's `Host`. */
   readonly host: string;
@@ -15,7 +17,10 @@ export interface Mount {
 
 const URL_PARTS = /^((?:https?:)?\/\/([^/?#]*))?(\/(?![/\\])[^?#]*)(.*)$/is;
 const REFRESH = /^(\s*[\d.]+\s*[;,]\s*(?:url\s*=\s*)?['"]?)(.*)$/is;
-/** Browsers send a cookie with the path `/` to the function as it is, and `__Host-` cookies need that path. */
+/**
+ * Matches a cookie's path other than `/`. Browsers send a cookie with that path to the function anyway, and
+ * `__Host-` cookies need it.
+ */
 const COOKIE_PATH = /(;\s*path\s*=\s*)(\/[^;\s]+)/i;
 
 export function restorePrefix(headers: [string, string][], mount: Mount): void {
@@ -37,6 +42,7 @@ export function restorePrefix(headers: [string, string][], mount: Mount): void {
 function urlWithPrefix(url: string, mount: Mount): string {
   const [, origin = '', host = mount.host, path, rest = ''] = URL_PARTS.exec(url) ?? [];
   if (path === undefined || plainHost(host) !== plainHost(mount.host)) return url;
+  // A redirect that only adds a slash to the request's own path always gets the prefix.
   const addsSlash = path === `${mount.target.split('?', 1)[0]}/`;
   return addsSlash || lacksPrefix(path, mount) ? origin + mount.prefix + path + rest : url;
 }

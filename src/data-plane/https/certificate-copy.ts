@@ -1,4 +1,9 @@
-/** The data plane's copy of the cluster's certificates. It is saved to a file, for a restart without a leader. */
+/**
+ * A data plane's copy of the cluster's certificates for domains, which its public port serves
+ * (public-listeners.ts). Each beacon has a digest of the leader's certificates. If that differs, the data
+ * plane pulls the changes, which the leader seals (encrypts) for it. The copy is saved to a file, for a
+ * restart without a leader.
+ */
 import type { CertificatePage, ServedCertificate } from '../../core/model/https.ts';
 import { explain, isBatonError } from '../../lib/errors.ts';
 import type { PublicFront } from '../../ports/public-front.ts';
@@ -10,31 +15,45 @@ import {
 } from '../../wire/https-codec.ts';
 import { LATE_REPLY_MS, type LeaderLink } from '../leader/leader-link.ts';
 
-/** After a pull that has not brought all certificates. */
+/**
+ * The wait before the next pull, after one has failed or could not be saved, or a certificate was damaged.
+ */
 const RETRY_MS = 1_000;
-/** Pause after a pull, as a multiple of the time to write the file. It bounds the cost of many changes to a large table. */
+/**
+ * The pause after a pull, as a multiple of the time to write the file. It bounds the cost of many changes to
+ * a large table.
+ */
 const SAVE_REST = 5;
 /** Certificates are parsed in slices of this length, with pauses in which requests are served. */
 const SLICE_MS = 2;
 const SLICE_PAUSE_MS = 4;
 
-/** `unknown`: before the first beacon. `missing`: it has started without any. `outdated`: with those of its file. */
+/**
+ * The progress of the first pull, which decides readiness. It is `unknown` before the first beacon. Until it
+ * is `done`, it is `missing` if the data plane has started without certificates, and `outdated` if with those
+ * of its file.
+ */
 export type FirstPull = 'unknown' | 'missing' | 'outdated' | 'done';
 
 export class CertificateCopy {
-  /** It stays `done`: a later certificate must not take all data planes out of their balancer at once. */
+  /**
+   * This stays `done`, because a later certificate must not take all data planes out of their balancer at
+   * once.
+   */
   firstPull: FirstPull = 'unknown';
-  /** Of the ACME account. Empty: there is none. */
+  /** The thumbprint of the ACME account, for responses to challenges. It is empty without an account. */
   thumbprint = '';
   readonly #front: PublicFront;
   readonly #link: LeaderLink;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** Of the leader's table, as of the last complete pull. */
+  /**
+   * The digest of the leader's table as of the last pull. It is undefined if another pull is needed anyway.
+   */
   #digest: number | undefined = 0;
   #pulling: Promise<void> | undefined;
   #nextPullMs = Number.NEGATIVE_INFINITY;
-  /** The last pull has timed out. */
+  /** Whether the last pull has timed out. The next one then waits longer. */
   #wasLate = false;
   #isUnsaved = false;
   #unprepared: ServedCertificate[] = [];
@@ -52,7 +71,7 @@ export class CertificateCopy {
     return this.#pulling !== undefined;
   }
 
-  /** A damaged file is ignored. */
+  /** Loads the file. A damaged one is ignored. */
   async load(): Promise<void> {
     try {
       const stored = await this.#front.file.load();
@@ -65,7 +84,7 @@ export class CertificateCopy {
     }
   }
 
-  /** Called with the digest of each beacon. */
+  /** Starts a pull if the digest in a beacon differs, or the copy is not saved yet. */
   onDigest(digest: number): void {
     const isCurrent = digest === this.#digest && !this.#isUnsaved;
     if (isCurrent) this.firstPull = 'done';
@@ -81,7 +100,7 @@ export class CertificateCopy {
     await this.#pulling;
   }
 
-  /** Asks until a page has no news. The leader takes that last request as the confirmation. */
+  /** Asks for pages until one has no changes. The leader takes that last request as the confirmation. */
   async #pull(): Promise<void> {
     const { certificates, opener } = this.#front;
     const timeoutMs = this.#wasLate ? LATE_REPLY_MS : this.#link.timeoutMs;
@@ -109,14 +128,15 @@ export class CertificateCopy {
 
   #apply({ added, removed, digest, thumbprint }: CertificatePage): void {
     const { certificates, opener } = this.#front;
-    // The decrypted bytes are a view into Node's pool of buffers, and would keep a whole block of it.
+    // The decrypted bytes are copied, because they are a view into Node's pool of buffers and would retain a
+    // whole block of it.
     this.#add(added.map((one) => ({ ...one, pem: new Uint8Array(opener.open(one.fingerprint, one.pem)) })));
     for (const fingerprint of removed) certificates.remove(fingerprint);
     this.#isUnsaved ||= added.length + removed.length > 0 || thumbprint !== this.thumbprint;
     [this.#digest, this.thumbprint] = [digest, thumbprint];
   }
 
-  /** Never rejects: the next beacon repeats a failure. */
+  /** Writes the file, and never rejects. After a failure, a later beacon causes another attempt. */
   async #save(): Promise<void> {
     const { certificates, file } = this.#front;
     try {
@@ -138,7 +158,10 @@ export class CertificateCopy {
     this.#prepareSoon();
   }
 
-  /** Parsing a certificate costs about as much as a handshake. A handshake that comes first parses its own. */
+  /**
+   * Parses new certificates ahead of their use, which costs about as much as a handshake each. A handshake
+   * that comes first parses its own.
+   */
   #prepareSoon(): void {
     if (this.#unprepared.length === 0 || this.#isStopped) return;
     this.#preparing ??= this.#clock.after(SLICE_PAUSE_MS, () => {
@@ -153,7 +176,7 @@ export class CertificateCopy {
     });
   }
 
-  /** The next pull replaces it. */
+  /** Removes a damaged certificate, so that the next pull replaces it. */
   #discard({ fingerprint, names }: ServedCertificate): void {
     this.#logger.warn({ certificate: fingerprint, name: names[0] }, 'a certificate is damaged');
     this.#front.certificates.remove(fingerprint);

@@ -1,16 +1,23 @@
-/** The responses that the public listeners give themselves: challenges, redirects to HTTPS, and the header for HSTS. */
+/**
+ * The small pieces of HTTP that serving HTTPS requires. public-listeners.ts responds to ACME challenges,
+ * which prove control of a domain to a certificate authority, and redirects plain requests to HTTPS.
+ * reception.ts gets the value of the HSTS header here.
+ */
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { CHALLENGE_PATH } from '../../core/model/https.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import { callerToTell } from '../http/caller.ts';
 
-/** RFC 8555, section 8.3. */
+/** Matches the token of an HTTP challenge (RFC 8555, section 8.3). */
 const TOKEN = /^[\w-]{1,256}$/;
 const HOST = /^(?:[a-z0-9_.-]+|\[[0-9a-f:.]+\])$/;
 const HTTPS_PORT = 443;
 const encoder = new TextEncoder();
 
-/** Needs no state of the order: the response is the token and the account's thumbprint. @returns false if it is no challenge */
+/**
+ * Responds, and returns true, if the request is an ACME challenge. That needs no state of the order, because
+ * the response is the token and the account's thumbprint.
+ */
 export function answersChallenge(request: InboundRequest, thumbprint: string): boolean {
   if (thumbprint === '' || !request.target.startsWith(CHALLENGE_PATH)) return false;
   const token = request.target.slice(CHALLENGE_PATH.length);
@@ -23,7 +30,7 @@ export function answersChallenge(request: InboundRequest, thumbprint: string): b
   return true;
 }
 
-/** 308 keeps the method and the body (RFC 9110, section 15.4.9). */
+/** Redirects with 308, which preserves the method and the body (RFC 9110, section 15.4.9). */
 export function redirectToHttps(request: InboundRequest, port: number): void {
   const { host, target } = request;
   if (!HOST.test(host))
@@ -41,7 +48,10 @@ export function isSecure(request: InboundRequest, isTrustedProxy: (address: stri
   return callerToTell(request, request.target, '', isTrustedProxy).proto === 'https';
 }
 
-/** Undefined: the function has no `hsts`, or the request came over plain HTTP (RFC 6797, section 7.2). */
+/**
+ * Returns the value of `Strict-Transport-Security`. Returns undefined if the function has no `hsts`, or the
+ * request came over plain HTTP (RFC 6797, section 7.2).
+ */
 export function hstsOf(
   { settings }: RoutedFunction,
   request: InboundRequest,

@@ -1,4 +1,8 @@
-/** The listeners for ports 443 and 80. A port that is taken does not stop the data plane: it is reported, and tried again. */
+/**
+ * The listeners for browsers, usually on ports 443 and 80, which listeners.ts opens and closes. They respond
+ * to ACME challenges, redirect plain HTTP to HTTPS, and pass all other requests on to the reception. A port
+ * that is taken does not stop the data plane: it is reported as a fault, and tried again.
+ */
 import type { Fault } from '../../core/model/condition.ts';
 import type { PublicPorts } from '../../core/model/https.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
@@ -11,7 +15,10 @@ import { CertificateCopy } from './certificate-copy.ts';
 import { answersChallenge, isSecure, redirectToHttps } from './plain-http.ts';
 
 const RETRY_MS = 2_000;
-/** Finding the owner of a port reads all of /proc. */
+/**
+ * The cause of a failure is looked up again only after this time, because finding the owner of a port reads
+ * all of /proc.
+ */
 const EXPLAIN_MS = 60_000;
 
 type Scheme = keyof PublicPorts;
@@ -26,7 +33,7 @@ export interface PublicOptions {
   readonly tables: Pick<Tables, 'specs'>;
   /** Serves a request like one to the listener for callers. */
   readonly serve: (request: InboundRequest) => void;
-  /** A listener has opened. */
+  /** Is called when a listener has opened. */
   readonly onChange: () => void;
 }
 
@@ -43,7 +50,7 @@ export class PublicListeners {
     this.certificates = new CertificateCopy(options.front, options.link, options.clock, options.logger);
   }
 
-  /** Undefined: the data plane has none. */
+  /** Creates the listeners, or returns undefined if the data plane is configured without them. */
   static of(
     { public: config, isTrustedProxy }: DataPlaneConfig,
     { publicFront: front, clock, logger }: DataPlanePorts,
@@ -56,7 +63,7 @@ export class PublicListeners {
     await Promise.all([this.#listen('https'), this.#listen('http')]);
   }
 
-  /** As callers reach them. */
+  /** Returns the ports as callers reach them. A port that is not open is 0. */
   ports(): PublicPorts {
     const { https, http } = this.#open;
     return {
@@ -109,7 +116,10 @@ export class PublicListeners {
     }
   }
 
-  /** Challenges are answered over HTTPS too, because authorities follow a proxy's redirect. */
+  /**
+   * Handles a request to either port. Challenges are served over HTTPS too, because authorities follow a
+   * proxy's redirect.
+   */
   #receive(request: InboundRequest): void {
     const { serve, isTrustedProxy } = this.#options;
     if (answersChallenge(request, this.certificates.thumbprint)) return;
@@ -118,6 +128,7 @@ export class PublicListeners {
     redirectToHttps(request, this.#httpsPort);
   }
 
+  /** Whether the request's route is served over plain HTTP, without a redirect. */
   #staysPlain({ host, target }: InboundRequest): boolean {
     const match = this.#options.tables.specs.hostRoutes.match(
       host.replace(/\.$/, ''),

@@ -1,11 +1,19 @@
 /**
- * Requests whose callers left before the response. The sandbox sees the caller leave, and most servers close the connection at once. Until
- * then the request keeps its slot, because a blocked server still has it to do.
+ * Watches abandoned requests: those whose callers left before the response. sandbox-attempt.ts adds them, for
+ * revisions without a concurrency limit. Without this, a sandbox that hangs would go unnoticed if its callers
+ * leave before their timeout.
  *
- *   AB1  a sandbox is checked when it has had such a request for a whole timeout without any activity, as if the caller had waited;
- *   AB2  a single-threaded server that works through such requests is active, however long that takes;
- *   AB3  after its timeout, a request loses its slot if the sandbox has responded to a later one, or is not active;
- *   AB4  an active sandbox may be overloaded (throttles.ts) if callers keep leaving it before it has finished such requests.
+ * The sandbox sees the caller leave, and most servers close the connection at once. Until then the request
+ * keeps its slot (its place among the sandbox's requests in flight), because a blocked server still has it to
+ * do.
+ *
+ *   AB1  A sandbox is checked (sandbox-check.ts) when it has had such a request for a whole timeout without
+ *        any activity, as if the caller had waited.
+ *   AB2  A single-threaded server that works through such requests is active, however long that takes.
+ *   AB3  After its timeout, a request loses its slot if the sandbox has responded to a later one, or is not
+ *        active.
+ *   AB4  An active sandbox may be overloaded (throttles.ts) if callers keep leaving it before it has
+ *        finished such requests.
  */
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
@@ -16,6 +24,7 @@ import { Throttles } from './throttles.ts';
 /** An active sandbox may be overloaded if callers have kept leaving it for this long (AB4). */
 const LASTING_MS = 2_000;
 
+/** The abandoned requests of one sandbox. */
 interface Watch {
   readonly endpoint: EndpointState;
   readonly timeoutMs: number;
@@ -51,7 +60,11 @@ export class AbandonedRequests {
       this.throttles.suspect(endpoint);
   }
 
-  /** @param finished false: no reaction can be seen, as after an incomplete upload or a gRPC call. One such request is kept for AB1 */
+  /**
+   * Removes a request whose exchange has ended.
+   * @param finished is false if no reaction can be seen, as after an incomplete upload or a gRPC call. The
+   * sandbox's last request then stays on the list, for AB1.
+   */
   ended(sent: SentRequest, finished: boolean): void {
     const watch = this.#watches.get(sent.endpoint);
     if (watch === undefined || (!finished && watch.requests.size === 1)) return;
@@ -69,6 +82,7 @@ export class AbandonedRequests {
     watch.timer = this.#clock.after(waitMs, () => this.#review(watch));
   }
 
+  /** Frees the slots that are overdue (AB3), and checks the sandbox if it has shown no activity (AB1). */
   #review(watch: Watch): void {
     const { endpoint, timeoutMs, requests } = watch;
     if (this.#watches.get(endpoint) !== watch) return;

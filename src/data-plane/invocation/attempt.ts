@@ -1,8 +1,15 @@
 /**
- * One exchange of a request. It follows the verdict on its peer, and reports its events to the request's state machine.
+ * One attempt to deliver a request: a single exchange with a sandbox (sandbox-attempt.ts), or with the data
+ * plane that owns the revision (owner-attempt.ts). This is their base class. invocation.ts creates attempts,
+ * and each reports its events to the request's state machine, which decides about retries.
  *
- *   WE1  a request that is not safe to repeat is sent only to a peer that has just responded, if need be to a probe;
- *   WE2  a suspicion ends only requests of which nothing was sent. The others end when the peer is lost or has restarted.
+ * The attempt's peer is the sandbox's worker, or the owner. peer-watch.ts probes it, and passes on the
+ * verdict: sound, suspect or unreachable.
+ *
+ *   WE1  A request that is not safe to repeat is sent only to a peer that has just responded, if need be to
+ *        a probe.
+ *   WE2  A suspicion ends only requests of which nothing was sent. The others end when the peer is lost or
+ *        has restarted.
  */
 import type { Peer } from '../../core/dispatch/peer.ts';
 import type { Failure, Sent } from '../../core/dispatch/retry-table.ts';
@@ -26,20 +33,20 @@ const errorOf = ({ target: { kind, id } }: Peer, state: string): Error =>
 export abstract class Attempt implements UpstreamHandlers, Watched {
   readonly ticket: Ticket<OpenRequest>;
   protected readonly invocation: OpenRequest;
-  /** Undefined: WE1 holds it back. */
+  /** The exchange, which is undefined while the request waits for a probe (WE1). */
   protected exchange: Exchange | undefined = undefined;
   protected failure: UpstreamFailure | undefined = undefined;
   protected awaitsResponse = true;
   readonly #id: number;
   readonly #send: Send;
   #request: UpstreamRequest | undefined = undefined;
-  /** Undefined: it cannot be probed. */
+  /** The peer, or undefined if it cannot be probed. */
   #peer: Peer | undefined = undefined;
   #transmittedMs = Number.POSITIVE_INFINITY;
   #hasSlowCaller = false;
   #isDone = false;
   #message: string | undefined = undefined;
-  /** Until it is passed on or discarded. */
+  /** The response, until it is passed on or discarded. */
   #response: Response | undefined = undefined;
 
   constructor(id: number, ticket: Ticket<OpenRequest>, send: Send) {
@@ -49,6 +56,7 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     this.#send = send;
   }
 
+  /** Builds the request, and gives it to peer-watch.ts, which calls `transmit` when it may be sent. */
   protected start(peer: ConnectionCheck | undefined, route: Route, added?: HeaderList): void {
     const { context, options, body, isBackground } = this.invocation;
     const { request, target, viaPeer, observed } = options;
@@ -67,7 +75,9 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     this.exchange = this.#request && peers.upstream.send(this.#request, this);
   }
 
-  /** Frees its slot, and returns its ticket to the queue. */
+  /**
+   * Frees the attempt's slot, and returns its ticket (the request's place in the dispatcher) to the queue.
+   */
   requeue(): void {
     const { dispatcher, clock } = this.invocation.context;
     dispatcher.requeue(this.ticket, clock.now());
@@ -79,7 +89,10 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     else this.exchange.cancel();
   }
 
-  /** Closes its connection at once. Unlike a cut of the response's body, this costs other requests nothing in advance. */
+  /**
+   * Closes the attempt's connection at once. Unlike a cut of the response's body, this costs other requests
+   * nothing in advance.
+   */
   breakOff(why: string): void {
     this.exchange?.breakOff?.(new Error(why));
   }
@@ -90,7 +103,10 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     if (response !== undefined) this.invocation.reply.respond(this.ticket, this.#send, response);
   }
 
-  /** Its failure is the request's. Calls back when the caller may get the error. */
+  /**
+   * Makes this attempt's failure that of the request. It calls back, with a message if it has one, when the
+   * caller may get the error.
+   */
   explain(onMessage: (message?: string) => void): void {
     this.invocation.options.observed.decidedBy(this.#send, this.failure);
     onMessage(this.#message);
@@ -111,7 +127,10 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     else this.invocation.step({ kind: 'verdict', id: this.#id, verdict, sent: this.#sent });
   }
 
-  /** A slow caller may still be reading a complete response from the socket's buffer. */
+  /**
+   * Whether the request was sent before `atMs` and still depends on the peer. It may not with a slow caller,
+   * which can still be reading a complete response from the socket's buffer.
+   */
   waitsSince(atMs: number): boolean {
     return this.#transmittedMs < atMs && !this.#hasSlowCaller && this.exchange?.isUnsent?.() !== true;
   }
@@ -133,7 +152,7 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
 
   onFailure(failure: UpstreamFailure, error: Error): void {
     this.awaitsResponse = false;
-    // The function is not to blame.
+    // The function is not to blame for a timeout while its host is unreachable.
     if (failure === 'timeout' && this.#peer?.verdict === 'unreachable')
       this.failed('unreachable', errorOf(this.#peer, 'is unreachable'));
     else this.failed(failure, error);
@@ -149,6 +168,7 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
   protected responded(response: Response, isError = false): void {
     this.#response = response;
     this.invocation.step({ kind: 'responded', id: this.#id, isError });
+    // The state machine has not taken this response, for example because another attempt has won.
     if (this.#response !== undefined) response.body.cancel();
   }
 
@@ -175,6 +195,7 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     return this.failure === 'refused' || this.failure === 'unsent' || this.failure === 'recalled';
   }
 
+  /** How much of the request the peer may have received. */
   get #sent(): Sent {
     return this.invocation.body?.started === true ? 'body' : 'headers';
   }

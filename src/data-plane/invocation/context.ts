@@ -1,4 +1,9 @@
-/** The parts of a data plane that all its invocations share. */
+/**
+ * The types through which the parts of this folder see each other. An invocation (invocation.ts) is one
+ * request from its queue to its response. `InvocationContext` has the parts of the data plane that all
+ * invocations share, and parts.ts creates it. `OpenRequest` is an invocation as its attempts and the
+ * dispatcher's effects use it.
+ */
 import type { AttemptEvent } from '../../core/dispatch/attempts.ts';
 import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
 import type { RejectReason } from '../../core/dispatch/effects.ts';
@@ -27,12 +32,14 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
   readonly meter: RequestMeter;
   readonly onColdStart: (revision: RevisionId, nowMs: number) => void;
   readonly startDelays: StartDelays;
-  /** Explains a wait for a quota or a volume. Undefined: there was none. */
+  /** Explains a wait for a quota or a volume. Returns undefined if there was none. */
   readonly causeOfWait: (name: string, arrivedMs: number) => string | undefined;
+  /** Whether this data plane has lost contact with the leader. */
   readonly isCutOff: () => boolean;
   readonly forwardedCalls: ForwardedCalls;
   readonly peerToken: string;
   readonly peerScheme: string;
+  /** Returns the last endpoint batch that this data plane has applied. */
   readonly position: () => TablePosition;
   /** Carries out the dispatcher's effects. */
   readonly run: () => void;
@@ -43,18 +50,24 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
   readonly logBadAnswer: Warning;
 }
 
-/** An invocation, as the dispatcher's effects and its own attempts see it. */
+/**
+ * An invocation, as the dispatcher's effects and its own attempts see it. A ticket is its place in the
+ * dispatcher.
+ */
 export interface OpenRequest {
   readonly context: InvocationContext;
   readonly options: InvocationOptions;
   readonly body: OnceBody | undefined;
   readonly reply: Reply;
-  /** It belongs to an asynchronous call. Its queue repeats it, so its method counts as `other`. */
+  /**
+   * Whether it belongs to an asynchronous call. The queue of calls repeats those, so its method counts as
+   * `other`.
+   */
   readonly isBackground: boolean;
   readonly method: MethodKind;
-  /** Undefined: its caller is still there. */
+  /** How the caller has gone, or undefined if it is still there. */
   readonly howGone: Gone | undefined;
-  /** The ticket has left the queue, with a slot or for this owner. */
+  /** The ticket has left the queue, with a slot at a sandbox or for the data plane that owns the revision. */
   grant(ticket: Ticket<OpenRequest>, owner?: RevisionOwner): void;
   reject(ticket: Ticket<OpenRequest>, reason: RejectReason): void;
   /** Ends the ticket's exchange with an error, because callers wait for its sandbox's room. */

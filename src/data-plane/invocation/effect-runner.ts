@@ -1,15 +1,22 @@
-/** Carries out the dispatcher's effects, a bounded number in each turn, and wakes the dispatcher at its next deadline. */
+/**
+ * Carries out the effects of the dispatcher, the pure core that queues requests and chooses their sandboxes.
+ * parts.ts calls `run` after each change, and performs the single effects. This file bounds their number in
+ * one run, and wakes the dispatcher at its next deadline.
+ */
 import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
 import type { DispatchEffect } from '../../core/dispatch/effects.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 import type { OpenRequest } from './context.ts';
 
-/** Thousands of requests to one function may be dispatched or refused at once. The rest waits for the next turn, so that others are served in between. */
+/**
+ * The most effects in one run. Thousands of requests to one function may be dispatched or rejected at once.
+ * The rest waits for the next turn of the event loop, so that other requests are served in between.
+ */
 export const EFFECTS_AT_ONCE = 64;
 
 interface Owner {
   perform(effect: DispatchEffect<OpenRequest>): void;
-  /** Effects are due. It must call {@link EffectRunner.run}. */
+  /** Is called when effects are due, and must call {@link EffectRunner.run}. */
   run(): void;
 }
 
@@ -18,7 +25,7 @@ export class EffectRunner {
   readonly #dispatcher: Dispatcher<OpenRequest>;
   readonly #owner: Owner;
   #running = false;
-  /** They wait for the next turn, and those that come before it do not wait for them. */
+  /** The effects that wait for the next turn. Effects that arise before then do not wait for them. */
   #postponed: DispatchEffect<OpenRequest>[] = [];
   #continues = false;
   #wake: Timer | undefined;
@@ -36,7 +43,7 @@ export class EffectRunner {
     this.#wake?.cancel();
   }
 
-  /** Includes the effects that are added meanwhile. */
+  /** Carries out the pending effects, including those that are added meanwhile. */
   run(): void {
     if (this.#running) return;
     this.#running = true;

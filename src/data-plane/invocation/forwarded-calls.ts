@@ -1,8 +1,15 @@
-/** The asynchronous calls that other data planes have forwarded to this one, the owner of their revision. A stop waits for them too. */
+/**
+ * Counts the running asynchronous calls that other data planes have forwarded to this one, because it owns
+ * their revision. sandbox-attempt.ts adds and removes them. A stop of this data plane waits for them, as for
+ * its own calls.
+ */
 export class ForwardedCalls {
-  /** No further call is sent to a sandbox. Its data plane returns it to the queue, without using an attempt. */
+  /**
+   * Whether further calls are rejected. The sender returns such a call to the queue, without using an
+   * attempt.
+   */
   isClosed = false;
-  /** When each attempt reaches its timeout. */
+  /** The time at which each attempt reaches its timeout. */
   readonly #deadlines = new Map<object, number>();
 
   began(attempt: object, deadlineMs: number): void {

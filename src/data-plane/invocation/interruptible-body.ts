@@ -1,19 +1,29 @@
-/** A response body that the data plane can end before its sandbox does. The sandbox then sees its caller leave. */
+/**
+ * A response body that the data plane can end before its sandbox does. reply.ts wraps streamed responses in
+ * it, so that it can close or cut them when their sandbox has to stop. The sandbox then sees its caller
+ * leave.
+ */
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 
 export class InterruptibleBody implements ByteSource, ByteSink {
-  /** It has not ended in any way. */
+  /** Whether the body has not ended in any way. */
   isOpen = true;
   readonly #source: ByteSource;
   #sink: ByteSink | undefined = undefined;
-  /** An interruption before the start, as of a pipelined response. */
+  /**
+   * An interruption that came before the body was started, as that of a pipelined response can. It runs at
+   * the start.
+   */
   #onStart: (() => void) | undefined = undefined;
 
   constructor(source: ByteSource) {
     this.#source = source;
   }
 
-  /** @param how an error, or the trailers of a normal end */
+  /**
+   * Ends the body for its reader, and cancels the source.
+   * @param how an error, or the trailers of a normal end
+   */
   interrupt(how?: Error | Trailers): void {
     if (!this.isOpen) return;
     const finish = (): void => (how instanceof Error ? this.fail(how) : this.end(how));

@@ -1,4 +1,9 @@
-/** A request that has been routed to a revision, and the headers that follow from it. */
+/**
+ * Describes a request that has been routed to a revision, as the input of an `Invocation`. The receptions
+ * (reception.ts, peer-reception.ts) and the runs of asynchronous calls fill it in. The two functions here
+ * derive headers from it: those for the sandbox, and those that keep the caller with that sandbox or
+ * revision.
+ */
 import type { CallerIdentity } from '../../core/model/access.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
 import type { FunctionName } from '../../lib/ids.ts';
@@ -14,36 +19,58 @@ type ProxyCheck = (address: string) => boolean;
 
 export interface InvocationOptions {
   readonly request: InboundRequest;
-  /** `request` is this one, or wraps it. */
+  /** The request's record. `request` is this object, or wraps it. */
   readonly observed: ObservedRequest;
   readonly callId: string;
   readonly target: string;
-  /** The part of the path that a host route removed. Undefined: no host route matched. */
+  /** The part of the path that a host route removed, or undefined if no host route matched. */
   readonly prefix?: string | undefined;
-  /** Undefined: the response keeps its paths. */
+  /** The prefix to restore in the response (restore-prefix.ts). Without it, the response's paths stay. */
   readonly mount?: Mount | undefined;
   /** The function's name. */
   readonly name: FunctionName;
   readonly revision: RoutedRevision;
-  /** How long its caller waits; infinite unless it said so. */
+  /** The time until which the caller waits. It is infinite unless the caller has sent a deadline. */
   readonly deadlineMs: number;
+  /** Whether another data plane has forwarded the request to this one, as the owner of its revision. */
   readonly viaPeer: boolean;
-  /** Its address names no revision, so an owner may pass it to the one that has the traffic. */
+  /**
+   * Whether the request's address names no revision, so that an owner may pass it to the one that has the
+   * traffic.
+   */
   readonly followsRoutes?: boolean;
-  /** Whether it follows the routes, and a rollback has since left its revision without traffic and endpoints. */
+  /**
+   * Whether the request follows the routes, and a rollback has since left its revision without traffic and
+   * endpoints.
+   */
   readonly isRolledBack?: (() => boolean) | undefined;
-  /** The peer chose another revision, so the request may be forwarded once more. */
+  /**
+   * Whether this data plane has chosen another revision than the peer did, so that the request may be
+   * forwarded once more.
+   */
   readonly isRerouted?: boolean;
-  /** Undefined: anonymous, or already in the headers from a peer. */
+  /**
+   * The caller's identity. It is undefined for an anonymous caller, and if a peer has already put it into the
+   * headers.
+   */
   readonly caller?: CallerIdentity | undefined;
   readonly affinity: Affinity | undefined;
-  /** Called instead of an answer if the revision was deleted or lost its traffic while the request was queued, or lacks a page's file. The request must be routed again. */
+  /**
+   * Is called instead of a response if the request must be routed again: its revision was deleted or lost its
+   * traffic while the request was queued, or lacks a page's file.
+   */
   readonly onRerouted: () => void;
-  /** For a stored call, whose headers are already converted. Called before each send; true: it waits for `resume`, and keeps its slot. */
+  /**
+   * Is set for a stored asynchronous call, whose headers are already converted, and is called before each
+   * send. If it returns true, the request keeps its slot and waits for `resume`.
+   */
   readonly holds?: (resume: () => void) => boolean;
 }
 
-/** @param sender `converted`: a peer or the queue has already set the forwarding headers */
+/**
+ * Returns the request headers for the sandbox or the owner.
+ * @param sender is `converted` if a peer or the queue has already set the forwarding headers
+ */
 export function headersToSend(
   {
     request,
@@ -72,8 +99,8 @@ export function headersToSend(
 }
 
 /**
- * Adds the headers that keep a caller with its sandbox or its revision.
- * @param token of the endpoint that responded; undefined: a peer did
+ * Adds the response headers that keep a caller with its sandbox or its revision.
+ * @param token the affinity token of the endpoint that responded, or undefined if a peer did
  */
 export function addAffinityOf(
   { request, target, name, revision, affinity, observed }: InvocationOptions,

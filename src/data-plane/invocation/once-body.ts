@@ -1,22 +1,30 @@
+/**
+ * The body of a request in an `Invocation`. A body is streamed and not stored, so it records whether reading
+ * has begun: after that, the request cannot be sent again. The exception is a small body that is forwarded to
+ * the data plane that owns the revision (owner-attempt.ts). That one is copied, because the owner may reject
+ * the request.
+ */
 import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
 import { sourceOf } from '../http/byte-source.ts';
 
-/** As much as a queued request holds anyway. */
+/** The largest body that is copied. A queued request buffers as much anyway. */
 const COPY_BYTES = 65_536;
 
-/** A request body that records whether reading has begun. After that the request cannot be sent again, except from a copy. */
 export class OnceBody implements ByteSource {
   #source: ByteSource;
   #copy: readonly Uint8Array[] | undefined;
   started = false;
-  /** Set it before the start. An owner may hand a request back, as after its restart. */
+  /**
+   * Whether to copy the body as it is read. Set this before `start`. An owner may hand a request back, as
+   * after its restart.
+   */
   keepsCopy = false;
 
   constructor(source: ByteSource) {
     this.#source = source;
   }
 
-  /** Only this object can still provide the body. */
+  /** Whether the body has been read into the copy, so that only this object can still provide it. */
   get isCopied(): boolean {
     return this.#copy !== undefined;
   }
@@ -34,7 +42,10 @@ export class OnceBody implements ByteSource {
     this.#source.cancel();
   }
 
-  /** @returns false if it cannot be read from its beginning: it is large, or its reading has not ended */
+  /**
+   * Makes the body readable from its beginning again. Returns false if that is impossible, because reading
+   * has begun and there is no complete copy.
+   */
   rewind(): boolean {
     if (this.#copy === undefined) return !this.started;
     this.#source = sourceOf(Uint8Array.from(this.#copy.flatMap((chunk) => [...chunk])));

@@ -1,4 +1,8 @@
-/** An attempt at the data plane that owns the request's revision. */
+/**
+ * An attempt (attempt.ts) that forwards a request to the owner of its revision. A revision with a concurrency
+ * limit has one owner: the only data plane that sends requests to its sandboxes, and so can enforce the
+ * limit. invocation.ts creates the attempt, peer-hop.ts has its headers, and peer-reception.ts receives it.
+ */
 import { ownerTarget } from '../../core/dispatch/peers.ts';
 import type { Failure, Sent } from '../../core/dispatch/retry-table.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
@@ -23,7 +27,7 @@ export class OwnerAttempt extends Attempt {
     if (body !== undefined) body.keepsCopy = true;
     const queueMs = ticket.deadlineMs - nowMs;
     const waitMs = dispatcher.deadlineAtOwner(ticket) - nowMs;
-    // Longer than the owner's own timeouts, so that the owner answers first.
+    // This is longer than the owner's own timeouts, so that the owner responds first.
     const headTimeoutMs = waitMs + revision.routing.timeoutMs + dispatcher.peers.unreachableMs + 1_000;
     this.start(ownerTarget(owner), { address: `${peerScheme}:${owner.peer}`, headTimeoutMs, lingerMs: 0 }, [
       ...hopHeaders({ revision: revision.id, queueMs, position: position(), followsRoutes }, peerToken),
@@ -33,6 +37,10 @@ export class OwnerAttempt extends Attempt {
     ]);
   }
 
+  /**
+   * Treats the error `not-owner` as a failure, after which the request can be retried if its body can be read
+   * again.
+   */
   protected override responded(response: Response): void {
     const error = headerOf(response.headers, 'x-baton-error');
     if (error !== 'not-owner') return super.responded(response, error !== undefined);
@@ -40,6 +48,7 @@ export class OwnerAttempt extends Attempt {
     this.report(error, this.invocation.body?.rewind() === false ? 'body' : 'nothing');
   }
 
+  /** Reports an owner to which nothing could be sent like one that has rejected the request. */
   protected override report(failure: Failure, sent: Sent): void {
     super.report(failure === 'refused' || failure === 'unsent' ? 'not-owner' : failure, sent);
   }

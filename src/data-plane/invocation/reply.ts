@@ -1,4 +1,8 @@
-/** The caller's side of an Invocation: sends one response or error, and counts and times it. */
+/**
+ * The caller's side of an `Invocation` (invocation.ts). It sends the one response or error that the caller
+ * gets, however many attempts there were. It converts the response's headers, and counts and times the
+ * request. It can also end a streamed response early, when the dispatcher has to free its sandbox.
+ */
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { Send } from '../../core/requests/ended-request.ts';
 import type { RequestTimes } from '../../core/timing/request-times.ts';
@@ -28,7 +32,9 @@ export interface Response {
 }
 
 const CUT = 'the response was cut off: its sandbox had to stop, and the response had outlasted its timeout';
-/** UNAVAILABLE, after which a client calls again. */
+/**
+ * The trailers of a gRPC call that is cut off. The status is UNAVAILABLE, after which a client calls again.
+ */
 const GRPC_CUT: Trailers = [
   ['grpc-status', '14'],
   ['grpc-message', CUT],
@@ -44,7 +50,7 @@ export class Reply {
   /** The body of a response that the data plane may have to end. */
   #stream: InterruptibleBody | undefined = undefined;
 
-  /** @param isBackground an attempt of an asynchronous call, which is not timed */
+  /** @param isBackground whether this is an attempt of an asynchronous call, which is not timed */
   constructor(context: ReplyContext, options: InvocationOptions, isBackground: boolean) {
     this.#context = context;
     this.#options = options;
@@ -103,7 +109,7 @@ export class Reply {
     respondError(this.#options.request, this.#options.callId, reason, message);
   }
 
-  /** The caller disconnected, or its body cannot be passed on. */
+  /** Handles a caller that has disconnected, or whose body cannot be passed on. */
   gone(how: Gone): void {
     if (how !== 'left') return this.fail(BODY_FAILURES[how]);
     this.#options.observed.left();
@@ -112,13 +118,16 @@ export class Reply {
     this.#discarded?.cancel();
   }
 
-  /** Another Invocation will answer the request. */
+  /** Has the request routed again. Another `Invocation` will respond to it. */
   reroute(): void {
     this.#answered = true;
     this.#options.onRerouted();
   }
 
-  /** Reads the response to its end, which keeps the connection and frees the slot, and then routes the request again. */
+  /**
+   * Drops the response of a revision that lacks a page's file (visit.ts), and routes the request again. It
+   * first reads the body to its end, which preserves the connection and frees the slot.
+   */
   #discard(send: Send, body: ByteSource): void {
     const { clock } = this.#context;
     send.failure = { why: 'missing-file', atMs: clock.now() };

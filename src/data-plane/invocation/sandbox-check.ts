@@ -1,8 +1,12 @@
 /**
- * Checks a sandbox that has left a request unanswered for `timeoutMs`, whether or not the caller has waited that long.
+ * Passes the outcomes of requests to core/dispatch/health.ts, which judges sandboxes, and sends checks: the
+ * data plane's own requests to a sandbox. sandbox-attempt.ts and abandoned-requests.ts have a sandbox checked
+ * that has left a request without a response for `timeoutMs`, whether or not the caller has waited that long.
+ * throttles.ts uses checks to detect overload.
  *
- * The check is for the sandbox's HTTP server: those of Node and Go reject an unknown expectation without calling the application
- * (RFC 9110, section 10.1.1), and routers have no route for `*`. core/dispatch/health.ts judges the result.
+ * A check is meant for the sandbox's HTTP server, and not for the application. The servers of Node and Go
+ * reject an unknown expectation without calling the application (RFC 9110, section 10.1.1), and routers have
+ * no route for `*`.
  */
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { CheckResult, Health } from '../../core/dispatch/health.ts';
@@ -31,12 +35,15 @@ const CHECK = {
   lingerMs: 0,
 } as const;
 
-/** The sandbox gets no requests meanwhile. Those that wait for it should see its replacement within the default `queueTimeoutMs`. */
+/**
+ * The longest wait for a check's response. The sandbox gets no requests meanwhile, and those that wait for it
+ * should see its replacement within the default `queueTimeoutMs`.
+ */
 const MAX_CHECK_MS = 20_000;
 /** A sandbox that needs longer for a check may be overloaded (throttles.ts). One that only keeps long polls open responds at once. */
 const LATE_MS = 1_000;
 const STOP_POLL_MS = 500;
-/** For the leader to withdraw a sandbox, possibly after a failover. */
+/** The time that the leader may need to withdraw a sandbox, possibly after a failover. */
 const WITHDRAWAL_MS = 10_000;
 
 interface CheckOptions {
@@ -45,7 +52,7 @@ interface CheckOptions {
   readonly upstream: Upstream;
   /** Carries out the dispatcher's effects. */
   readonly run: () => void;
-  /** The revisions that compute, by the leader's last beacon. */
+  /** Returns the revisions that are busy computing, according to the leader's last beacon. */
   readonly computing: () => readonly RevisionId[];
   readonly onEjected: (endpoint: EndpointState) => void;
 }
@@ -55,14 +62,20 @@ export interface SentRequest {
   readonly ticket: Ticket<unknown>;
   readonly endpoint: EndpointState;
   readonly sentMs: number;
-  /** How many requests the sandbox had answered by then. */
+  /** The number of requests to which the sandbox had responded by then. */
   readonly answersBefore: number;
 }
 
-/** Time for a sandbox to react after a timeout. A synchronous server must finish the slow request first. */
+/**
+ * Returns the time for a sandbox to react after a timeout. A synchronous server must finish the slow request
+ * first.
+ */
 export const reactionMs = (timeoutMs: number): number => Math.max(timeoutMs, limits.sandboxCheckMs);
 
-/** A gRPC call that fails before its first message has its status in the headers. */
+/**
+ * Classifies a response for the sandbox's health. A gRPC call that fails before its first message has its
+ * status in the headers.
+ */
 export function outcomeOf(status: number, headers: HeaderList, isGrpc: boolean | undefined): Outcome {
   if (status === 503) return 'unavailable';
   const isFault = status >= 500 || (isGrpc === true && isGrpcFault(Number(headerOf(headers, 'grpc-status'))));
@@ -86,7 +99,11 @@ export class SandboxChecks {
     if (health.record(ticket, outcome, sentMs, clock.now())) onEjected(endpoint);
   }
 
-  /** @param isGrpc such a call times out only if its sandbox does not even acknowledge a frame, which is a failed check already */
+  /**
+   * Checks the sandbox after a request has timed out, unless it has responded to any other meanwhile.
+   * @param isGrpc such a call times out only if its sandbox does not even acknowledge a frame, which is a
+   * failed check already
+   */
   timedOut(sent: SentRequest, timeoutMs: number, isGrpc: boolean): void {
     const { health, clock } = this.#options;
     const { ticket, endpoint, sentMs, answersBefore } = sent;
@@ -95,7 +112,10 @@ export class SandboxChecks {
     else this.#check(endpoint, sentMs, timeoutMs, () => undefined);
   }
 
-  /** It has shown no activity since `sinceMs`, a whole timeout ago. @returns false: no check is possible now, and `onEnd` is not called */
+  /**
+   * Checks a sandbox that has shown no activity since `sinceMs`, a whole timeout ago. Returns false if no
+   * check is possible now, and then does not call `onEnd`.
+   */
   inactive(endpoint: EndpointState, sinceMs: number, timeoutMs: number, onEnd: () => void): boolean {
     const { health, clock } = this.#options;
     const isDue = health.beginCheck(endpoint, clock.now());
@@ -103,7 +123,10 @@ export class SandboxChecks {
     return isDue;
   }
 
-  /** For a server that responds only when it has a free worker. @param onEnd false: it had none in time */
+  /**
+   * Waits until a server has room for a request again. This works for one that responds only when it has a
+   * free worker. `onEnd` gets false if it had none in time.
+   */
   awaitRoom({ endpoint }: EndpointState, timeoutMs: number, onEnd: (hasRoom: boolean) => void): void {
     this.#send(endpoint.address, timeoutMs, (failure) => onEnd(failure === undefined));
   }
@@ -112,7 +135,10 @@ export class SandboxChecks {
     return this.#options.computing().includes(endpoint.revision);
   }
 
-  /** Sets the sandbox's throttle. The check needs a new connection, because an open one passes those that wait to be accepted. */
+  /**
+   * Checks the sandbox, and sets its throttle (throttles.ts) by the result. The check needs a new connection,
+   * because an open one would pass those that wait to be accepted.
+   */
   throttle(endpoint: EndpointState, onEnd: () => void): void {
     const { health, clock, run } = this.#options;
     const end = (failure?: UpstreamFailure): void => {
@@ -124,7 +150,10 @@ export class SandboxChecks {
     else this.#send(endpoint.endpoint.address, LATE_MS, end, true);
   }
 
-  /** Waits for the end of a quarantined sandbox. The leader stops it after its other requests, which take up to `timeoutMs`. */
+  /**
+   * Waits for the end of a quarantined sandbox, one that gets no more requests. The leader stops it after its
+   * other requests, which take up to `timeoutMs`.
+   */
   async untilStopped(address: string, { routing: { timeoutMs }, isProgram }: RoutedRevision): Promise<void> {
     const { clock } = this.#options;
     const isRefused = (): Promise<boolean> =>
@@ -161,7 +190,7 @@ export class SandboxChecks {
     run();
   }
 
-  /** @param onEnd gets undefined for a response */
+  /** Sends a check. `onEnd` gets the failure, or undefined for a response. */
   #send(
     address: string,
     headTimeoutMs: number,

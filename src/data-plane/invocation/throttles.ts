@@ -1,13 +1,19 @@
 /**
- * Without a concurrency limit, an overloaded sandbox queues requests itself, and works on them after their callers
- * have left. Retries then keep it overloaded. Such a sandbox gets fewer slots for a while, so that the requests wait
- * in the data plane (core/dispatch/queue-order.ts). That needs three pieces of evidence:
+ * Throttles an overloaded sandbox, which abandoned-requests.ts and sandbox-attempt.ts report here as a
+ * suspect.
  *
- *   TH1  callers keep leaving it (abandoned-requests.ts). A closed page cancels all its requests at once;
- *   TH2  its revision computes, by the leader's beacon. A server that waits for a backend does not;
- *   TH3  it is late with a check. A server that only keeps long polls open responds at once.
+ * Without a concurrency limit, an overloaded sandbox queues requests itself, and works on them after their
+ * callers have left. Retries then keep it overloaded. Such a sandbox gets fewer slots for a while, so that
+ * the requests wait in the data plane (queue-order.ts). That needs three pieces of evidence:
  *
- * Each late check halves the number of requests that the sandbox gets at a time, and each prompt one doubles it.
+ *   TH1  Callers keep leaving it (abandoned-requests.ts). A closed page, in contrast, cancels all its
+ *        requests at once.
+ *   TH2  Its revision computes, according to the leader's beacon. A server that waits for a backend does not.
+ *   TH3  It is late with a check (sandbox-check.ts). A server that only keeps long polls open responds at
+ *        once.
+ *
+ * Each late check halves the number of requests that the sandbox gets at a time, and each prompt one doubles
+ * it.
  */
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
@@ -26,7 +32,10 @@ export class Throttles {
     this.#checks = checks;
   }
 
-  /** TH1 holds, or the sandbox began with a throttle. */
+  /**
+   * Starts to check the sandbox if it computes or has a throttle. Call this when TH1 is met, or the sandbox
+   * began with a throttle.
+   */
   suspect(endpoint: EndpointState): void {
     const isDue = endpoint.throttle !== undefined || this.#checks.isComputing(endpoint);
     if (isDue && !this.#watched.has(endpoint)) this.#check(endpoint);

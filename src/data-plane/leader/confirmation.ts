@@ -1,10 +1,17 @@
-/** After a start, the tables may be as old as their file. They are confirmed once a leader that knows this incarnation has sent them. */
+/**
+ * Decides when a restarted data plane's tables are current. After a start, they may be as old as their file.
+ * They are confirmed once a leader that knows this incarnation (this run of the process, see incarnation.ts)
+ * has sent them. From then on, the leader's changes wait for this data plane.
+ *
+ * parts.ts passes it the events of the tables, and releases the waiting requests (startup-gate.ts) on
+ * confirmation.
+ */
 import type { Incarnation } from '../../core/model/fence.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';
 import type { Tables } from '../tables/tables.ts';
 import type { OwnIncarnation } from './incarnation.ts';
 
-/** Lets the report go out before the request on the same connection. */
+/** This delay lets the report go out before the request, on the same connection. */
 const ASK_AFTER_REPORT_MS = 1;
 
 interface ConfirmationOptions {
@@ -33,7 +40,10 @@ export class Confirmation {
     this.#asking?.cancel();
   }
 
-  /** Asks after the report: later changes wait for this incarnation to follow, and earlier ones are in the answer. */
+  /**
+   * Pulls all functions again, after the report that introduces this incarnation. Later changes then wait for
+   * this data plane, and earlier ones are in the snapshot.
+   */
   askAnew(afterMs: number = ASK_AFTER_REPORT_MS): void {
     this.#asking?.cancel();
     this.#asking = this.#options.clock.after(afterMs, () => {
@@ -43,6 +53,7 @@ export class Confirmation {
     });
   }
 
+  /** Handles the incarnation of this id that the leader has named in a reply. */
   onHeard(heard: Incarnation): void {
     const { logger } = this.#options;
     switch (this.#options.self.told(heard)) {
@@ -57,7 +68,7 @@ export class Confirmation {
     }
   }
 
-  /** Logs once: the conflict lasts for as long as both processes run. */
+  /** Logs the conflict only once, because it lasts for as long as both processes run. */
   #onRival(): void {
     if (this.#knowsRival) return;
     this.#knowsRival = true;
@@ -67,7 +78,10 @@ export class Confirmation {
     );
   }
 
-  /** The answer counts only if the leader knows this incarnation: then later changes wait for it. */
+  /**
+   * Handles a snapshot of the functions. It counts only if the leader knows this incarnation, because only
+   * then do later changes wait for it.
+   */
   onAllSpecs(): void {
     if (!this.#askedAnew || this.#asking !== undefined) return;
     if (!this.#options.self.isHeard) return this.askAnew(this.#options.reportIntervalMs);

@@ -1,6 +1,11 @@
 /**
- * Demand: a queue has begun or grown, and the leader must know at once. Sent again after 20, 40, 80 ms … until the current leader has acknowledged it,
- * or the queue is empty. Only repeats ask for an acknowledgement: most sandboxes start before the first one is due.
+ * Sends demand: the message that requests have begun to queue for a revision, or that the queue has grown. It
+ * lets the leader start a sandbox at once, without waiting for the next report. parts.ts calls `add` for the
+ * dispatcher's effect.
+ *
+ * NATS may lose the message. So it is sent again after 20, 40, 80 ms … by default, until the current leader
+ * has acknowledged it or the queue is empty. Only repeats ask for an acknowledgement, because most sandboxes
+ * start before the first one is due.
  */
 import { decodeDemandAck, encodeDataPlaneMessage } from '../../wire/data-plane-codec.ts';
 import { compareFence, type Fence } from '../../core/model/fence.ts';
@@ -18,22 +23,22 @@ export interface DemandOptions {
   readonly firstResendMs: number;
   readonly maxResendMs: number;
   readonly load: (revision: RevisionId) => RevisionLoad;
-  /** Called for each message. */
+  /** Is called for each message that is sent. */
   readonly onSent: (loads: readonly RevisionLoad[]) => void;
 }
 
 interface Demanded {
-  /** When it is sent again. */
+  /** The time at which the demand is sent again. */
   readonly dueMs: number;
-  /** The wait before that; doubles each time. */
+  /** The wait before that time, which doubles with each repeat. */
   readonly waitMs: number;
 }
 
 export class DemandSender {
   readonly #options: DemandOptions;
-  /** Goes into the next message, at the end of this turn. */
+  /** The revisions that go into the next message, at the end of this turn of the event loop. */
   #fresh = new Set<RevisionId>();
-  /** Sent and not acknowledged. */
+  /** The revisions whose demand was sent and is not acknowledged. */
   readonly #sent = new Map<RevisionId, Demanded>();
   #seq = 0;
   #timer: Timer | undefined = undefined;
@@ -53,7 +58,10 @@ export class DemandSender {
     });
   }
 
-  /** A new leader does not know what its predecessor acknowledged. */
+  /**
+   * Sends the demand of all waiting revisions again, because a new leader does not know what its predecessor
+   * acknowledged.
+   */
   onLeader(waiting: Iterable<RevisionId>): void {
     for (const revision of [...this.#sent.keys(), ...waiting]) this.add(revision);
   }
@@ -113,7 +121,10 @@ export class DemandSender {
     return encodeDataPlaneMessage({ kind: 'demand', incarnation, seq: ++this.#seq, loads });
   }
 
-  /** Repeats may come up to firstResendMs late, so that there are few of them under load. */
+  /**
+   * Sets the timer for the next repeats. They may come up to `firstResendMs` late, so that there are few
+   * messages under load.
+   */
   #arm(): void {
     if (this.#timer !== undefined || this.#sent.size === 0) return;
     const { clock, firstResendMs } = this.#options;

@@ -1,10 +1,12 @@
 /**
- * Decides when a new leader gets which of the endpoints that it has not confirmed. They are sent before any load, because load without
- * endpoints would make the leader start new sandboxes, and again a second later, because a message may be lost.
+ * Schedules the endpoint sync, for reporter.ts: a data plane sends a new leader the endpoints that this
+ * leader has not confirmed. They are sent before any load, because load without endpoints would make the
+ * leader start new sandboxes. They are sent again a second later, because a message may be lost.
  *
- * Workers confirm most endpoints in the meantime. So the first message has only the endpoints of revisions with load (only their scale is
- * decided before reconstruction ends) and the names of all workers (so that the leader waits for them). The rest follows after 250 ms, or
- * two seconds for a large table; endpoints of a revision that gets load are sent earlier. While many confirmations still arrive, the rest is
+ * Workers confirm most endpoints in the meantime. So the first message has only the endpoints of revisions
+ * with load (only their scale is decided before reconstruction ends) and the names of all workers (so that
+ * the leader waits for them). The rest follows after 250 ms, or two seconds for a large table. The endpoints
+ * of a revision that gets load are sent earlier. While many confirmations still arrive, the rest is
  * postponed, because the leader is still processing the reports of the workers.
  */
 import type { EndpointReplica } from '../../core/endpoints/endpoint-replica.ts';
@@ -19,7 +21,7 @@ const LARGE_REST_MS = 2_000;
 const CONFIRMED_SHARE = 1 / 4;
 const CONFIRMED_COUNT = 1_024;
 const LOOK_MS = 500;
-/** Up to this many endpoints are sent at once: a list of worker names would be as long. */
+/** Up to this many endpoints are sent in one step, because a list of worker names would be as long. */
 const SMALL = 16;
 const LARGE = 4_096;
 
@@ -27,15 +29,15 @@ export class EndpointSyncer {
   readonly #table: () => EndpointReplica;
   readonly #small: number;
   readonly #large: number;
-  /** Remaining rounds, and when the next one is due. */
+  /** The number of rounds that remain. `#dueMs` is the time of the next one. */
   #left = 0;
   #dueMs = 0;
-  /** While the rest is postponed: revisions whose endpoints were all sent. */
+  /** The revisions whose endpoints were all sent. This is set only while the rest is postponed. */
   #told: Set<RevisionId> | undefined = undefined;
-  /** Postponed revisions that got load and are being sent now. */
+  /** The postponed revisions that have got load, and are being sent now. */
   #early: readonly RevisionId[] = [];
   #isFirst = false;
-  /** Unconfirmed endpoints at the last check. */
+  /** The number of unconfirmed endpoints at the last check. */
   #seen = 0;
 
   /** More than `small` endpoints are sent in two steps; with more than `large` the second step is later. */
@@ -54,7 +56,10 @@ export class EndpointSyncer {
     this.#early = [];
   }
 
-  /** The parts to send before these loads; undefined: none. Returns the same parts until {@link done} is called. */
+  /**
+   * Returns the parts to send before these loads, or undefined if there are none. They stay due until
+   * {@link done} is called.
+   */
   next(loads: readonly RevisionLoad[], nowMs: number): SyncPart[] | undefined {
     if (this.#left > 0 && nowMs >= this.#dueMs && !this.#isShrinking(nowMs)) return this.#round(loads);
     const told = this.#told;

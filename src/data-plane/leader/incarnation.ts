@@ -1,15 +1,21 @@
 /**
- * The incarnation of this process under its id. It is the wall clock at the start and is not persisted. If the clock was set back between two
- * starts, the leader knows a later incarnation and would ignore this one. So the leader's pull replies contain the latest incarnation that it
- * knows, and this process takes a later one if the leader has not heard it yet. After that, a later incarnation is another process with the
- * same id.
+ * The incarnation of this data plane: the number that distinguishes this run of the process from earlier ones
+ * under the same id. Reports and demands carry it, and the leader ignores those of an earlier incarnation.
+ *
+ * It is the wall clock at the start, and is not persisted. If the clock was set back between two starts, the
+ * leader knows a later incarnation and would ignore this one. So the leader's pull replies contain the latest
+ * incarnation that it knows (confirmation.ts passes it here). This process takes a later one if the leader
+ * does not know it yet. After that, a later incarnation is another process with the same id.
  */
 import type { DataPlaneId } from '../../lib/ids.ts';
 import { type Incarnation, orderIncarnation } from '../../core/model/fence.ts';
 
 /**
- * `heard`: the leader knows this incarnation. `unheard`: not yet. `raised`: the leader would have ignored it, so it was replaced by a later
- * one. `rival`: another process uses this id, and the leader listens to that one.
+ * The relation of this incarnation to the one that the leader knows:
+ * - `heard`: the leader knows this one.
+ * - `unheard`: the leader does not know it yet.
+ * - `raised`: the leader would have ignored it, so it was replaced by a later one.
+ * - `rival`: another process uses this id, and the leader accepts that one's messages.
  */
 export type Standing = 'heard' | 'unheard' | 'raised' | 'rival';
 
@@ -31,7 +37,10 @@ export class OwnIncarnation {
     return this.#isHeard;
   }
 
-  /** @param heard the latest incarnation of this id that the leader knows; all zeroes: none */
+  /**
+   * Compares this incarnation with the leader's, and raises it if necessary.
+   * @param heard the latest incarnation of this id that the leader knows, or all zeroes if it knows none
+   */
   told(heard: Incarnation): Standing {
     const order = orderIncarnation(heard, this.#incarnation);
     switch (order) {

@@ -1,4 +1,11 @@
-/** The connection to the current leader: the highest fence seen, messages under its term, and whether it was heard recently. */
+/**
+ * A data plane's link to the current leader, through which its parts send messages and requests over NATS. It
+ * tracks the highest fence that tables.ts has seen, and addresses messages to that term. It also knows how
+ * long the leader has been silent.
+ *
+ * The lease is the time for which the leader counts a data plane as live after a report, and waits for it to
+ * apply changes.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import type { DataPlaneId } from '../../lib/ids.ts';
 import { compareFence, type Fence, NO_FENCE } from '../../core/model/fence.ts';
@@ -7,13 +14,13 @@ import type { Bus } from '../../ports/bus.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { LeadKind, Subjects } from '../../wire/subjects.ts';
 
-/** Five beacon intervals. */
+/** A leader counts as silent after this time, which is five beacon intervals. */
 const SILENCE_MS = 1_000;
 /** How long a pull waits for an overdue reply. With the usual timeout alone, none would finish on a slow machine. */
 export const LATE_REPLY_MS = 10_000;
 
 export class LeaderLink {
-  /** As the leader's last beacon announced it. Undefined: it announces none. */
+  /** The lease that the leader's last beacon announced, or undefined if it announced none. */
   leaseMs: number | undefined = undefined;
   /** After this long, a reply is overdue. */
   readonly timeoutMs: number;
@@ -22,7 +29,7 @@ export class LeaderLink {
   readonly #subjects: Subjects;
   readonly #self: DataPlaneId;
   #fence: Fence = NO_FENCE;
-  /** A leader of this term was heard since this process started. */
+  /** Whether a leader's message has been accepted since this process started. */
   #announced = false;
   #heardMs = Number.NEGATIVE_INFINITY;
   readonly #lowerBeacons = new LowerBeacons();
@@ -48,12 +55,15 @@ export class LeaderLink {
     return this.#clock.now() - this.#heardMs < SILENCE_MS;
   }
 
-  /** No leader has been heard for a whole lease, so changes may have been acknowledged without this data plane. */
+  /**
+   * Whether no leader's message has come for a whole lease. Changes may then have been acknowledged without
+   * this data plane.
+   */
   get isLeaseOver(): boolean {
     return this.#clock.now() - this.#heardMs >= (this.leaseMs ?? SILENCE_MS);
   }
 
-  /** A leader is running, but only one with a lower fence. */
+  /** Whether a leader is running, but only one with a lower fence. */
   get rejectsLeader(): boolean {
     return this.#lowerBeacons.isLasting && this.#clock.now() - this.#lowerBeaconMs < SILENCE_MS;
   }
@@ -69,7 +79,10 @@ export class LeaderLink {
     if (compareFence(fence, this.#fence) > 0) this.#fence = fence;
   }
 
-  /** Checks a message's fence. `refused`: a higher one was seen. `new`: the first message of a new leader. */
+  /**
+   * Checks a message's fence, and raises the link's own. Returns `refused` if a higher one was seen, and
+   * `new` for the first message of a leader.
+   */
   see(fence: Fence): 'refused' | 'known' | 'new' {
     const order = compareFence(fence, this.#fence);
     if (order < 0) return 'refused';
@@ -91,7 +104,10 @@ export class LeaderLink {
     this.#bus.publish(this.#subjects.lead(term, 'report', this.#self), payload);
   }
 
-  /** Rejects with BatonError `no-leader`, `no-responders`, `timeout` or `disconnected`, or what `decode` throws. */
+  /**
+   * Sends a request to the current leader, and decodes the reply. It rejects with the BatonError `no-leader`,
+   * `no-responders`, `timeout` or `disconnected`, or with the error of `decode`.
+   */
   async ask<T>(
     kind: LeadKind,
     payload: Uint8Array,

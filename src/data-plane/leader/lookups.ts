@@ -1,7 +1,9 @@
 /**
- * Asks the leader about addresses that this data plane does not know: one request per address at a time, rate-limited, without a negative
- * cache. A 404 requires a leader's answer to a question that was sent after the caller's request arrived: the function may have been
- * registered in between.
+ * Asks the leader about an address (the name of a function or a revision) that this data plane does not know,
+ * before a request for it gets a 404. There is one question per address at a time, and their rate is limited.
+ *
+ * There is no negative cache. A 404 requires a leader's reply to a question that was sent after the caller's
+ * request arrived, because the function may have been registered in between.
  */
 import { decodeLookupReply, encodeLookup } from '../../wire/data-plane-codec.ts';
 import type { SpecReplica, SpecUpdate } from '../../core/dispatch/spec-replica.ts';
@@ -12,7 +14,10 @@ import type { Clock, Timer } from '../../ports/system.ts';
 import type { LeaderLink } from './leader-link.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
 
-/** `found`: the address is now in the table. `unknown`: the leader answered that there is no such function or revision. */
+/**
+ * The result of a lookup. With `found`, the address is now in the table. With `unknown`, the leader has
+ * replied that there is no such function or revision.
+ */
 export type LookupAnswer = 'found' | 'unknown' | 'no-leader' | 'too-many';
 
 export interface LookupWaiter {
@@ -23,10 +28,10 @@ export interface LookupWaiter {
 
 interface Question {
   readonly address: FunctionName;
-  /** A question to the leader is open. Its answer counts for the waiters in `asked`. */
+  /** Whether a question to the leader is open. Its reply counts for the waiters in `asked`. */
   sent: boolean;
   asked: LookupWaiter[];
-  /** Waiters that arrived after the question was sent. */
+  /** The waiters that arrived after the question was sent, and so need another one. */
   later: LookupWaiter[];
 }
 
@@ -53,7 +58,7 @@ export class Lookups {
     this.#refilledMs = options.clock.now();
   }
 
-  /** The waiter gets one answer, or none if it is gone. */
+  /** Looks the address up. The waiter gets one result, or none if it is gone. */
   ask(address: FunctionName, waiter: LookupWaiter): void {
     if (this.#stopped) return waiter.answer('no-leader');
     let question = this.#questions.get(address);
@@ -67,19 +72,19 @@ export class Lookups {
     this.#arm();
   }
 
-  /** There is a new leader: sends all waiting questions at once. */
+  /** Sends the waiting questions at once, because there is a new leader. */
   onLeader(): void {
     for (const question of this.#questions.values()) this.#send(question);
   }
 
-  /** The table has changed: answers the questions about addresses that are known now. */
+  /** Settles the questions about addresses that are known now. Call this when the table has changed. */
   onSpecs(): void {
     const { specs } = this.#options;
     for (const question of [...this.#questions.values()])
       if (specs.isKnown(question.address)) this.#settle(question, 'found');
   }
 
-  /** Answers all present and later waiters with `no-leader`. */
+  /** Gives all present and later waiters the result `no-leader`. */
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -95,7 +100,7 @@ export class Lookups {
       (reply) => this.#onReply(question, reply),
       () => {
         metrics.lookups.inc('failed');
-        // The question is sent again at the next tick, so its answer counts for the later waiters too.
+        // The question is sent again at the next tick, so its reply counts for the later waiters too.
         question.sent = false;
         question.asked.push(...question.later.splice(0));
       },
@@ -110,7 +115,7 @@ export class Lookups {
     onUpdate(update);
     const isFound = specs.isKnown(address);
     if (!update.fenced) metrics.lookups.inc(isFound ? 'found' : 'unknown');
-    // The update may have answered already.
+    // The update may have settled the question already.
     if (this.#questions.get(address) !== question || update.fenced) return;
     if (isFound) return this.#settle(question, 'found');
     const { asked } = question;
@@ -135,7 +140,10 @@ export class Lookups {
     return true;
   }
 
-  /** One timer for all questions: sends them again and removes waiters that are gone or past their deadline. */
+  /**
+   * Sets the one timer for all questions. It sends them again, and removes waiters that are gone or past
+   * their deadline.
+   */
   #arm(): void {
     this.#timer ??= this.#options.clock.after(RETRY_MS, () => {
       this.#timer = undefined;

@@ -1,8 +1,12 @@
-/** The open synchronous calls that functions have made. The leader needs them to see who waits for whom (core/leader/capacity/chains.ts). */
+/**
+ * Tracks nested calls: the open synchronous requests that functions have made to functions. reception.ts adds
+ * them, and reporter.ts lists them in reports. The leader needs them to see which function waits for which
+ * (chains.ts).
+ */
 import type { NestedCall } from '../../core/model/data-plane-report.ts';
 import type { FunctionName, RevisionId } from '../../lib/ids.ts';
 
-/** Most calls are shorter, and add nothing to reports. */
+/** A call is reported only after this time. Most calls are shorter, and so add nothing to reports. */
 const REPORTED_AFTER_MS = 250;
 /** Without reports, ended calls are removed when this many more have been added. */
 const SWEEP_CALLS = 1_024;
@@ -13,7 +17,7 @@ interface Request {
 }
 
 export class NestedCalls {
-  /** The oldest first. */
+  /** The calls, oldest first. */
   readonly #calls = new Map<Request, NestedCall>();
   #sweepAt = SWEEP_CALLS;
 
@@ -23,8 +27,8 @@ export class NestedCalls {
   }
 
   /**
-   * Each pair of caller and revision once. If there are more than `most`, the newest are listed: in a chain, those are the calls that have
-   * no sandbox yet, and streams that stay open cannot push them out.
+   * Lists each pair of caller and revision once. If there are more than `most`, the newest are listed: in a
+   * chain, those are the calls that have no sandbox yet, and streams that stay open cannot push them out.
    */
   list(nowMs: number, most: number): NestedCall[] {
     this.#sweep();

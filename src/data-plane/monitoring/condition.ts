@@ -1,11 +1,15 @@
-/** Adds a data plane's failed connections and its public ports to the facts that its process reports. */
+/**
+ * Adds a data plane's own faults and its public ports to the facts that its process reports to the leader.
+ * parts.ts names the sources of faults, such as failed connections to peers, JWT issuers that do not respond,
+ * and ports that are taken. The list and its texts are cut to a bounded size.
+ */
 import type { Fault } from '../../core/model/condition.ts';
 import type { PublicPorts } from '../../core/model/https.ts';
 import type { ProcessFacts } from '../../core/model/process-info.ts';
 import { limits } from '../../lib/limits.ts';
 
 export interface FaultSource {
-  /** Called every few seconds. */
+  /** Returns the present faults. It is called every few seconds. */
   faults(): readonly Fault[];
 }
 

@@ -1,4 +1,8 @@
-/** Counts requests and cold starts by revision, for metrics and the leader, and by function, for charts. */
+/**
+ * Counts each ended request and each cold start, for parts.ts. The meter counts by revision, for the metrics
+ * and for the leader. The history counts by function, for charts. This file decides which revision and which
+ * status a request counts for.
+ */
 import { ERRORS } from '../../core/dispatch/retry-table.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import type { FunctionHistory } from '../../core/metrics/function-history.ts';
@@ -17,7 +21,10 @@ export interface Counters {
   readonly specs: Pick<SpecReplica, 'uidOf' | 'find'>;
 }
 
-/** An asynchronous call counts with each of its attempts, and not when it is accepted. */
+/**
+ * Counts an ended request. An asynchronous call counts with each of its attempts, and not when it is
+ * accepted.
+ */
 export function countRequest(counters: Counters, ended: EndedRequest): void {
   const { meter, history, specs } = counters;
   const { revision, endMs, visit } = ended;
@@ -33,11 +40,17 @@ export function countRequest(counters: Counters, ended: EndedRequest): void {
 
 const ATTEMPT_ERRORS: ReadonlySet<string> = new Set(Object.values(ERRORS));
 
-/** The stored result of an asynchronous call is none, whatever its status. Its attempt was counted. */
+/**
+ * Whether baton itself has rejected the request. Reading the stored result of a failed asynchronous call is
+ * no rejection, because its attempt was counted already.
+ */
 const isRefusal = ({ kind, reason }: EndedRequest): boolean =>
   reason !== undefined && !(kind === 'status' && ATTEMPT_ERRORS.has(reason));
 
-/** Its series are those of the oldest revision with traffic, which during a canary is the baseline. */
+/**
+ * Counts a request that was rejected before a revision was chosen. It counts for the oldest revision with
+ * traffic, which during a canary is the baseline.
+ */
 function countRefusal({ meter, history, specs }: Counters, ended: EndedRequest): void {
   const { function: name, status, endMs } = ended;
   const fn = name !== undefined && isRefusal(ended) ? specs.find(name) : undefined;
@@ -49,8 +62,10 @@ function countRefusal({ meter, history, specs }: Counters, ended: EndedRequest):
 }
 
 /**
- * A file that several revisions were asked for counts as a 404 of the first, or a baseline would hide that its canary has lost files.
- * @returns undefined if the last response counts: it is an error, or the first revision was only a wrong guess
+ * Returns the revision for which a request counts as a 404, if several were asked for a page's file
+ * (visit.ts). That is the first one, or a baseline would hide that its canary has lost files. Returns
+ * undefined if the last response counts instead: it is a server error, or the first revision was only a wrong
+ * guess.
  */
 function lackingRevision({ missedAt, isOfUnknownBuild }: EndedVisit, status: number): RevisionId | undefined {
   return status >= 500 || (isOfUnknownBuild && status < 400) ? undefined : missedAt[0];

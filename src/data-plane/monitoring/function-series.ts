@@ -1,4 +1,11 @@
-/** A data plane's series by function and revision. Labels are resolved at each scrape, and never for a request. */
+/**
+ * Renders a data plane's metrics by function and revision, which own-paths.ts serves at `/metrics`. Requests
+ * are counted by revision id (counting.ts), and the labels are resolved only at a scrape. The number of
+ * series is bounded, so revisions beyond the limit share the function `(other)`.
+ *
+ * The doc comments of the metrics are the source of docs/reference/metrics.md, as lib/exposition.ts
+ * describes.
+ */
 import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import type { RequestMeter } from '../../core/metrics/request-meter.ts';
@@ -16,7 +23,7 @@ export interface SeriesSources {
   readonly meter: RequestMeter;
   readonly dispatcher: Pick<Dispatcher<unknown>, 'presentLoads'>;
   readonly specs: Pick<SpecReplica, 'revision' | 'find' | 'functions'>;
-  /** Callers can read the series, so internal functions are left out. */
+  /** Whether callers can read the series. Internal functions are then left out. */
   readonly isPublic: boolean;
 }
 
@@ -24,7 +31,7 @@ interface Row {
   readonly labels: Labels;
   readonly totals: Totals;
   readonly hasRateLimit: boolean;
-  /** Undefined: it has no recent requests. */
+  /** The present load, which is undefined if the revision has no recent requests. */
   readonly load: Load | undefined;
 }
 
@@ -59,7 +66,7 @@ export class FunctionSeries {
   }
 }
 
-/** The one that changed last comes first. */
+/** Lists the functions that may be shown, with the one that changed last first. */
 async function latestFunctions(
   { specs, isPublic }: SeriesSources,
   slices: Slices,
@@ -72,7 +79,10 @@ async function latestFunctions(
   return functions.sort((a, b) => b.specIndex - a.specIndex);
 }
 
-/** The revisions that get traffic or may stand in for those, those with a tag, and the newest, which may be tried by its number. */
+/**
+ * Returns the revisions that get traffic or may stand in for those, those with a tag, and the newest, which
+ * may be tried by its number.
+ */
 function reachableOf({ routes, settled, tags, revisions }: RoutedFunction): RevisionId[] {
   const named = [...routes, ...(settled?.routes ?? []), ...tags].map(({ revision }) => revision);
   return [...named, ...revisions.slice(-1).map(({ id }) => id)];
@@ -158,7 +168,10 @@ function rowsOf({ meter, specs, isPublic }: SeriesSources, loads: ReadonlyMap<Re
 
 const isInternal = (fn: RoutedFunction | undefined): boolean => fn?.settings?.access === 'internal';
 
-/** A series that appeared with its first error would hide that error from `increase()`, so revisions without totals have this one. */
+/**
+ * Returns the 5xx series of revisions with traffic that have no other series. A series that appeared only
+ * with its first error would hide that error from `increase()`.
+ */
 function errorsOfOthers({ meter, specs }: SeriesSources, functions: readonly RoutedFunction[]): Sample[] {
   const samples: Sample[] = [];
   for (const { routes } of functions) {
@@ -174,7 +187,10 @@ function errorsOfOthers({ meter, specs }: SeriesSources, functions: readonly Rou
   return samples;
 }
 
-/** Classes at zero are exported, or `rate()` would miss their first request. */
+/**
+ * Returns a sample for each status class. Classes at zero are exported too, or `rate()` would miss their
+ * first request.
+ */
 function classesOf({ labels, totals }: Row): Sample[] {
   return Array.from(totals.byClass, (count, at): Sample => [{ ...labels, status: `${at + 1}xx` }, count]);
 }

@@ -1,4 +1,8 @@
-/** Counters and histograms with at most one label. Requests update them, so an update allocates nothing. */
+/**
+ * The counters and histograms of a data plane's metrics (metrics.ts), each with at most one label. They are
+ * updated for every request, so an update of an existing series allocates nothing. They render themselves in
+ * Prometheus' text format.
+ */
 import { LATENCY_BOUNDS_MS } from '../../core/metrics/revision-totals.ts';
 import { byLabel, family, histogramSamples } from '../../lib/exposition.ts';
 
@@ -7,7 +11,7 @@ const BOUNDS_SECONDS = [0.5, ...LATENCY_BOUNDS_MS].map((ms) => ms / 1_000);
 export class Counter {
   readonly #counts: Map<string, number>;
 
-  /** @param labelValues they are exported from the start, or `increase()` would miss their first counts */
+  /** @param labelValues are exported from the start, or `increase()` would miss their first counts */
   constructor(labelValues: readonly string[] = []) {
     this.#counts = new Map(labelValues.map((value) => [value, 0]));
   }
@@ -30,7 +34,7 @@ class Buckets {
 export class SecondsHistogram {
   readonly #series = new Map<string, Buckets>();
 
-  /** @param labelValues as for a counter */
+  /** @param labelValues are exported from the start, as for a counter */
   constructor(labelValues: readonly string[] = []) {
     for (const value of labelValues) this.#of(value);
   }

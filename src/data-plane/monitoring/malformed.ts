@@ -1,4 +1,7 @@
-/** Counts malformed messages from the bus, logs them once per kind and drops them. */
+/**
+ * Decodes messages from the bus for the parts of a data plane, so that a malformed one costs only that
+ * message. It is dropped and counted, and only the first of each kind is logged.
+ */
 import { explain } from '../../lib/errors.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Counter } from './instruments.ts';
@@ -13,7 +16,7 @@ export class MalformedMessages {
     this.#counter = counter;
   }
 
-  /** Undefined if the bytes are malformed. */
+  /** Returns the decoded message, or undefined if the bytes are malformed. */
   decode<T>(
     kind: string,
     subject: string,

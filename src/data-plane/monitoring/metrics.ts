@@ -1,4 +1,8 @@
-/** The metrics of a data plane. docs/reference/metrics.md is generated from them, as lib/exposition.ts describes. */
+/**
+ * The metrics of a data plane as a whole, which its parts update and own-paths.ts serves. Those by function
+ * are in function-series.ts. docs/reference/metrics.md is generated from the two tables here and from their
+ * doc comments, as lib/exposition.ts describes.
+ */
 import { ERRORS } from '../../core/dispatch/retry-table.ts';
 import type { ColdStart } from '../../core/model/timing.ts';
 import { stagesOf } from '../../core/timing/cold-start.ts';
@@ -7,7 +11,7 @@ import { ANSWERS } from '../http/answers.ts';
 import { Counter, SecondsHistogram } from './instruments.ts';
 
 const PREFIX = 'baton_data_plane_';
-/** Besides the platform's errors. */
+/** The outcomes of a request other than the platform's errors. */
 const OUTCOMES = ['ok', 'accepted', 'call-status', 'client-left', 'preflight', 'resource-metadata'];
 const STAGES = ['queue', 'placement', 'command', 'start', 'resume', 'travel', 'dispatch'];
 const RETRY_CAUSES = [...Object.keys(ERRORS).filter((cause) => cause !== 'recalled'), 'unreachable'];
@@ -98,6 +102,7 @@ const GAUGES: Readonly<Record<keyof DataPlaneFigures, Row>> = {
   synced: ['synced', '1 once the function and endpoint tables are loaded'],
 };
 
+/** The present values of the gauges, which parts.ts collects for each scrape. */
 export interface DataPlaneFigures {
   readonly inFlight: number;
   readonly queued: number;
@@ -114,7 +119,10 @@ export interface DataPlaneFigures {
 }
 
 export class DataPlaneMetrics {
-  /** By outcome: `ok` for every response of a function, otherwise the reason in the platform's own error response. */
+  /**
+   * Counts requests by outcome: `ok` for every response of a function, another of `OUTCOMES`, or the reason
+   * in the platform's own error response.
+   */
   readonly requests: Counter = new Counter([...OUTCOMES, ...Object.keys(ANSWERS)]);
   readonly queueSeconds: SecondsHistogram = new SecondsHistogram();
   readonly headSeconds: SecondsHistogram = new SecondsHistogram();

@@ -1,4 +1,11 @@
-/** Probes the peers that requests wait for or that the leader asks about, and passes each verdict (core/dispatch/peer.ts) to the dispatcher and the open requests. */
+/**
+ * Detects peers that have fallen silent. A peer is a worker, or another data plane. A host that loses power
+ * closes no connection, so its requests would otherwise wait for their timeouts (ADR 60).
+ *
+ * This file probes the peers that requests (attempt.ts) wait for, or that the leader asks about.
+ * core/dispatch/peer.ts turns the results into a verdict: sound, suspect or unreachable. Each verdict is
+ * passed to the dispatcher and to the peer's open requests, which end when the peer is lost or has restarted.
+ */
 import {
   FORGOTTEN_MS,
   LOST_MS,
@@ -16,7 +23,7 @@ import type { ProbeResult, Upstream } from '../../ports/upstream.ts';
 
 /** A request that was begun this shortly before a peer's start may have reached the new process. */
 const START_MARGIN_MS = 250;
-/** If more peers are unreachable, those without requests are probed less often. */
+/** If more peers than this are unreachable, those without requests are probed less often. */
 const MAX_PROBED_AT_ONCE = 50;
 
 /** An open request (invocation/attempt.ts). */
@@ -33,9 +40,9 @@ interface PeerWatchOptions {
   readonly logger: Logger;
   readonly upstream: Upstream;
   readonly peers: Peers;
-  /** The verdict on this peer has changed. */
+  /** Is called when the verdict on this peer has changed. */
   readonly onVerdict: (target: ConnectionCheck) => void;
-  /** {@link PeerWatch.faults} has changed. */
+  /** Is called when the result of {@link PeerWatch.faults} has changed. */
   readonly onFault: () => void;
 }
 
@@ -54,7 +61,10 @@ export class PeerWatch {
     this.upstream = options.upstream;
   }
 
-  /** Has the request transmitted. An unsafe one may first wait for a probe of the peer. @returns undefined if the peer cannot be probed */
+  /**
+   * Watches a request, and has it transmitted. One that is not safe to repeat may first wait for a probe.
+   * @returns the peer, or undefined if it cannot be probed
+   */
   add(target: ConnectionCheck | undefined, exchange: Watched, isSafe: boolean): Peer | undefined {
     if (target === undefined || this.upstream.probe === undefined) {
       exchange.transmit();
@@ -63,18 +73,21 @@ export class PeerWatch {
     const nowMs = this.#clock.now();
     const peer = this.#options.peers.use(target, nowMs);
     this.#watch(peer).add(exchange);
-    // It got its slot before the verdict.
+    // A request can get its slot just before the verdict, and then receives that verdict instead of being
+    // sent.
     if (peer.verdict !== 'sound') this.#clock.soon(() => exchange.onVerdict(peer));
     else if (isSafe || peer.isFresh(nowMs) || peer.isUnknown) exchange.transmit();
     else if (!peer.isProbed) this.#probe(peer);
     return peer;
   }
 
+  /** Notes a sign of life from the peer, which ends any suspicion. */
   heard(peer: Peer, sentMs?: number): void {
     const { verdict, isProbed } = peer;
     peer.heard(this.#clock.now(), sentMs);
     if (!isProbed) return;
-    // Before the dispatcher, which would give the peer's slots to the repeats of its own requests.
+    // The open requests come before the dispatcher, which would give the peer's slots to the repeats of those
+    // same requests.
     for (const exchange of this.#openAt(peer)) exchange.onVerdict(peer);
     if (verdict === 'sound') return;
     this.#options.logger.info({ peer: peer.target.id }, 'a peer responds again');
@@ -86,11 +99,17 @@ export class PeerWatch {
     this.#watched.get(peer)?.delete(exchange);
   }
 
-  /** The previous leader's host may be lost, and the new leader does not know the address of its data plane. */
+  /**
+   * Probes the other data planes after a change of leader. The previous leader's host may be lost, and the
+   * new leader does not know the address of its data plane.
+   */
   onLeader(): void {
     for (const peer of this.#options.peers.all()) if (peer.target.kind === 'peer') this.#ask(peer);
   }
 
+  /**
+   * Probes the peers that the beacon asks to check, and acts on those that are silent towards the leader too.
+   */
   onBeacon({ suspicionMs, checks, silent }: Pick<Beacon, 'suspicionMs' | 'checks' | 'silent'>): void {
     const { peers, self } = this.#options;
     const nowMs = this.#clock.now();
@@ -105,7 +124,9 @@ export class PeerWatch {
     }
   }
 
-  /** The latest first, since a report has room for only some. */
+  /**
+   * Returns the peers with a fault. The most recently used come first, since a report has room for only some.
+   */
   faults(): Fault[] {
     const failed = this.#options.peers.all().filter(({ fault }) => fault !== undefined);
     return failed
@@ -118,7 +139,10 @@ export class PeerWatch {
       }));
   }
 
-  /** A report has room for only some. Those with open requests come first, then the latest. */
+  /**
+   * Returns the peers that do not respond. A report has room for only some, so those with the most open
+   * requests come first, then the latest.
+   */
   suspicions(): Suspicion[] {
     const { peers } = this.#options;
     return [...this.#watched]
@@ -134,6 +158,7 @@ export class PeerWatch {
     this.#timer?.cancel();
   }
 
+  /** Gives the peer up as lost, and ends its open requests. */
   #lose(peer: Peer): void {
     const { verdict } = peer;
     // If this process could not send its probes, it has no verdict of its own, and takes the leader's.
@@ -201,7 +226,7 @@ export class PeerWatch {
     }
     if (evidence === 'answer') this.heard(peer, sentMs);
     if (evidence === 'answer' && isCheck && peers.checked(target, this.#clock.now())) onVerdict(target);
-    // Requests that wait for this probe may still find an open connection.
+    // This probe was no evidence. The requests that wait for it may still find an open connection.
     if (peer.isUnknown) for (const exchange of this.#openAt(peer)) exchange.onVerdict(peer);
     if ((fault === undefined) !== (peer.fault === undefined)) onFault();
   }

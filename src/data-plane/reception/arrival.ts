@@ -1,4 +1,8 @@
-/** The steps that requests from callers (reception.ts) and from other data planes (peer-reception.ts) have in common. */
+/**
+ * The steps that requests from callers (reception.ts) and from other data planes (peer-reception.ts) have in
+ * common: a call id, a deadline, a counted error response, and the start of the `Invocation` that queues the
+ * request.
+ */
 import { toHex } from '../../lib/hex.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import type { Clock, Random } from '../../ports/system.ts';
@@ -9,7 +13,7 @@ import { Invocation } from '../invocation/invocation.ts';
 import type { InvocationOptions } from '../invocation/invocation-options.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
 
-/** Reused: a typed array is slow to allocate. */
+/** This buffer is reused, because a typed array is slow to allocate. */
 const idBytes = new Uint8Array(12);
 
 export function newCallId(random: Random): string {
@@ -32,6 +36,10 @@ export function refuse(
   respondError(request, callId, reason, message);
 }
 
+/**
+ * Queues the request. One that would need a revision's first sandbox is rejected instead if cold starts are
+ * backed up.
+ */
 export function beginInvocation(
   context: InvocationContext,
   options: InvocationOptions,

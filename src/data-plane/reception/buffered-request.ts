@@ -1,26 +1,28 @@
 /**
- * A request whose body is read before it is queued, so that it gets a Content-Length (`bufferBodyMiB`). WSGI applications read no more
- * than that header announces (PEP 3333).
+ * Reads a request body of unknown length into memory before the request is queued, so that it gets a
+ * `Content-Length`. WSGI applications read no more than that header announces (PEP 3333). reception.ts does
+ * this for functions with `bufferBodyMiB`. One budget bounds the memory of all such bodies.
  *
- *   BR1  a body above the function's limit is passed on whole, without a length. One that finds no room in the budget is refused;
- *   BR2  each block returns to the budget once: when it is passed on, or when the request ends.
+ *   BR1  A body above the function's limit is passed on whole, without a length. One that finds no room in
+ *        the budget is rejected.
+ *   BR2  Each block returns to the budget once: when it is passed on, or when the request ends.
  */
 import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts';
 
-/** Chunks are copied into blocks: a small chunk may keep a whole read buffer alive. */
+/** Chunks are copied into blocks of this size, because a small chunk may keep a whole read buffer alive. */
 const BLOCK_BYTES = 16_384;
 /** A body of this size is buffered even if others have used up the budget. The listener reads as much of any request. */
 const SMALL_BODY_BYTES = 65_536;
 
-/** Shared by the requests of a data plane. */
+/** The memory that the buffered bodies of a data plane use, in total and by revision. */
 export class BufferBudget {
   usedBytes = 0;
   readonly #byRevision = new Map<RevisionId, number>();
 
-  /** @param bytes negative: they are returned */
+  /** @param bytes is negative when memory is returned */
   add(revision: RevisionId, bytes: number): void {
     this.usedBytes += bytes;
     const share = (this.#byRevision.get(revision) ?? 0) + bytes;
@@ -34,7 +36,10 @@ export class BufferBudget {
   }
 }
 
-/** How buffering ended. A body that is too large is passed on whole, and one without room in the budget is refused (BR1). */
+/**
+ * The way in which buffering has ended. A body that is too large is passed on whole, and one without room in
+ * the budget is rejected (BR1).
+ */
 export type Filled = 'complete' | 'too-large' | 'no-room';
 
 type OnGone = (how: Gone) => void;
@@ -95,7 +100,7 @@ export class BufferedRequest implements InboundRequest {
 }
 
 export class BufferedBody implements ByteSource {
-  /** Undefined: the body is not complete yet, or too large. */
+  /** The body's length, which is undefined while it is incomplete, or if it is too large. */
   length: number | undefined = undefined;
   readonly #source: ByteSource;
   readonly #budget: BufferBudget;
@@ -104,7 +109,7 @@ export class BufferedBody implements ByteSource {
   #bytes = 0;
   #sink: ByteSink | undefined = undefined;
   #phase: 'filling' | 'holding' | 'passing' | 'over' = 'filling';
-  /** Passes the end of the source on, if it came while blocks were held. */
+  /** Passes the end of the source on, if it came before all blocks were passed on. */
   #finish: ((sink: ByteSink) => void) | undefined = undefined;
 
   constructor(source: ByteSource, budget: BufferBudget, revision: RevisionId) {
@@ -117,7 +122,10 @@ export class BufferedBody implements ByteSource {
     return this.#sink !== undefined;
   }
 
-  /** @param onFilled not called if the caller is gone before */
+  /**
+   * Reads the body until it ends, exceeds `mostBytes` or finds no room.
+   * @param onFilled is not called if the caller is gone before that
+   */
   fill(mostBytes: number, onFilled: (how: Filled) => void): void {
     const hold = (how: Filled): void => {
       this.#phase = 'holding';

@@ -1,10 +1,13 @@
 /**
- * Opens and closes the listeners for callers and for monitoring. On a host of `baton host`, they outlive the process, and other data planes
- * may serve them too (docs/internals/adr/0064-the-agent-keeps-the-ports.md).
+ * Opens and closes the listeners for callers and for monitoring, for data-plane.ts. On a host of `baton
+ * host`, their sockets outlive the process, and other data planes may serve them too (ADR 64). There is then
+ * also a relay port, for the calls of the host's own functions.
  *
- *   OP1  a data plane that shares the ports accepts connections only while it can serve like the others;
- *   OP2  the relay's port closes last: the last requests may call other functions, and no other data plane may run;
- *   OP3  the only data plane accepts connections until its running requests have ended, since its successor starts only after its exit.
+ *   OP1  A data plane that shares the ports accepts connections only while it can serve like the others.
+ *   OP2  The relay's port closes last, because the last requests may call other functions, and no other data
+ *        plane may run.
+ *   OP3  The only data plane accepts connections until its running requests have ended, since its successor
+ *        starts only after its exit.
  */
 import { METRICS_CONTENT_TYPE } from '../../lib/exposition.ts';
 import { holdsWithin, until, within } from '../../lib/waiting.ts';
@@ -14,7 +17,7 @@ import type { PublicListeners } from '../https/public-listeners.ts';
 import type { Reception } from './reception.ts';
 import { ownPathOf } from './routing.ts';
 
-/** After this time without a leader, the saved tables must do. */
+/** After this time without a leader's confirmation, the ports open with the saved tables. */
 const CONFIRMATION_MS = 2_000;
 const POLL_MS = 50;
 const SHORT_GRACE_MS = 1_000;
@@ -52,7 +55,7 @@ export class Listeners {
     this.callerPort = (await front.listen(caller, onCaller)).port;
     if (admin !== undefined) await adminFront?.listen(admin, (request) => this.#onAdmin(request));
     await this.#public?.listen();
-    // Last, since `baton host` takes its response as the end of the start.
+    // This one opens last, since `baton host` takes its response as the end of the start.
     await host?.ownAdminFront.listen(host.ownAdmin, (request) => this.#reception.onAdmin(request));
     this.isOpen = true;
   }
@@ -63,15 +66,15 @@ export class Listeners {
     const isCurrent = (): boolean => isConfirmed() && this.#public?.certificates.isPulling !== true;
     await until(clock, hasTables, { everyMs: POLL_MS });
     await holdsWithin(clock, isCurrent, { everyMs: POLL_MS, timeoutMs: CONFIRMATION_MS });
-    // Another data plane may pass the balancer's check for it.
+    // Without certificates it must not open: another data plane may pass the balancer's check in its place.
     await until(clock, () => this.#public?.certificates.firstPull !== 'missing', { everyMs: POLL_MS });
     await this.open();
   }
 
-  /** Call it while the data plane is still ready. */
+  /** Prepares the listeners of a host for a stop. Call this while the data plane is still ready. */
   async prepareStop(graceMs: number): Promise<void> {
     const { clock, adminFront, front, publicFront, host } = this.#ports;
-    // OP1: the others respond to a balancer's checks from now on.
+    // The other data planes respond to a balancer's checks from now on (OP1).
     if (this.areShared) return adminFront?.close(SHORT_GRACE_MS);
     // The only data plane keeps accepting until its running requests end, since its successor starts only after its exit (OP3).
     const fronts = [front, publicFront?.https, publicFront?.http, host?.relayFront];
@@ -86,7 +89,8 @@ export class Listeners {
     const { clock, front, host } = this.#ports;
     const endMs = clock.now() + graceMs;
     const closed = Promise.all([front.close(graceMs), this.#public?.close(graceMs)]);
-    // OP2. The calls that it takes from the other data planes meanwhile need time too.
+    // The relay closes last (OP2). The calls that it takes from the other data planes meanwhile need time
+    // too, so with shared ports it waits for only half of the grace period.
     await (this.areShared ? within(clock, graceMs / 2, closed) : closed);
     await Promise.all([closed, host?.relayFront.close(Math.max(SHORT_GRACE_MS, endMs - clock.now()))]);
   }
@@ -95,7 +99,10 @@ export class Listeners {
     await Promise.all([this.#ports.adminFront?.close(0), this.#ports.host?.ownAdminFront.close(0)]);
   }
 
-  /** Any of the data planes may get a scrape, so each returns the metrics of all. */
+  /**
+   * Serves the admin port. If it is shared, any of the data planes may get a scrape, so each returns the
+   * metrics of all.
+   */
   #onAdmin(request: InboundRequest): void {
     const isScrape = request.method === 'GET' && ownPathOf(request.target) === '/metrics';
     if (!isScrape || !this.areShared) return this.#reception.onAdmin(request);

@@ -1,4 +1,10 @@
-/** Decides which paths in a function's response get the stripped prefix back (docs/functions/domains.md#routes). */
+/**
+ * Decides which paths in a function's response get back the prefix that was stripped from the request's path
+ * (docs/functions/domains.md#routes). reception.ts calls it, and restore-prefix.ts rewrites the headers.
+ *
+ * The setting `restorePrefix` turns this on or off for all paths. Without it, only a request whose host route
+ * has stripped a prefix is concerned, and only paths that would otherwise lead to no route.
+ */
 import type { RoutedFunction } from '../../core/model/function.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import { callerToTell } from '../http/caller.ts';
@@ -12,6 +18,7 @@ interface Routed {
   readonly prefix?: string | undefined;
 }
 
+/** Returns how to restore the prefix, or undefined if the response stays as it is. */
 export function mountOf(
   { request, target, prefix: stripped }: Routed,
   { name, settings }: RoutedFunction,
@@ -22,7 +29,7 @@ export function mountOf(
   if (!(wish ?? (stripped ?? '') !== '')) return undefined;
   const { host, prefix } = callerToTell(request, target, name, isTrustedProxy, stripped);
   if (prefix === '') return undefined;
-  // A proxy may serve other paths of the host itself.
+  // A proxy may serve other paths of the host itself, so behind one no path is known to lead nowhere.
   const leadsNowhere = (path: string): boolean =>
     !isTrustedProxy(request.remoteAddress) && route(request.host, path, table).kind === 'no-route';
   return { host, prefix, target, isOwn: (path) => wish ?? leadsNowhere(path) };

@@ -1,4 +1,9 @@
-/** Serves a data plane's health, readiness and metrics. */
+/**
+ * Serves the paths that belong to the data plane itself: `/healthz`, `/readyz` and `/metrics`. reception.ts
+ * calls it for the admin listener and for the listener for callers. `/readyz` takes two parameters for
+ * stricter checks: `joined` requires that the data plane has reached a leader with its configuration, and
+ * `connected` that it has contact with one now.
+ */
 import { LOWER_FENCE_MESSAGE } from '../../core/model/lower-beacons.ts';
 import { expirySeries, type ProcessFacts } from '../../core/model/process-info.ts';
 import { unreachable } from '../../lib/assert.ts';
@@ -23,7 +28,7 @@ export interface OwnPathSources {
   readonly functionSeries: FunctionSeries;
   readonly isReady: () => boolean;
   readonly hasJoined: () => boolean;
-  /** Of the certificates for domains. */
+  /** Returns the progress of the first pull of the certificates for domains. */
   readonly firstPull: () => FirstPull;
   readonly figures: () => DataPlaneFigures;
   readonly processMetrics: DataPlanePorts['processMetrics'];

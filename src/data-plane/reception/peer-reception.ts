@@ -1,4 +1,9 @@
-/** Serves the peer listener: requests that another data plane has admitted and forwarded, and the view of the tables. */
+/**
+ * Serves the peer listener, at which other data planes call this one. Most requests are hops (peer-hop.ts):
+ * another data plane has admitted them, and forwarded them to this one as the owner of their revision. So
+ * they skip routing and access control, but the two data planes' tables may differ for a moment. The listener
+ * also responds to probes, and shows the endpoint table (table-view.ts).
+ */
 import { runsAlone } from '../../core/model/function.ts';
 import { UPTIME_HEADER, writeUptime } from '../../lib/uptime.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
@@ -12,7 +17,10 @@ import type { ReceptionOptions } from './reception.ts';
 import { ObservedRequest } from '../requests/observed-request.ts';
 import { tableView } from '../tables/table-view.ts';
 
-/** Between two looks for a revision that another data plane knows already. */
+/**
+ * The pause before a forwarded request is routed again, for example because its revision is not known here
+ * yet.
+ */
 const HOP_RETRY_MS = 20;
 
 export class PeerReception {
@@ -48,12 +56,14 @@ export class PeerReception {
     if (called === undefined) {
       const isToCome = hop.revision > specs.lastRevision;
       if (!isToCome || hop.queueMs <= 0 || !isReady()) return reject();
-      // The sender received the revision first. It cannot send a request with a body again.
+      // The sender has received the revision first. This data plane waits for it, because the sender cannot
+      // always send a request with a body again.
       return this.#retry(request, callId, hop);
     }
     const fn = specs.find(called.name);
     if (!senderKnows(request.headers, fn?.settings)) return reject();
-    // A revision that has lost its traffic and its sandboxes is not to serve again, and the sender no longer has the body.
+    // The request may go to another revision. One that has lost its traffic and its sandboxes is not to serve
+    // again, and the sender no longer has the body.
     const mayPass =
       fn !== undefined &&
       (runsAlone(fn, hop.revision) || (followsRoutes && tables.routes.isGone(fn, hop.revision)));

@@ -1,6 +1,8 @@
 /**
- * Finds the address that a request calls: by a host route, by path `/function/<address>[/path]`, or by Host `<address>` or
- * `<address>.<domain>`. It names a function or one of its revisions (core/model/address.ts).
+ * Finds the address that a request calls, for reception.ts. An address names a function or one of its
+ * revisions (core/model/address.ts). A request gives it in one of three ways: by a host route (a host and
+ * path prefix in a function's settings), by the path `/function/<address>[/path]`, or by a `Host` of
+ * `<address>` or `<address>.<domain>`.
  */
 import type { HostMatch } from '../../core/dispatch/host-route-table.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
@@ -20,7 +22,7 @@ export type Route =
       readonly prefix?: undefined;
       readonly isAsync?: undefined;
     }
-  /** The `Location` of an asynchronous call. */
+  /** A request to the `Location` of an asynchronous call. */
   | StatusRequest
   /** A path of the data plane's own: `/healthz`, `/readyz`, `/metrics`. */
   | { readonly kind: 'own'; readonly path: OwnPath }
@@ -34,16 +36,18 @@ const FUNCTION = '/function/';
 const ASYNC = '/async-function/';
 
 export interface RoutingTable {
-  /** The domain, after a dot. */
+  /** The data plane's domain, with a leading dot. */
   readonly suffix: string;
   isKnown(address: FunctionName): boolean;
-  /** Undefined: the host has no routes. */
+  /** Matches the request against the host's routes. Returns undefined if the host has none. */
   match(host: string, target: string): HostMatch | undefined;
 }
 
 /**
- * A Host under the domain always names a function. A Host of one label may also be this machine's name: it names a function if that is known,
- * or if the path has no other meaning. On any other host that has routes, these alone decide.
+ * Returns where a request leads. A `Host` under the domain always names a function. A `Host` of one label may
+ * also be this machine's name, so it names a function only if that is known, or if the path has no other
+ * meaning. On any other host that has routes, these alone decide. The path of an asynchronous call's status
+ * takes precedence on every host.
  * @param isHidden whether the caller must not learn that this known function exists
  */
 export function route(
@@ -76,7 +80,10 @@ export function route(
   return { kind: 'no-route' };
 }
 
-/** A result has the function's own headers and content, so it is served only on a host by which that function can be called. */
+/**
+ * Whether the function can be called on this host. The result of an asynchronous call has the function's own
+ * headers and content, so it is served only on such a host.
+ */
 export function leadsTo({ name, settings }: RoutedFunction, host: string, table: RoutingTable): boolean {
   const paths = (settings?.routes ?? []).map((one) => splitRoute(one).path);
   return [`${FUNCTION}${name}`, ...paths].some((path) => {
@@ -85,7 +92,7 @@ export function leadsTo({ name, settings }: RoutedFunction, host: string, table:
   });
 }
 
-/** The address that a path of this host calls. Undefined: none. */
+/** Returns the address that a path of this host calls, if any. */
 export function functionAt(host: string, path: string, table: RoutingTable): FunctionName | undefined {
   const found = route(host, path, table);
   return found.kind === 'function' ? found.address : undefined;
@@ -99,7 +106,10 @@ export function ownPathOf(target: string): OwnPath | undefined {
 /** Whether a route can name this host: it has several labels, and is not an IP address. */
 export const isRoutable = (host: string): boolean => /^[^[.]+\.(?![\d.]*$)/.test(host);
 
-/** The routing table of a data plane. No route takes a host of its own URLs, under which all functions are called by path. */
+/**
+ * Returns the routing table of a data plane. No route takes a host of the data plane's own URLs, under which
+ * all functions are called by path.
+ */
 export function routingTable(config: DataPlaneConfig, specs: SpecReplica): RoutingTable {
   const { domain, routeAliasSuffix } = config;
   const ownHost = (config.advertiseHost ?? config.caller.host).toLowerCase();
@@ -129,7 +139,9 @@ function byPath(kind: 'function' | 'async-function', rest: string): Route {
   };
 }
 
-/** Origin form for the sandbox: a path that begins with "/", and the unchanged query. */
+/**
+ * Returns the target in origin form for the sandbox: a path that begins with "/", and the unchanged query.
+ */
 function slashed(target: string): string {
   if (target.startsWith('/')) return target;
   return target === '*' ? '/' : `/${target}`;

@@ -1,8 +1,13 @@
 /**
- * The outermost wrapper of a request. Every response passes it, whoever sends it, so it is the one place that knows how a request ended.
+ * The outermost wrapper of a request, and its record. The receptions and the runs of asynchronous calls
+ * create it, and the later stages note in it what happens. Every response passes it, whoever sends it, so it
+ * is the one place that knows how a request ended. It also applies the last changes to a response: default
+ * headers, the error page for browsers, and compression.
  *
- *   OB1  `onEnded` is called at most once, and exactly once for a request that is answered or left, unless it is ignored;
- *   OB2  a request that passes two data planes ends only in the first.
+ *   OB1  `onEnded` is called at most once. It is called for every request that gets a response or whose
+ *        caller
+ *        leaves, unless the request is ignored, or is an attempt of a call that was not sent.
+ *   OB2  A request that passes two data planes ends only in the first.
  */
 import type { RoutedRevision } from '../../core/model/function.ts';
 import type { ColdStart } from '../../core/model/timing.ts';
@@ -29,7 +34,9 @@ import { beginTrace, withTraceparent } from './tracing.ts';
 export interface RequestObserver {
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
-  /** Runs for every request. It must not keep `ended`, which holds the request's headers. */
+  /**
+   * Is called when a request has ended. It must not retain `ended`, which refers to the request's headers.
+   */
   readonly onEnded: (ended: EndedRequest) => void;
 }
 
@@ -49,6 +56,7 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   readonly target: string;
   readonly callId: string;
   readonly arrivedMs: number;
+  /** The attempts at sandboxes or at the revision's owner, in order. */
   readonly sends: Send[] = [];
   readonly trace: RequestTrace | undefined;
   dueMs: number | undefined = undefined;
@@ -64,9 +72,12 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   isCold = false;
   /** The value of `Strict-Transport-Security`, unless the response has its own. */
   hsts: string | undefined = undefined;
-  /** Search engines must not list its response, unless that has its own `X-Robots-Tag`. */
+  /**
+   * Whether the function is a preview. Search engines must not list its response, unless that has its own
+   * `X-Robots-Tag`.
+   */
   isPreview = false;
-  /** Undefined: the function's response stays as it is. */
+  /** The compression for the function's response. Without it, the body stays as it is. */
   compression: Compression | undefined = undefined;
   queuedMs: number | undefined = undefined;
   headMs: number;
@@ -78,7 +89,7 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   #gone: Gone | undefined = undefined;
   #onGone: ((how: Gone) => void) | undefined = undefined;
 
-  /** @param kind `hop`: another data plane has forwarded it */
+  /** @param kind is `hop` if another data plane has forwarded the request */
   constructor(request: InboundRequest, callId: string, observer: RequestObserver, kind: RequestKind | 'hop') {
     this.method = request.method;
     this.host = request.host;
@@ -104,7 +115,8 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
       this.#gone = how;
       if (how === 'left') this.left();
       this.#onGone?.(how);
-      // Compression still holds the response's headers, and the rest of its body has just been canceled.
+      // Compression may not have sent the response's headers yet, and the rest of the body has just been
+      // canceled.
       if (hasResponse && how === 'stalled') request.abort();
     });
   }
@@ -117,28 +129,34 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
     return this.#request.remoteAddress;
   }
 
-  /** Its response has ended, or its caller has left. */
+  /** Whether the response has ended, or the caller has left. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** For health checks and metrics. */
+  /** Leaves the request out of all records, as for health checks and scrapes. */
   ignore(): void {
     this.#isOver = true;
   }
 
-  /** @param sandbox undefined: it goes to the data plane that owns the revision */
+  /**
+   * Records an attempt.
+   * @param sandbox is undefined if the attempt goes to the data plane that owns the revision
+   */
   sent(sentMs: number, sandbox: SandboxId | undefined, coldStart: ColdStart | undefined): Send {
     const spanId = this.trace?.isSampled === true ? this.#observer.tracer?.newSpanId() : undefined;
     const send = { sentMs, sandbox, coldStart, spanId, failure: undefined, report: undefined };
-    // Stages do not overlap, so a hedge ends the stage of the attempt before it.
+    // Stages do not overlap, so a hedge (a second, parallel attempt) ends the stage of the attempt before it.
     const previous = this.sends.at(-1);
     if (previous !== undefined) previous.failure ??= { why: 'unreachable', atMs: sentMs };
     this.sends.push(send);
     return send;
   }
 
-  /** The caller gets this send's response or failure. The time until then belongs to it, and a later hedge is left out. */
+  /**
+   * Notes that the caller gets this attempt's response or failure. The time until then belongs to it, and a
+   * later hedge is left out.
+   */
   decidedBy(send: Send, why: string | undefined): void {
     if (this.sends.length > 1) this.sends.length = this.sends.indexOf(send) + 1;
     send.failure = why === undefined ? undefined : { why, atMs: Number.POSITIVE_INFINITY };
@@ -153,7 +171,7 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
       : withTraceparent(headers, { ...trace, spanId });
   }
 
-  /** Takes the owner's report out of its response headers. */
+  /** Takes the owner's report (owner-report.ts) out of its response headers. */
   takeReport(headers: [string, string][]): void {
     const at = headers.findIndex(([name]) => name === REPORT_HEADER);
     const send = this.sends.at(-1);
@@ -163,7 +181,10 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
     this.message = send.report?.message ?? '';
   }
 
-  /** The caller has left. After the response headers that is a normal end, as of a stream of events. */
+  /**
+   * Notes that the caller has left. After the response headers that is a normal end, as of a stream of
+   * events.
+   */
   left(): void {
     if (this.status === 0) {
       this.status = CLIENT_LEFT;
@@ -252,10 +273,13 @@ function withDefault(headers: HeaderList, name: string, value: string | undefine
   return value === undefined || headerOf(headers, name) !== undefined ? headers : [...headers, [name, value]];
 }
 
-/** Errors of a data plane that mean that no sandbox saw the request. */
+/** The errors of a data plane which mean that no sandbox saw the request. */
 export const UNSENT: ReadonlySet<string> = new Set(['no-capacity', 'queue-full', 'overloaded', 'not-owner']);
 
-/** An asynchronous call that found no slot keeps waiting, and has not used an attempt. */
+/**
+ * Whether no sandbox has received the attempt. An asynchronous call that found no slot keeps waiting, and has
+ * not used an attempt.
+ */
 function isUnsent({ reason, sends }: EndedRequest): boolean {
   return sends.length === 0 || UNSENT.has(reason ?? '');
 }

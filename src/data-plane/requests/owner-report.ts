@@ -1,6 +1,8 @@
 /**
- * A forwarded request is recorded once, by the data plane where it arrived. The owner returns its part in a response header. It does so only
- * on request.
+ * Carries the owner's part of a request's record back to the data plane where the request arrived. The owner
+ * is the data plane to which the requests of a revision with a concurrency limit are forwarded. Such a
+ * request is recorded only once, by the first data plane. So that one sends `REPORT_HEADER`
+ * (owner-attempt.ts), and the owner returns its stages in the same header (observed-request.ts).
  */
 import type { EndedRequest, OwnerReport } from '../../core/requests/ended-request.ts';
 import { deliveryOf, requestStages } from '../../core/requests/stages.ts';
@@ -9,7 +11,7 @@ import { shortened } from '../../lib/text.ts';
 
 export const REPORT_HEADER = 'x-baton-report';
 
-/** JSON in ASCII. */
+/** Returns the report as JSON, with all other characters than printable ASCII escaped. */
 export function writeReport(ended: EndedRequest): string {
   const report: OwnerReport = {
     isCold: ended.isCold,
@@ -23,7 +25,10 @@ export function writeReport(ended: EndedRequest): string {
   );
 }
 
-/** Undefined: malformed. Only data planes can set the header. */
+/**
+ * Parses a report, and returns undefined if it is malformed. The check is shallow, because only data planes
+ * can set the header.
+ */
 export function readReport(text: string): OwnerReport | undefined {
   try {
     const report = JSON.parse(text) as OwnerReport;

@@ -1,4 +1,8 @@
-/** Continues a caller's trace, or begins one. Without a tracer the trace headers pass unchanged. */
+/**
+ * Continues a caller's trace from its headers `traceparent` and `tracestate`, or begins a new one, and writes
+ * the header for the next hop. observed-request.ts calls it if tracing is on. Otherwise the trace headers
+ * pass unchanged.
+ */
 import { parseTraceparent, traceparentOf, type RequestTrace } from '../../core/requests/trace-context.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
 import type { Tracer } from '../../ports/tracer.ts';
@@ -16,7 +20,10 @@ export function beginTrace(headers: HeaderList, tracer: Tracer): RequestTrace {
   return { traceId, spanId, isSampled, state, parentId: parent?.spanId };
 }
 
-/** A `tracestate` without a valid `traceparent` is removed too. */
+/**
+ * Returns the headers with this trace's `traceparent`. A `tracestate` that came without a valid `traceparent`
+ * is removed.
+ */
 export function withTraceparent(headers: HeaderList, trace: RequestTrace): [string, string][] {
   const out: [string, string][] = [];
   for (const field of headers)

@@ -1,6 +1,7 @@
 /**
- * Holds requests that match no route until the table of functions is as new as the leader's: the route may just have been acknowledged.
- * All waiting requests share one query, which is sent after they arrived.
+ * Makes a request that matches no host route wait until this data plane's table of functions is as new as the
+ * leader's, because the route may just have been acknowledged. reception.ts then routes the request again.
+ * Waiting requests share one query for the leader's index, which is sent after they arrived.
  */
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import { compareFence } from '../../core/model/fence.ts';
@@ -11,16 +12,16 @@ import type { Clock } from '../../ports/system.ts';
 import { decodeLookupReply, encodeLookup } from '../../wire/data-plane-codec.ts';
 import type { LeaderLink } from '../leader/leader-link.ts';
 
-/** Between two queries, and between two looks at the table. */
+/** The pause between two queries, and between two looks at the table. */
 const PAUSE_MS = 20;
-/** The reply to any lookup has the leader's index. */
+/** The name in the query is arbitrary, because the reply to any lookup has the leader's index. */
 const ANY_NAME = functionName('baton');
 
 export interface CatchUpOptions {
   readonly clock: Clock;
   readonly link: LeaderLink;
   readonly specs: Pick<SpecReplica, 'specIndex' | 'synced'>;
-  /** For the table to reach the leader's index. */
+  /** The longest wait for the table to reach the leader's index. */
   readonly timeoutMs: number;
 }
 
@@ -33,7 +34,7 @@ export class CatchUp {
     this.#options = options;
   }
 
-  /** Calls back once; with false if no leader has confirmed the table. */
+  /** Calls back once, with false if no leader has confirmed the table. */
   wait(then: (isCurrent: boolean) => void): void {
     if (!this.#options.link.heardLately || this.#waiting.length >= limits.lookupsInFlight) return then(false);
     this.#waiting.push(then);

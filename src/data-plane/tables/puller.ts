@@ -1,6 +1,9 @@
 /**
- * Pulls one kind of snapshot from the leader in chunks (ADR 0003). Only one pull runs at a time. If another one is needed meanwhile, the next
- * beacon triggers it. A new leader restarts the pull.
+ * Pulls one kind of snapshot, the functions or the endpoints, from the leader in chunks (ADR 3). tables.ts
+ * starts a pull when it has missed a change. Failed requests are repeated with growing pauses.
+ *
+ * Only one pull runs at a time. If another one is needed meanwhile, the next beacon triggers it. A new leader
+ * restarts the pull.
  */
 import { decodePullReply, encodePull } from '../../wire/data-plane-codec.ts';
 import { Assembler } from '../../wire/chunks.ts';
@@ -17,18 +20,18 @@ export interface PullerOptions {
   readonly stream: PullStream;
   readonly clock: Clock;
   readonly link: LeaderLink;
-  /** Called with the latest incarnation of this data plane that the leader knows. */
+  /** Is called with the latest incarnation (run of the process) of this data plane that the leader knows. */
   readonly onHeard: (heard: Incarnation) => void;
-  /** Called before `onSnapshot` if the pull took longer than a reply may. */
+  /** Is called before `onSnapshot` if the pull took longer than a reply may. */
   readonly onLate?: () => void;
-  /** Called with the complete encoded snapshot. */
+  /** Is called with the complete encoded snapshot. */
   readonly onSnapshot: (bytes: Uint8Array) => void;
 }
 
 export class Puller {
   readonly #options: PullerOptions;
   readonly #assembler = new Assembler();
-  /** Rises with each pull and each reply, so that replies to earlier requests are ignored. */
+  /** This rises with each pull and each reply, so that replies to earlier requests are ignored. */
   #round = 0;
   #running = false;
   #runningSinceMs = 0;
@@ -46,7 +49,10 @@ export class Puller {
     return this.#running;
   }
 
-  /** @param anew restart a running pull, because its snapshot may be too old */
+  /**
+   * Starts a pull, unless one is running under the same leader.
+   * @param anew restarts a running pull too, because its snapshot may be too old
+   */
   pull(anew = false): void {
     const { fence } = this.#options.link;
     if (!anew && this.#running && this.#fence !== undefined && compareFence(this.#fence, fence) === 0) return;
@@ -69,7 +75,7 @@ export class Puller {
     this.#timer?.cancel();
   }
 
-  /** An overdue request is repeated, but its reply still counts. */
+  /** Requests the next chunk. An overdue request is repeated, but its reply still counts. */
   #next(): void {
     const { clock, link, stream } = this.#options;
     const { bound, next } = this.#assembler;
@@ -91,7 +97,7 @@ export class Puller {
     this.#endRound();
     if (compareFence(reply.fence, this.#options.link.fence) < 0) return this.#retry();
     if (reply.chunks === 0) {
-      // The leader no longer has this snapshot: start over with a later one.
+      // The leader no longer has this snapshot, so the pull starts over with a later one.
       this.#assembler.reset();
       return this.#retry();
     }

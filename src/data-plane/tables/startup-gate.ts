@@ -1,6 +1,8 @@
 /**
- * Holds requests after a restart. The table file may lack changes that were acknowledged shortly before or during the downtime. So requests
- * wait until a leader that knows this incarnation has sent all functions and endpoints, or until the time limit.
+ * Makes requests wait after a restart, because the table file may lack changes that were acknowledged shortly
+ * before or during the downtime. data-plane.ts closes the gate, and reception.ts queues requests at it. It
+ * opens when a leader has confirmed the tables (confirmation.ts), or at a time limit, so that the data plane
+ * also serves without a leader.
  */
 import type { Clock, Timer } from '../../ports/system.ts';
 
@@ -19,7 +21,7 @@ export class StartupGate {
     return this.#waiting !== undefined;
   }
 
-  /** The gate opens after `openAfterMs` at the latest. */
+  /** Closes the gate. It opens again after `openAfterMs` at the latest. */
   close(openAfterMs: number): void {
     this.#waiting = [];
     this.#timer = this.#clock.after(openAfterMs, () => this.open());
@@ -33,7 +35,7 @@ export class StartupGate {
     for (const run of waiting) run();
   }
 
-  /** @returns false if too many requests are waiting */
+  /** Queues a request's continuation. Returns false if too many are waiting, or the gate is open. */
   wait(run: () => void): boolean {
     if (this.#waiting === undefined || this.#waiting.length >= this.#maxWaiting) return false;
     this.#waiting.push(run);

@@ -1,9 +1,11 @@
 /**
- * The format of the table file, from which a restarted data plane serves while there is no leader.
+ * The format of the table file, from which a restarted data plane serves while there is no leader. tables.ts
+ * reads and writes it. It has the functions (`specs`) and the endpoints, encoded as the leader's snapshots:
  *
  *   "BTT2", length of the specs (u32 LE), specs, endpoints, CRC-32C over all before it (u32 LE)
  *
- * "BTT1" is format 1, which is only read: the same layout, with owners by function.
+ * "BTT1" is format 1, which is only read. It has the same layout, with owners by function instead of by
+ * revision.
  */
 import { BatonError } from '../../lib/errors.ts';
 import { functionUid } from '../../lib/ids.ts';
@@ -46,7 +48,7 @@ export class SpecEncoder {
   }
 }
 
-/** Records are immutable. */
+/** Whether two snapshots are equal. Records are immutable, so comparing their references is enough. */
 function isSame(a: SpecSnapshot, b: SpecSnapshot): boolean {
   return (
     compareFence(a.fence, b.fence) === 0 &&
@@ -108,7 +110,10 @@ export function decodeTables(bytes: Uint8Array): SavedTables {
   return { specs, endpoints: { ...endpoints, owners: ownersFromFormat1(specs, endpoints.owners) } };
 }
 
-/** Format 1 has the function's uid instead of the revision. A function had only one revision. */
+/**
+ * Converts the owners of format 1, which has the function's uid instead of the revision. A function had only
+ * one revision then.
+ */
 function ownersFromFormat1({ functions }: SpecSnapshot, owners: SavedTable['owners']): SavedTable['owners'] {
   const revisions = new Map(functions.map(({ uid, revisions: [only] }) => [uid, only?.id]));
   return owners.flatMap(({ revision: uid, owner }) => {

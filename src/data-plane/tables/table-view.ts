@@ -1,4 +1,7 @@
-/** A view of this data plane's endpoint table, to compare data planes. It is served on the peer listener, with the peer token. */
+/**
+ * A view of this data plane's endpoint table as JSON, by which data planes can be compared. peer-reception.ts
+ * serves it at `/tables`, to requests with the token that data planes share.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { Tables } from './tables.ts';
 
@@ -7,14 +10,14 @@ export interface TableView {
   readonly term: number;
   readonly seq: number;
   readonly specIndex: number;
-  /** Endpoints that the leader of this term has not confirmed. */
+  /** The number of endpoints that the leader of this term has not confirmed. */
   readonly unconfirmed: number;
-  /** Number of all endpoints; `endpoints` may be cut. */
+  /** The number of all endpoints. The list below may be cut short. */
   readonly total: number;
   readonly endpoints: readonly {
     readonly sandbox: string;
     readonly function: string;
-    /** Revision number; 0: the revision is unknown here. */
+    /** The revision's number, or 0 if the revision is unknown here. */
     readonly revision: number;
     readonly worker: string;
     readonly address: string;

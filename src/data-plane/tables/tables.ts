@@ -47,7 +47,10 @@ import type { MissingVolume } from '../../core/model/volume.ts';
 const EXPIRE_EVERY_MS = 10_000;
 /** An unchanged table is written again, so that its file does not look outdated while a leader still confirms it. */
 const CONFIRM_FILE_EVERY_MS = 60_000;
-/** Pause between two writes, as a multiple of the last write's duration. It limits the cost of large tables that change often. */
+/**
+ * The pause between two writes, as a multiple of the last write's duration. It limits the cost of large
+ * tables that change often.
+ */
 const SAVE_REST = 100;
 const SAVE_REST_MOST_MS = 10_000;
 
@@ -68,22 +71,22 @@ export interface TablesOptions {
   readonly metrics: DataPlaneMetrics;
   readonly malformed: MalformedMessages;
   readonly logger: Logger;
-  /** Called on the first message of a new leader, and on the first message since this process started. */
+  /** Is called on the first message of a new leader, and on the first message since this process started. */
   readonly onLeader: () => void;
-  /** Called when a leader with this lower fence needs a report. */
+  /** Is called when a leader with this lower fence needs a report. */
   readonly onLowerFence: (fence: Fence) => void;
-  /** Called with the latest incarnation of this data plane that the leader knows. */
+  /** Is called with the latest incarnation (run of the process) of this data plane that the leader knows. */
   readonly onHeard: (heard: Incarnation) => void;
-  /** Called after functions have changed. */
+  /** Is called after functions have changed. */
   readonly onSpecs: () => void;
-  /** Called after a complete snapshot of the functions. */
+  /** Is called after a complete snapshot of the functions. */
   readonly onAllSpecs: () => void;
-  /** Called when an acknowledgement may have changed: the leader needs a report. */
+  /** Is called when an acknowledgement may have changed, so that the leader needs a report. */
   readonly onApplied: () => void;
-  /** Called when the dispatcher has effects to carry out. */
+  /** Is called when the dispatcher has effects to carry out. */
   readonly onEffects: () => void;
   readonly onBeacon: (beacon: Beacon) => void;
-  /** Called with the digest of the certificates in each beacon. */
+  /** Is called with the digest of the certificates in each beacon. */
   readonly onCertificates?: (digest: number) => void;
   readonly onUsage: (usage: NonNullable<SpecBatch['usage']>) => void;
 }
@@ -94,29 +97,32 @@ export class Tables {
   readonly routes: Routes;
   readonly visitors: Visitors;
   readonly quotas: ReachedQuotas = new ReachedQuotas();
-  /** By the last beacon. */
+  /** The volumes for which starts wait, according to the last beacon. */
   missingVolumes: readonly MissingVolume[] | undefined;
+  /**
+   * The revisions that compute while their callers leave, according to the last beacon (see throttles.ts).
+   */
   computing: readonly RevisionId[] = [];
   endpoints: EndpointReplica = new EndpointReplica();
   readonly #options: TablesOptions;
   readonly #pullSpecs: Puller;
   readonly #pullEndpoints: Puller;
   readonly #subscriptions: BusSubscription[] = [];
-  /** Where the complete table of endpoints came from. */
+  /** The origin of the complete table of endpoints. */
   #endpointSource: 'none' | 'file' | 'leader' = 'none';
   #afterEndpoints: (() => void) | undefined;
   #appliedIndex = 0;
   #believed: Fence = NO_FENCE;
   /** The last endpoint batch in the table file. */
   #stored: { readonly fence: Fence; readonly seq: number } | undefined;
-  /** No new endpoint has arrived yet in the current term. */
+  /** Whether no new endpoint has arrived yet in the current term. */
   #isNewTerm = false;
   #saveTimer: Timer | undefined;
   #expireTimer: Timer | undefined;
   #saving: Promise<void> | undefined;
   #saveTookMs = 0;
   readonly #specEncoder = new SpecEncoder();
-  /** When the endpoints in the file were last confirmed. */
+  /** The time at which the endpoints in the file were last confirmed. */
   #savedConfirmedMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
@@ -126,7 +132,8 @@ export class Tables {
     const endpointsOf = (revision: RevisionId): number => this.endpoints.endpointsOf(revision);
     this.routes = new Routes({ random, endpointsOf, dispatcher });
     this.visitors = new Visitors(random);
-    // Beacons may arrive while nothing reaches the leader, which then acknowledges changes without this data plane.
+    // Beacons may arrive while nothing reaches the leader, which then acknowledges changes without this data
+    // plane. So a slow pull counts as a reconnection.
     const onLate = (): void => this.routes.onReconnect(clock.now());
     this.#pullSpecs = new Puller({
       stream: 'specs',
@@ -146,7 +153,7 @@ export class Tables {
     });
   }
 
-  /** Both tables are complete, from a leader or from the file. */
+  /** Whether both tables are complete, from a leader or from the file. */
   get synced(): boolean {
     return this.specs.synced && this.#endpointSource !== 'none';
   }
@@ -168,7 +175,8 @@ export class Tables {
         saved.endpoints,
         now - (stored.ageMs ?? Number.POSITIVE_INFINITY),
       );
-      // Expire old endpoints before any request is sent: their ports may belong to other functions now.
+      // Old endpoints expire before any request is sent, because their ports may belong to other functions
+      // now.
       const expired = this.endpoints.expire(now).changes.length;
       const { changes } = this.specs.onSnapshot(saved.specs);
       link.restore(saved.endpoints.fence);
@@ -230,7 +238,7 @@ export class Tables {
     this.#expire();
   }
 
-  /** An endpoint refused a connection: it is not used here until its worker confirms it. */
+  /** Stops using an endpoint that has refused a connection, until its worker confirms it. */
   refuse(sandbox: SandboxId): void {
     this.endpoints.refuse(sandbox);
   }
@@ -240,7 +248,10 @@ export class Tables {
     this.#pullSpecs.pull(true);
   }
 
-  /** Runs it once the endpoints are a leader's. Those of the file may keep routes in use that were replaced. */
+  /**
+   * Calls `run` once the endpoints are a leader's. Those of the file may keep routes in use that were
+   * replaced.
+   */
   afterEndpoints(run: () => void): void {
     const isKnown = this.#endpointSource === 'leader';
     this.#afterEndpoints = isKnown ? undefined : run;
@@ -265,7 +276,7 @@ export class Tables {
     }
   }
 
-  /** @returns false if the fence is outdated and the message must be ignored */
+  /** Checks a message's fence. Returns false if it is outdated, and the message must be ignored. */
   #see(fence: Fence): boolean {
     const { link, clock } = this.#options;
     const { isLeaseOver } = link;
@@ -345,7 +356,10 @@ export class Tables {
     this.#saveSoon();
   }
 
-  /** `isComplete`: the message describes the whole table of a leader that has reconstructed its state. */
+  /**
+   * Passes changes of the endpoints on to the dispatcher. `isComplete` means that the message describes the
+   * whole table of a leader that has reconstructed its state.
+   */
   #applyEndpoints(update: TableUpdate, { isSnapshot = false, isComplete = false } = {}): void {
     const { dispatcher, clock, metrics, onApplied, onEffects } = this.#options;
     if (update.fenced) return metrics.fenced.inc();
@@ -366,7 +380,7 @@ export class Tables {
     const isFollowing = this.routes.onEndpoints(update.changes, now) || hasCaughtUp;
     onEffects();
     if (this.#isNewTerm) this.#noteFirst(update.changes, now);
-    // The leader waits for withdrawals and for owners, and for nobody to learn of a new sandbox.
+    // The leader waits for the acknowledgement of withdrawals and owners, but not for that of a new sandbox.
     if (isFollowing || isSnapshot || update.changes.some(({ kind }) => kind !== 'put')) onApplied();
     if (isFollowing || update.changes.length > 0 || update.newFence) this.#saveSoon();
     if (this.#afterEndpoints !== undefined) this.afterEndpoints(this.#afterEndpoints);
@@ -393,13 +407,16 @@ export class Tables {
     this.#expireTimer = clock.after(EXPIRE_EVERY_MS, () => this.#expire());
   }
 
-  /** Undefined: the table file has no endpoint batch of the current fence. */
+  /** The last endpoint batch in the table file, or undefined if the file has none of the current fence. */
   get storedSeq(): number | undefined {
     const stored = this.#stored;
     return stored && compareFence(stored.fence, this.endpoints.fence) === 0 ? stored.seq : undefined;
   }
 
-  /** At once if the leader waits for it. */
+  /**
+   * Schedules a write of the table file. It writes at once if an acknowledgement to the leader waits for
+   * that.
+   */
   #saveSoon(): void {
     if (this.#stopped) return;
     if (this.acknowledged.isHeld && this.#saving === undefined) return this.#saveNow();
@@ -425,7 +442,9 @@ export class Tables {
     });
   }
 
-  /** Never rejects: the file is only needed for a restart without a leader. */
+  /**
+   * Writes the table file. It never rejects, because the file is only needed for a restart without a leader.
+   */
   async #save(): Promise<void> {
     if (!this.synced) return;
     const { clock, file, logger, cluster } = this.#options;
