@@ -1,11 +1,19 @@
-/** Decides which addresses are internal, and which functions may call them (docs/functions/access.md#calls-between-functions). */
+/**
+ * Decides which addresses are internal, and which functions may call them
+ * (docs/functions/access.md#calls-between-functions). Data planes check requests by it (gate.ts), and the
+ * leader checks the calls that it makes with an asynchronous call's outcome (settlement.ts).
+ */
 import type { FunctionName } from '../../lib/ids.ts';
 import { revisionAt, splitAddress } from '../model/address.ts';
 import { isInUse, type RoutedFunction } from '../model/function.ts';
 import type { FunctionSettings } from '../model/settings.ts';
 import { reaches } from '../model/token.ts';
 
-/** @param address the function's name, or the address of one of its revisions */
+/**
+ * Whether the address is internal. By default, that of a revision without traffic or a tag is, even if its
+ * function is not.
+ * @param address the function's name, or the address of one of its revisions
+ */
 export function isInternalAt(fn: RoutedFunction, address: FunctionName): boolean {
   if (fn.settings?.access === 'internal') return true;
   if (address === fn.name || fn.settings?.oldRevisions === 'public') return false;
@@ -13,7 +21,10 @@ export function isInternalAt(fn: RoutedFunction, address: FunctionName): boolean
   return id === undefined || !isInUse(fn, { id });
 }
 
-/** A function may always call itself. Within a preview, `callers` means the preview's copies too. */
+/**
+ * Whether the setting `callers` admits this function. A function may always call itself. Within a preview, a
+ * name in `callers` means the preview's copy too.
+ */
 export function admitsCaller(
   { name, settings }: { readonly name: string; readonly settings?: FunctionSettings | undefined },
   caller: string,

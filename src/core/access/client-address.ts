@@ -1,12 +1,15 @@
-/** The address by which a rate limit counts a client. */
+/**
+ * Finds the address of a request's client behind trusted proxies, and the network by which a rate limit
+ * counts that client. Data planes and the API's HTTP server use it.
+ */
 
 const WITH_PORT = /^(?:\[([^\]]*)\]|([\d.]+))(?::\d+)?$/;
 export const MAPPED_IPV4: RegExp = /^::ffff:(?=\d+\.)/i;
-/** The longest IPv6 address. A proxy may pass on any text. */
+/** The length of the longest IPv6 address. Longer entries are cut, because a proxy may pass on any text. */
 const ADDRESS_CHARS = 45;
 
 /**
- * The last address that is not a trusted proxy. A client can write the earlier ones itself.
+ * Returns the last address that is not a trusted proxy. A client can write the earlier ones itself.
  * @param forwardedFor the addresses that the proxies have added, separated by commas
  */
 export function clientBehindProxies(forwardedFor: string, isTrusted: (address: string) => boolean): string {
@@ -17,7 +20,10 @@ export function clientBehindProxies(forwardedFor: string, isTrusted: (address: s
   return addresses.findLast((address) => !isTrusted(address)) ?? addresses[0] ?? '';
 }
 
-/** An IPv6 host chooses any address of its /64 (RFC 8981), so that counts as one client. */
+/**
+ * Returns the address or network that counts as one client. For IPv6 that is the /64, because a host chooses
+ * any address of it (RFC 8981).
+ */
 export function clientNetwork(address: string): string {
   if (!address.includes(':')) return address;
   if (MAPPED_IPV4.test(address)) return address.replace(MAPPED_IPV4, '');

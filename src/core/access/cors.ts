@@ -1,9 +1,15 @@
-/** The response headers of the CORS protocol (https://fetch.spec.whatwg.org/#http-cors-protocol). */
+/**
+ * Builds the response headers of the CORS protocol from a function's setting `cors`
+ * (https://fetch.spec.whatwg.org/#http-cors-protocol). A data plane adds them to responses, and replies to
+ * preflight requests with them (data-plane/access).
+ */
 import type { CorsRule } from '../model/access.ts';
 
 type Header = readonly [name: string, value: string];
 
-/** Scripts need these to handle baton's own errors and asynchronous calls. */
+/**
+ * Scripts may always read these headers, which they need to handle baton's own errors and asynchronous calls.
+ */
 const ALWAYS_EXPOSED = ['x-call-id', 'x-baton-error', 'retry-after', 'location'];
 const SUBDOMAINS = /^[a-z0-9-]+(?:\.[a-z0-9-]+)*$/;
 
@@ -16,13 +22,19 @@ export function allowsOrigin({ origins }: CorsRule, origin: string): boolean {
   });
 }
 
-/** @param authority host and optional port, as in `Host` */
+/**
+ * Whether the origin is the site that the request was sent to.
+ * @param authority the host and optional port, as in `Host`
+ */
 export function isOwnOrigin(origin: string, authority: string): boolean {
   const plain = (text: string): string => text.toLowerCase().replace(/:(?:80|443)$/, '');
   return plain(origin.replace(/^https?:\/\//, '')) === plain(authority);
 }
 
-/** With `*` the response is the same for every request, with or without an origin, so caches need no `Vary`. */
+/**
+ * Returns the headers that allow the origin. With `*` the response is the same for every request, with or
+ * without an origin, so caches need no `Vary`.
+ */
 function originHeaders(rule: CorsRule, origin: string | undefined): Header[] {
   if (rule.origins.includes('*')) return [['access-control-allow-origin', '*']];
   const headers: Header[] = [['vary', 'Origin']];
@@ -32,7 +44,9 @@ function originHeaders(rule: CorsRule, origin: string | undefined): Header[] {
   return headers;
 }
 
-/** Replaces the function's own CORS headers: a browser rejects a response with two allowed origins. */
+/**
+ * Replaces the function's own CORS headers, because a browser rejects a response with two allowed origins.
+ */
 export function withCors(headers: readonly Header[], rule: CorsRule, origin: string | undefined): Header[] {
   const own = headers.filter(([name]) => !name.startsWith('access-control-allow-'));
   const added = originHeaders(rule, origin);
@@ -47,7 +61,10 @@ export interface Preflight {
   readonly headers: string;
 }
 
-/** Repeats the requested method and headers where any are allowed: `*` covers neither `Authorization` nor requests with credentials. */
+/**
+ * Returns the headers of the reply to a preflight. Where any are allowed, it repeats the requested method and
+ * headers, because `*` covers neither `Authorization` nor requests with credentials.
+ */
 export function preflightHeaders(rule: CorsRule, asked: Preflight): Header[] {
   const headers = rule.headers.length === 0 ? asked.headers : rule.headers.join(', ');
   return [

@@ -1,4 +1,7 @@
-/** Applies a function's `jwt` to the claims of a token whose signature and times are valid. */
+/**
+ * Applies a function's setting `jwt` to the claims of a token: its issuer, its audience, its subject and any
+ * further claims. jwt-check.ts in the data plane calls this once the token's signature and times are valid.
+ */
 import { isMap } from '../../lib/objects.ts';
 import type { JwtRule } from '../model/access.ts';
 import { isIssuer } from './jwt-issuers.ts';
@@ -6,22 +9,32 @@ import { isIssuer } from './jwt-issuers.ts';
 export type Claims = Readonly<Record<string, unknown>>;
 
 /**
- * `subject` undefined: the token names nobody. `refusal` is sent to the caller. With `lacksScope`, the token
- * is refused for nothing but a scope, which its client can ask the issuer for.
+ * The result of the check. `subject` is undefined if the token names nobody, and `refusal` is sent to the
+ * caller. With `lacksScope`, the token is refused for nothing but a scope, which its client can ask the
+ * issuer for.
  */
 export type ClaimsVerdict =
   { readonly subject: string | undefined; readonly lacksScope: boolean } | { readonly refusal: string };
 
-/** Tokens that an issuer signs for other purposes than a call (RFC 8725, section 3.11), by the `typ` of the header or, in Keycloak, of the claims. */
+/**
+ * Matches the types of tokens that an issuer signs for other purposes than a call (RFC 8725, section 3.11).
+ * The type is the `typ` of the header or, in Keycloak, of the claims.
+ */
 const OTHER_PURPOSE =
   /^(?:application\/)?(?:logout|refresh|offline|secevent|dpop|oauth-authz-req|token-introspection)(?:\+jwt)?$/i;
-/** OpenID Connect Back-Channel Logout 1.0, section 2.4. The `typ` is optional there. */
+/**
+ * This event marks a logout token, whose `typ` is optional (OpenID Connect Back-Channel Logout 1.0, section
+ * 2.4).
+ */
 const LOGOUT_EVENT = 'http://schemas.openid.net/event/backchannel-logout';
-/** Lists with spaces between their items (RFC 8693, section 4.2). Entra calls it `scp`. */
+/** These claims are lists with spaces between their items (RFC 8693, section 4.2). `scp` is Entra's name. */
 const SCOPES = /^(?:scope|scp)$/;
 const SHOWN_CHARS = 120;
 
-/** @param type the `typ` of the token's header */
+/**
+ * Decides whether the rule admits a token with these claims.
+ * @param type the `typ` of the token's header
+ */
 export function judgeClaims(rule: JwtRule, claims: Claims, type: unknown): ClaimsVerdict {
   const { iss, aud, typ, events } = claims;
   if (!isIssuer(rule.issuer, iss)) return refused('iss', iss);
@@ -51,19 +64,28 @@ function valuesOf(claims: Claims, name: string): string[] {
   return SCOPES.test(name) ? texts.flatMap((text) => text.split(' ')) : texts;
 }
 
-/** @param value also goes into the record of the request, so it must not be personal */
+/**
+ * Returns the refusal for a claim. `value` also goes into the record of the request, so it must not be
+ * personal.
+ */
 function refused(claim: string, value?: unknown): ClaimsVerdict {
   const shown = value === undefined ? '' : `: it is ${JSON.stringify(value).slice(0, SHOWN_CHARS)}`;
   return { refusal: `the token's claim ${claim} is missing or not accepted${shown}` };
 }
 
-/** JSON rounds a larger number, so two users could get the same one. */
+/**
+ * Returns a subject as text. A number must be a safe integer, because JSON rounds a larger one, so that two
+ * users could get the same.
+ */
 function subjectOf(value: unknown): string | undefined {
   if (typeof value === 'number' && Number.isSafeInteger(value)) return `${value}`;
   return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
-/** A dot leads into an object, unless it is part of a name, as in `kubernetes.io.namespace`. */
+/**
+ * Returns the claim at a path. A dot leads into an object, unless it is part of a name, as in
+ * `kubernetes.io.namespace`.
+ */
 function claimAt(claims: unknown, path: string): unknown {
   if (!isMap(claims)) return undefined;
   if (Object.hasOwn(claims, path)) return claims[path];
@@ -82,7 +104,10 @@ function textsOf(value: unknown): string[] {
     );
 }
 
-/** Without a regular expression, whose time could grow with a power of the text's length. */
+/**
+ * Matches patterns in which `*` stands for any text. It uses no regular expression, whose time could grow
+ * with a power of the text's length.
+ */
 function matchesAny(patterns: readonly string[], text: string): boolean {
   return patterns.some((pattern) => {
     const [first = '', ...middle] = pattern.split('*');

@@ -1,10 +1,17 @@
-/** The particulars of well-known JWT issuers: other spellings of their names and scopes, and whether strangers get tokens from them. */
+/**
+ * The particulars of well-known JWT issuers: other spellings of their names and scopes, and whether strangers
+ * get tokens from them. A shared issuer, such as GitHub's, signs tokens for anybody's account, so a
+ * function's rule must name an owner. Deployments are checked for that, and data planes use the spellings.
+ */
 import type { JwtRule } from '../model/access.ts';
 
 const GOOGLE = 'https://accounts.google.com';
-/** https://learn.microsoft.com/en-us/entra/identity-platform/access-tokens#validate-the-issuer */
+/**
+ * Matches the two forms of an issuer of Microsoft Entra, and captures the tenant
+ * (https://learn.microsoft.com/en-us/entra/identity-platform/access-tokens#validate-the-issuer).
+ */
 const ENTRA = /^https:\/\/(?:login\.microsoftonline\.com|sts\.windows\.net)\/([^/]+)(?:\/v2\.0)?$/;
-/** Entra's hosts, with those of its national clouds and of its tenants for customers. */
+/** Matches Entra's hosts, with those of its national clouds and of its tenants for customers. */
 const ENTRA_HOST =
   /^https:\/\/(?:login\.microsoftonline\.(?:com|us)|login\.partner\.microsoftonline\.cn|sts\.windows\.net|[\w-]+\.(?:ciamlogin|b2clogin)\.com)\//;
 const OPENID_SCOPE = /^(?:openid|profile|email|offline_access)$/;
@@ -12,11 +19,14 @@ const ANY_TENANT = /^(?:common|organizations|\{tenantid\})$/;
 
 interface SharedIssuer {
   readonly name: RegExp;
-  /** Who gets its tokens, for any audience. */
+  /** A description of all who can get its tokens, for any audience. */
   readonly users: string;
-  /** Claims besides `sub` that name an owner, and that a stranger cannot choose. */
+  /** Matches the claims besides `sub` that name an owner, and that a stranger cannot choose. */
   readonly ownerClaim: RegExp;
-  /** A value begins with its owner, so a `*` must not come before a character that ends the owner. */
+  /**
+   * Matches a character that ends the owner. A value begins with its owner, so a `*` must not come before
+   * such a character.
+   */
   readonly ownerEnd?: RegExp;
   readonly example: string;
 }
@@ -74,9 +84,9 @@ export function isIssuer(configured: string, named: unknown): boolean {
 }
 
 /**
- * The scopes of a rule, as a client must ask the issuer for them. Entra writes a short name into its tokens,
- * but takes a request for that name as one for Microsoft Graph. It needs the application's URI or id in front
- * (https://learn.microsoft.com/en-us/entra/identity-platform/scopes-oidc).
+ * Returns the scopes of a rule, as a client must ask the issuer for them. Entra writes a short name into its
+ * tokens, but takes a request for that name as one for Microsoft Graph. It needs the application's URI or id
+ * in front (https://learn.microsoft.com/en-us/entra/identity-platform/scopes-oidc).
  * @param resource the URL that the client calls
  */
 export function scopesToRequest({ issuer, audience = [], claims = {} }: JwtRule, resource = ''): string[] {
@@ -92,7 +102,10 @@ export function scopesToRequest({ issuer, audience = [], claims = {} }: JwtRule,
   return [...new Set(scopes.map((scope) => (isComplete(scope) ? scope : `${prefix}/${scope}`)))];
 }
 
-/** Undefined: the rule admits no strangers, or says with the subject `*` that it is meant to. */
+/**
+ * Describes the problem of a rule that admits strangers. Returns undefined if it admits none, or shows with
+ * the subject `*` that it is meant to.
+ */
 export function strangersOf(rule: JwtRule): { readonly problem: string; readonly hint: string } | undefined {
   const shared = SHARED.find(({ name }) => name.test(normalized(rule.issuer).toLowerCase()));
   if (shared === undefined || rule.subjects?.includes('*') === true) return undefined;

@@ -1,4 +1,8 @@
-/** Keys by function and hash, on replicas and on data planes. Each change takes constant time. */
+/**
+ * An index of the keys with which callers reach functions that have `access: key`, by function and by the
+ * hash of the secret. Replicas (key-table.ts) and data planes (spec-replica.ts) each have one. Each change
+ * takes constant time.
+ */
 import type { Digest, FunctionUid } from '../../lib/ids.ts';
 import { hashLane } from '../../lib/lanes.ts';
 import type { RoutedKey } from '../model/access.ts';
@@ -12,7 +16,10 @@ export class KeyIndex<Key extends RoutedKey = RoutedKey> {
     return this.#size;
   }
 
-  /** Independent of the order of changes; 0 without keys. Data planes compare theirs with the leader's. */
+  /**
+   * A hash of all keys, which is independent of the order of changes, and 0 without keys. Data planes compare
+   * theirs with the leader's.
+   */
   get digest(): number {
     return this.#digest;
   }

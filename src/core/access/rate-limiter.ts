@@ -1,18 +1,25 @@
 /**
- * The token buckets of one data plane. A bucket is stored as the time at which it is full again (GCRA).
+ * The token buckets by which one data plane enforces the setting `rateLimit` (rate-limits.ts calls it). A
+ * bucket is stored as the time at which it is full again (GCRA). Its subject is a caller, or empty for a
+ * whole function. Data planes exchange their usage, so that the limit applies to the cluster.
  *
- *   RB1  each data plane holds the whole limit, and subtracts the requests that the others have admitted. So its share follows the traffic;
- *   RB2  requests that several data planes admitted at the same time become a debt, which later requests repay;
- *   RB3  callers cannot evict the bucket of a whole function.
+ *   RB1  Each data plane has the whole limit, and subtracts the requests that the others have admitted. So
+ *        its share follows the traffic.
+ *   RB2  Requests that several data planes admitted at the same time become a debt, which later requests
+ *        repay.
+ *   RB3  Callers cannot evict the bucket of a whole function.
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { RateLimit, RateUsage } from '../model/access.ts';
 import { RecentMap } from './recent-map.ts';
 
-/** RB2: a debt is at most one window, or this. A data plane that was paused receives much old usage at once. */
+/**
+ * A debt is at most one window, or this time if that is longer (RB2). A data plane that was paused receives
+ * much old usage at once.
+ */
 const DEBT_MS = 5_000;
-/** Absorbs rounding errors, which would refuse the last request of a burst. */
+/** This tolerance absorbs rounding errors, which would refuse the last request of a burst. */
 const ROUNDING = 0.01;
 
 interface Bucket {
@@ -33,7 +40,7 @@ export class RateLimiter {
     return this.#ofFunctions.size + this.#ofCallers.size;
   }
 
-  /** @returns 0 if the request is admitted, otherwise the time until the next one is */
+  /** Returns 0 if the request is admitted, and otherwise the time until the next one is. */
   take(uid: FunctionUid, subject: string, limit: RateLimit, nowMs: number): number {
     const bucket = this.#bucket(uid, subject, limit);
     const stepMs = limit.windowMs / limit.requests;
@@ -45,7 +52,7 @@ export class RateLimiter {
     return 0;
   }
 
-  /** RB1: subtracts the usage of another data plane. */
+  /** Subtracts the usage of another data plane (RB1). */
   subtract({ uid, subject, count }: RateUsage, limit: RateLimit, nowMs: number): void {
     const { windowMs, requests } = limit;
     const bucket = this.#bucket(uid, subject, limit);
@@ -53,7 +60,7 @@ export class RateLimiter {
     bucket.fullAtMs = Math.min(fullAtMs, nowMs + windowMs + Math.max(windowMs, DEBT_MS));
   }
 
-  /** The usage since the last call. If there are too many buckets, the least used are left out. */
+  /** Returns the usage since the last call. If there are too many buckets, the least used are left out. */
   takeUsage(): RateUsage[] {
     const usage = this.#unreported.map(({ uid, subject, unreported }) => ({
       uid,
@@ -66,7 +73,7 @@ export class RateLimiter {
     return usage.sort((a, b) => b.count - a.count).slice(0, limits.rateUsageRows);
   }
 
-  /** A changed limit starts with a full bucket. */
+  /** Finds or creates a bucket. A changed limit starts with a full one. */
   #bucket(uid: FunctionUid, subject: string, { requests, windowMs }: RateLimit): Bucket {
     const key = subject === '' ? undefined : `${uid} ${subject}`;
     const known = key === undefined ? this.#ofFunctions.get(uid) : this.#ofCallers.get(key);

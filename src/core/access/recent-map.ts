@@ -1,10 +1,13 @@
-/** A bounded map that keeps the entries used last. It drops a whole generation at once, so an access needs no reordering. */
+/**
+ * A bounded map that keeps the entries used last, for caches and rate limits. It has a young and an old
+ * generation. When the young one is full, the old one is dropped at once, so an access needs no reordering.
+ */
 export class RecentMap<Key, Value> {
   readonly #generationSize: number;
   #young = new Map<Key, Value>();
   #old = new Map<Key, Value>();
 
-  /** @param capacity at least half as many entries are kept */
+  /** @param capacity the most entries; at least the half that was used last stays */
   constructor(capacity: number) {
     this.#generationSize = Math.floor(capacity / 2);
   }

@@ -1,4 +1,7 @@
-/** Bounds the alerts of one receiver: the first problems are named, and the others of each kind share one alert. */
+/**
+ * Bounds the number of one receiver's alerts, for tracker.ts. The first problems (findings) get alerts of
+ * their own. Beyond the limits, the others of each kind share one alert.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { Finding } from '../model/upkeep.ts';
 
@@ -10,9 +13,9 @@ type Identity = Pick<Finding, 'kind' | 'subject'>;
 export const keyOf = ({ kind, subject }: Identity): string => `${kind}/${subject}`;
 
 /**
- * A problem never moves into or out of the shared alert, because that would look like its end.
- * @param findings each key once
- * @returns by key
+ * Returns the findings to track, by key. A problem never moves into or out of the shared alert, because that
+ * would look like its end.
+ * @param findings the present problems, with each key at most once
  */
 export function admit(findings: readonly Finding[], tracked: readonly Identity[]): Map<string, Finding> {
   const keys = new Set(tracked.map(keyOf));

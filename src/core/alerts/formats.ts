@@ -1,4 +1,7 @@
-/** The body of a message in each format. The text of a problem may come from a function, so it must not act as markup or as a mention. */
+/**
+ * Builds the body of an alert message (tracker.ts) in each format that a receiver may have. The text of a
+ * problem may come from a function, so it must not act as markup or as a mention.
+ */
 import { unreachable } from '../../lib/assert.ts';
 import { ageText, counted } from '../../lib/wording.ts';
 import type { Alert, AlertFormat } from '../model/upkeep.ts';
@@ -17,14 +20,19 @@ export interface Envelope {
   readonly validMs: number;
 }
 
-/** https://docs.slack.dev/apis/web-api/rate-limits */
+/** The limit of a message to Slack (https://docs.slack.dev/apis/web-api/rate-limits). */
 const SLACK_CHARS = 4_000;
-/** https://docs.discord.com/developers/resources/webhook#execute-webhook */
+/**
+ * The limit of a message to Discord (https://docs.discord.com/developers/resources/webhook#execute-webhook).
+ */
 const DISCORD_CHARS = 2_000;
 const SUPPRESS_EMBEDS = 4;
-/** ntfy turns a longer message into an attachment (https://docs.ntfy.sh/publish/#limitations). */
+/**
+ * The limit of a plain text, because ntfy turns a longer message into an attachment
+ * (https://docs.ntfy.sh/publish/#limitations).
+ */
 const TEXT_BYTES = 4_096;
-/** For the last line, which counts the omitted problems. */
+/** The room that is left for the last line, which counts the omitted problems. */
 const RESERVED = 100;
 
 export function payloadOf(format: AlertFormat, message: Message, envelope: Envelope): Payload {
@@ -68,7 +76,10 @@ function rowOf(alert: Alert, status: string): object {
   return { id: keyOf(alert), status, kind, subject, severity, message, hint, since: timeOf(sinceMs) };
 }
 
-/** A zero-width space: other chats that accept these formats treat a plain `@all` as a mention. */
+/**
+ * Puts a zero-width space after each `@`, because other chats that accept these formats treat a plain `@all`
+ * as a mention.
+ */
 const withoutMentions = (text: string): string => text.replaceAll('@', '@\u200b');
 
 const forSlack = (text: string): string =>
@@ -84,7 +95,7 @@ function titleOf({ firing, resolved }: Message, { cluster }: Envelope): string {
   return `baton cluster ${cluster}: ${parts.filter(Boolean).join(', ')}`;
 }
 
-/** At least the size in UTF-8, and so also the number of characters. */
+/** Returns an upper bound of the text's size in UTF-8, and so also of its number of characters. */
 const sizeOf = (text: string): number => text.length + 2 * (text.match(/[\u0080-\uffff]/g)?.length ?? 0);
 
 function textOf(
@@ -111,7 +122,10 @@ function textOf(
   return omitted === 0 ? text : `${text}\nand ${omitted} more; baton alerts list shows the open problems`;
 }
 
-/** https://prometheus.io/docs/alerting/latest/alerts_api */
+/**
+ * Builds the list of alerts that Alertmanager's API takes
+ * (https://prometheus.io/docs/alerting/latest/alerts_api).
+ */
 function forAlertmanager({ firing, resolved }: Message, { cluster, wallMs, validMs }: Envelope): object[] {
   const posted = ({ kind, subject, severity, message, hint, sinceMs }: Alert, endsMs: number): object => ({
     labels: { alertname: 'BatonProblem', cluster, kind, severity, ...(subject !== '' && { subject }) },

@@ -1,13 +1,17 @@
 /**
- * Decides the messages for one receiver, from observations of the cluster's problems (docs/internals/adr/0069-alerts.md).
+ * Decides which alerts one receiver gets, and when (docs/internals/adr/0069-alerts.md). The leader
+ * (control-plane/upkeep) passes it observations, each a list of the cluster's problems, which are called
+ * findings. It sends the messages that `next` returns. The ledger is the replicated part of this state, from
+ * which the next leader continues.
  *
- *   AL1  the caller stores the ledger before it sends a message, so the next leader repeats one whose delivery is uncertain;
- *   AL2  an alert ends only after it was absent for a while from observations that would have shown it;
- *   AL3  a message describes the present, so failed deliveries build no backlog;
- *   AL4  all changes that are due share one message, and messages have a budget.
+ *   AL1  The caller stores the ledger before it sends a message, so the next leader repeats one whose
+ *        delivery is uncertain.
+ *   AL2  An alert ends only after it was absent for a while from observations that would have shown it.
+ *   AL3  A message describes the present, so failed deliveries build no backlog.
+ *   AL4  All changes that are due share one message, and messages have a budget.
  *
- * An alert is sent again if it becomes critical, or if more processes or dead letters are affected. The pause between these messages
- * doubles.
+ * An alert is sent again if it becomes critical, or if more processes or dead letters are affected. The pause
+ * between these messages doubles.
  */
 import { limits } from '../../lib/limits.ts';
 import type { Alert, Failure, Finding, Ledger, Receiver } from '../model/upkeep.ts';
@@ -26,11 +30,14 @@ const QUIET_MS = { first: limits.alertQuietMs, most: HOUR_MS } as const;
 const MEMORY_MS = 6 * HOUR_MS;
 const RETRY_MS = { first: 1_000, most: limits.alertRetryMs } as const;
 const MAX_REPEATS = 16;
-/** Alertmanager keeps alerts in memory, and expects them again every 30 s to 3 min (https://prometheus.io/docs/alerting/clients). */
+/**
+ * Open alerts are repeated to Alertmanager at this interval. It keeps them in memory, and expects them again
+ * every 30 s to 3 min (https://prometheus.io/docs/alerting/clients).
+ */
 const REFRESH_MS = 30_000;
 
 export interface Observation {
-  /** Each key once. */
+  /** The present problems, with each key (`keyOf`) at most once. */
   readonly findings: readonly Finding[];
   /** Whether the observer could have missed this problem, as a new leader can. */
   readonly mayMiss: (alert: Finding) => boolean;
@@ -44,7 +51,7 @@ export interface Message {
 /** An alert, with the observations of this leader. */
 interface Track {
   alert: Alert;
-  /** Undefined: the last observation lacked it. */
+  /** The problem as it was last observed, or undefined if the last observation lacked it. */
   finding?: Finding | undefined;
   firstSeenMs?: number;
   absentMs?: number | undefined;
@@ -61,7 +68,10 @@ export class AlertTracker {
   #deliveredMs = Number.NEGATIVE_INFINITY;
   #gatheringMs: number | undefined;
 
-  /** The ledger's times are bounded, because the clock of its writer may have been ahead. */
+  /**
+   * Continues from a stored ledger. Its times are bounded, because the clock of its writer may have been
+   * ahead.
+   */
   constructor(
     receiver: Pick<Receiver, 'format' | 'afterMs'>,
     { alerts, ended, refilledMs, failure }: Ledger,
@@ -86,7 +96,7 @@ export class AlertTracker {
     this.#observedMs = nowMs;
   }
 
-  /** It changes with the phases of alerts, and not with each observation. */
+  /** The state to store. It changes with the phases of alerts, and not with each observation. */
   get ledger(): Ledger {
     const alerts = [...this.#tracks.values()]
       .map(({ alert }) => alert)
@@ -94,7 +104,7 @@ export class AlertTracker {
     return { alerts, ended: this.#ended, refilledMs: this.#refilledMs, failure: this.#failure };
   }
 
-  /** Do not call it between {@link next} and the outcome of that message. */
+  /** Applies an observation. Do not call this between {@link next} and the outcome of that message. */
   observe({ findings, mayMiss }: Observation, nowMs: number): void {
     this.#observedMs = nowMs;
     const present = admit(
@@ -136,7 +146,8 @@ export class AlertTracker {
   #onAbsent(track: Track, mayBeMissed: boolean): void {
     track.finding = undefined;
     track.worseMs = undefined;
-    // Otherwise two short problems, such as two restarts of an upgrade, would count as one that has lasted.
+    // A pending alert that this leader has seen is interrupted by any absence. Otherwise two short problems,
+    // such as two restarts of an upgrade, would count as one that has lasted.
     const isInterrupted = track.alert.phase === 'pending' && track.firstSeenMs !== undefined;
     track.absentMs = mayBeMissed && !isInterrupted ? undefined : (track.absentMs ?? this.#observedMs);
     if (!this.#isOver(track)) return;
@@ -146,7 +157,7 @@ export class AlertTracker {
     else track.alert = { ...alert, phase: 'due' };
   }
 
-  /** When the alert fires, is repeated or ends, if the observations stay the same. */
+  /** Returns when the alert fires, is repeated or ends, if the observations stay the same. */
   #changeMs({ alert, finding, firstSeenMs = 0, absentMs = Infinity, worseMs }: Track): number {
     const { afterMs } = this.#receiver;
     const { phase, sinceMs, sentMs, repeats, gapMs = 0, patienceMs = 0 } = alert;
@@ -171,7 +182,10 @@ export class AlertTracker {
     return this.#receiver.format === 'alertmanager';
   }
 
-  /** The message to send now. Store the ledger first (AL1), and report the outcome. A heartbeat's message is empty. */
+  /**
+   * Returns the message to send now, if any. Store the ledger first (AL1), and report the outcome. A
+   * heartbeat's message is empty.
+   */
   next(nowMs: number): Message | undefined {
     if (nowMs < (this.#failure?.retryMs ?? 0)) return undefined;
     const { format, afterMs } = this.#receiver;
@@ -182,7 +196,7 @@ export class AlertTracker {
       (track) => track.alert.phase === 'due' && (track.finding !== undefined || this.#isOver(track)),
     );
     if (this.#isAlertmanager) {
-      // It groups and limits the notifications itself.
+      // Alertmanager groups and limits the notifications itself.
       const needsRefresh = open.length > 0 && nowMs >= this.#deliveredMs + REFRESH_MS;
       return due.length > 0 || needsRefresh ? this.#messageOf(open) : undefined;
     }
@@ -228,7 +242,10 @@ export class AlertTracker {
     this.#failure = undefined;
   }
 
-  /** @param askedMs the receiver's `Retry-After` */
+  /**
+   * Call this when a delivery has failed.
+   * @param askedMs the receiver's `Retry-After`
+   */
   failed(reason: string, askedMs: number, nowMs: number): void {
     const { format, afterMs } = this.#receiver;
     const count = (this.#failure?.count ?? 0) + 1;
@@ -244,7 +261,7 @@ export class AlertTracker {
     };
   }
 
-  /** A test has reached the receiver. */
+  /** Call this when a test message has reached the receiver. */
   endBackoff(): void {
     this.#failure = undefined;
   }

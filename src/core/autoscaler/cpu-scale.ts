@@ -1,29 +1,38 @@
 /**
- * The scale that a revision needs for its CPU. A single-threaded server fills one core long before it has the default
- * target of 70 open requests, so the load alone would leave all other cores idle.
+ * The scale that a revision needs for its CPU, which the leader applies besides that for its load
+ * (cpu-use.ts). A single-threaded server fills one core long before it has the default target of 70 open
+ * requests, so the load alone would leave all other cores idle.
  *
- *   BC1  it gets a further sandbox when, for several seconds, its sandboxes each use about one core, have several
- *        requests open, and respond. One long request, work without requests and a page load cause none;
- *   BC2  it keeps the sandboxes that its CPU has needed within the stable window. A new leader needs no history for that.
+ *   BC1  A revision gets a further sandbox when, for several seconds, its sandboxes each use about one core,
+ *        have several requests open, and respond. One long request, work without requests and a page load
+ *        cause none.
+ *   BC2  It keeps the sandboxes that its CPU has needed within the stable window. A new leader needs no
+ *        history for that.
  */
 import { ScaleDownDelay } from './scale-down-delay.ts';
 
-/** BC1: the cores of one sandbox. A server that uses more has threads, and needs no second process. */
+/**
+ * The CPU use of a sandbox that counts as one full core (BC1). A server that uses more has threads, and needs
+ * no second process.
+ */
 const ONE_CORE = { least: 0.8, most: 1.5 } as const;
 const SEVERAL_REQUESTS = 3;
-/** BC1: this covers a whole report of a worker. */
+/** How long the evidence must last (BC1). This covers a whole report of a worker. */
 const LASTING_MS = 5_000;
-/** BC2: well below `ONE_CORE.least`, so that a removed sandbox is not needed again at once. */
+/**
+ * The revision keeps one sandbox for this much CPU (BC2). It is well below `ONE_CORE.least`, so that a
+ * removed sandbox is not needed again at once.
+ */
 const TARGET_CORES = 0.7;
 
 export interface CpuUse {
-  /** Of all its sandboxes together. */
+  /** The cores that all of the revision's sandboxes use together. */
   readonly cores: number;
   readonly ready: number;
   readonly starting: number;
-  /** Requests in flight and queued. */
+  /** The requests in flight and queued. */
   readonly load: number;
-  /** Counts the requests that have ended. */
+  /** A counter of the requests that have ended. */
   readonly ended: number;
 }
 
@@ -34,7 +43,10 @@ export class CpuScale {
   /** The last result. */
   scale = 0;
 
-  /** @param hasFreeCore is called only if a further sandbox is needed */
+  /**
+   * Returns the scale that the CPU use needs.
+   * @param hasFreeCore is called only if a further sandbox is needed
+   */
   decide(nowMs: number, use: CpuUse, windowMs: number, hasFreeCore: () => boolean): number {
     const { cores, ready, starting, load } = use;
     const kept = Math.min(Math.ceil(cores / TARGET_CORES), ready + starting, load);

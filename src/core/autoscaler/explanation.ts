@@ -1,4 +1,8 @@
-/** Why a revision has its scale: the measured load, and the limit that applied. */
+/**
+ * Explains why a revision has its scale: the measured load, and the bound (limit) that changed the result.
+ * The autoscaler returns an `Explanation` with each decision, and the leader shows its text to users
+ * (views/reason.ts). kpa.ts describes the stable window and panic.
+ */
 
 export type BoundKind =
   'activation' | 'rate-up' | 'rate-down' | 'delay' | 'watching' | 'last-sandbox' | 'min' | 'max';
@@ -7,12 +11,12 @@ export interface Bound {
   readonly kind: BoundKind;
   /** The resulting scale. */
   readonly scale: number;
-  /** When it stops applying, if nothing changes. */
+  /** When the bound stops applying, if nothing changes. */
   readonly untilMs?: number;
 }
 
 export interface Explanation {
-  /** Mean concurrency over the stable window. */
+  /** The mean concurrency over the stable window. */
   readonly stableLoad: number;
   /** The load that the panic window counts. */
   readonly panicLoad: number;
@@ -21,15 +25,15 @@ export interface Explanation {
   readonly stableWindowMs: number;
   /** The scale by load alone, before any limit. */
   readonly wanted: number;
-  /** Undefined: the stable window decides. */
+  /** The end of panic mode. It is undefined if the stable window decides. */
   readonly panicUntilMs: number | undefined;
-  /** Room beyond the load and the burst capacity; below zero the present load counts at once. */
+  /** The room beyond the load and the burst capacity. Below zero, the present load counts at once. */
   readonly excessBurst: number;
-  /** The limit that changed the result; undefined: none did. */
+  /** The limit that changed the result, if one did. */
   readonly bound: Bound | undefined;
 }
 
-/** One line for people. */
+/** Returns the explanation as one line for people. */
 export function explain(why: Explanation, nowMs: number): string {
   const load = loadOf(why, nowMs);
   return why.bound === undefined ? load : `${load}; ${explainBound(why.bound, nowMs)}`;

@@ -1,17 +1,20 @@
 /**
- * The decision of Knative's pod autoscaler, from averages to a scale, as published (pkg/autoscaler/scaling/autoscaler.go).
- * docs/internals/adr/0008 lists the differences.
+ * The decision of Knative's pod autoscaler (KPA), from averages of the load to a scale, as published
+ * (pkg/autoscaler/scaling/autoscaler.go). revision-scaler.ts calls it, and ADR 8 lists the differences.
+ * Usually the average over the stable window decides. Panic is the mode for a burst, in which the short panic
+ * window counts too.
  *
- *   KP1  panic begins when the panic window wants the threshold times what is ready, and ends a whole stable window after it
- *        last did; while it lasts the scale never falls. With a concurrency limit, panic also begins when there are more requests
- *        than all sandboxes may take: one that waits for a free sandbox waits for a start, not for an average;
- *   KP2  a cycle changes the scale by the rates' factors of what was ready when it began; a limit on growth takes back nothing
- *        that is already on its way (knative/serving#3153).
+ *   KP1  Panic begins when the panic window wants the threshold times the ready sandboxes, and ends a whole
+ *        stable window after it last did. While it lasts, the scale never falls. With a concurrency limit,
+ *        panic also begins when there are more requests than all sandboxes may take, because such a request
+ *        waits for a start, not for an average.
+ *   KP2  In one cycle, the scale changes at most by the rates' factors of the sandboxes that were ready when
+ *        it began. A limit on growth takes back no start that is already on its way (knative/serving#3153).
  */
 import type { RoutingSpec, ScalingSpec } from '../model/function.ts';
 import type { Bound } from './explanation.ts';
 
-/** Knative's tick: rates are factors per cycle, however often decisions are made. */
+/** The length of Knative's tick. Rates are factors per cycle, however often decisions are made. */
 const CYCLE_MS = 2_000;
 /** Knative's smallest target. */
 const MIN_TARGET = 0.01;
@@ -25,7 +28,7 @@ export interface ScaledSpec {
 export interface Averages {
   readonly stable: number;
   readonly panic: number;
-  /** Requests in flight and queued now. */
+  /** The requests that are in flight and queued now. */
   readonly present: number;
 }
 
@@ -97,7 +100,10 @@ export class Kpa {
     return { desired, wanted, panicLoad, panicUntilMs, excessBurst, bound };
   }
 
-  /** After a decision without load: whether the next cycle has the same limits, and the averages no longer prolong a panic. */
+  /**
+   * After a decision without load, whether the next cycle has the same limits, and the averages no longer
+   * prolong a panic.
+   */
   isSteady(nowMs: number, ready: number): boolean {
     return this.#panicFromMs !== nowMs && Math.max(1, this.#cycleReady) === Math.max(1, ready);
   }
@@ -117,7 +123,10 @@ export class Kpa {
     return copy;
   }
 
-  /** Sandboxes that existed when panic began, and that this leader learned of later. */
+  /**
+   * Raises the scale of a panic to sandboxes that existed when it began, and that this leader learned of
+   * later.
+   */
   found(scale: number): void {
     if (this.panics) this.#panicScale = Math.max(this.#panicScale, scale);
   }
@@ -129,7 +138,7 @@ export class Kpa {
     return this.panics ? undefined : { kind: 'rate-down', scale: desired };
   }
 
-  /** KP2, then the activation scale: nothing but zero is below it. */
+  /** Applies the rates (KP2), and then the activation scale, below which there is only zero. */
   #limited(wanted: number, scaling: ScalingSpec, { ready, starting }: CurrentScale): number {
     const current = ready + starting;
     const most = Math.max(current, Math.ceil(Math.max(1, this.#cycleReady) * scaling.maxScaleUpRate));
@@ -151,8 +160,8 @@ export class Kpa {
 }
 
 /**
- * The target concurrency of a sandbox, and its full concurrency. With a limit of one request both are one: a target of 70 % would start a
- * second sandbox for each request.
+ * Returns the target concurrency of a sandbox, and its full concurrency. With a limit of one request both are
+ * one, because a target of 70 % would start a second sandbox for each request.
  */
 export function capacityOf({ scaling, routing: { concurrency: limit } }: ScaledSpec): Capacity {
   const total = limit > 0 ? Math.min(scaling.target, limit) : scaling.target;
@@ -167,8 +176,8 @@ function exceedsLimit(limit: number, present: number, { ready, starting }: Curre
 }
 
 /**
- * The capacity that is left after the present load and the burst capacity; below zero, requests may have to wait. 0 when no burst capacity
- * is wanted, -1 when it is unlimited.
+ * Returns the capacity that is left after the load and the burst capacity. Below zero, requests may have to
+ * wait. It is 0 if no burst capacity is wanted, and -1 if that is unlimited.
  */
 function excessBurstOf(burstCapacity: number, capacity: number, load: number): number {
   return burstCapacity > 0 ? Math.floor(capacity - burstCapacity - load) : burstCapacity;

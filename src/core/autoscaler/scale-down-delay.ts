@@ -1,4 +1,8 @@
-/** Keeps the highest scale that was wanted within the delay: a lower one applies once it has been wanted for the whole delay. */
+/**
+ * Delays a scale-down, for revision-scaler.ts and cpu-scale.ts. The result is the highest scale that was
+ * wanted within the delay, so a lower one applies once it has been wanted for the whole delay. A step is one
+ * such earlier scale.
+ */
 import { limits } from '../../lib/limits.ts';
 
 interface Step {
@@ -9,10 +13,12 @@ interface Step {
 }
 
 export class ScaleDownDelay {
-  /** In falling order: a step that is not above a later one can never decide again. */
+  /**
+   * The steps, in falling order. One that is not above a later one can never decide again, and is dropped.
+   */
   #steps: Step[] = [];
 
-  /** @returns the scale to keep */
+  /** Records the desired scale, and returns the scale to keep. */
   apply(nowMs: number, desired: number, delayMs: number): number {
     if (delayMs === 0) {
       this.#steps.length = 0;
@@ -31,12 +37,15 @@ export class ScaleDownDelay {
     return Math.max(desired, steps[0]?.desired ?? 0);
   }
 
-  /** When the highest step expires, if no other scale is wanted before. */
+  /** Returns when the highest step expires, if no other scale is wanted before. */
   untilMs(delayMs: number): number {
     return (this.#steps[0]?.atMs ?? 0) + delayMs;
   }
 
-  /** Until when the result stays the same, if this scale stays wanted. 0: it is still being merged into a higher step. */
+  /**
+   * Returns until when the result stays the same, if this scale stays wanted. It is 0 while that scale is
+   * still being merged into a higher step.
+   */
   steadyUntilMs(desired: number, delayMs: number): number {
     if ((this.#steps.at(-1)?.desired ?? desired) !== desired) return 0;
     return this.#steps.length > 1 ? this.untilMs(delayMs) : Number.POSITIVE_INFINITY;
@@ -48,7 +57,7 @@ export class ScaleDownDelay {
     return copy;
   }
 
-  /** No step is above this scale. */
+  /** Whether the delay is over, so that no step is above this scale. */
   isOver(scale: number): boolean {
     return (this.#steps[0]?.desired ?? 0) <= scale;
   }

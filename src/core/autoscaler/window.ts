@@ -1,17 +1,19 @@
 /**
- * Average concurrency over a stable and a panic window, in buckets, as Knative's: the mean of the buckets' means, over the
- * part of the window in which anything was observed.
+ * Averages a revision's load (its concurrent requests) over the stable window and the shorter panic window,
+ * for revision-scaler.ts. As in Knative, time is divided into buckets. An average is the mean of the buckets'
+ * means, over the part of the window in which anything was observed.
  *
- *   WN1  a load holds until another is observed: within a bucket it is weighted by time, so that a burst of reports counts no
- *        more than a single one, and no report is needed to keep an average true;
- *   WN2  a window that has observed nothing but zero takes no memory, and one that was restarted averages over later observations alone.
+ *   WN1  A load applies until another is observed, and within a bucket it is weighted by time. So a burst of
+ *        reports counts no more than a single one, and no report is needed to keep an average true.
+ *   WN2  A window that has observed nothing but zero takes no memory, and one that was restarted averages
+ *        over later observations alone.
  */
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 
 export interface WindowSpans {
   readonly stableMs: number;
-  /** Not above `stableMs`. */
+  /** This must not exceed `stableMs`. */
   readonly panicMs: number;
 }
 
@@ -22,7 +24,10 @@ const FINEST_BUCKET_MS = 100;
 const BUCKET_MS = 1_000;
 const FEWEST_BUCKETS = 60;
 
-/** A second, as Knative's; finer for windows below a minute, coarser above the bound on buckets. Milliseconds. */
+/**
+ * Returns the width of a bucket. It is a second as in Knative, less for windows below a minute, and more if
+ * the window would have too many buckets.
+ */
 export function bucketMsOf(stableMs: number): number {
   const fine = Math.min(BUCKET_MS, Math.max(FINEST_BUCKET_MS, stableMs / FEWEST_BUCKETS));
   return Math.max(fine, stableMs / limits.windowBuckets);
@@ -32,16 +37,22 @@ export class ConcurrencyWindow {
   #bucketMs: number;
   #stableBuckets: number;
   #panicBuckets: number;
-  /** Means of closed buckets, by number modulo their count; undefined while all of them are zero (WN2). */
+  /**
+   * The means of the closed buckets, by number modulo their count. It is undefined while all of them are zero
+   * (WN2).
+   */
   #closed: Float64Array | undefined;
-  /** Sums over the closed buckets within the windows. They are computed anew when a bucket closes: running sums would drift. */
+  /**
+   * The sums over the closed buckets within the windows. They are computed anew when a bucket closes, because
+   * running sums would drift.
+   */
   #stableSum = 0;
   #panicSum = 0;
-  /** Numbers of the bucket of the first observation and of the one that is open. */
+  /** The numbers of the first observation's bucket, and of the open one. */
   #first: number = Number.NaN;
   #open: number = Number.NaN;
   #openSinceMs = 0;
-  /** Concurrency times milliseconds, in the open bucket up to `#atMs`. */
+  /** The load times milliseconds, in the open bucket up to `#atMs`. */
   #openArea = 0;
   #atMs = 0;
   #load = 0;
@@ -59,7 +70,7 @@ export class ConcurrencyWindow {
     return this.#load;
   }
 
-  /** @param load from now on */
+  /** Records the load that applies from now on. */
   observe(nowMs: number, load: number): void {
     this.advance(nowMs);
     if (Number.isNaN(this.#first)) {
@@ -122,7 +133,7 @@ export class ConcurrencyWindow {
     if (this.#stableSum === 0) this.#closed = undefined;
   }
 
-  /** As of the last `advance` or `observe`; 0 where nothing was observed. */
+  /** The average as of the last `advance` or `observe`. It is 0 if nothing was observed. */
   get stableAverage(): number {
     return this.#average(this.#stableSum, this.#stableBuckets);
   }
@@ -139,7 +150,7 @@ export class ConcurrencyWindow {
     return Math.floor(average * DIGITS) / DIGITS;
   }
 
-  /** The next observation is the first. */
+  /** Forgets the history, so that the next observation is the first. */
   restart(): void {
     this.#first = Number.NaN;
     this.#closed = undefined;

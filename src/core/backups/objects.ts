@@ -1,4 +1,9 @@
-/** The backups in a bucket: their names, the ones to delete, and the one to restore (docs/internals/adr/0070-scheduled-backups.md). */
+/**
+ * The backups in an S3 bucket: their names, the ones to delete, and the one to restore
+ * (docs/internals/adr/0070-scheduled-backups.md). A name has the cluster's name, the time, and the owner.
+ * That is a random id which tells clusters of one name apart, such as a restored one from its original, so
+ * that each deletes only its own backups.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import type { BackupProgress, BucketPlace } from '../model/upkeep.ts';
 
@@ -21,7 +26,10 @@ const NAME = /^([\w-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-([\da-f]{16})\.b
 export const folderOf = ({ prefix }: Place): string => (prefix === '' ? '' : `${prefix}/`);
 export const urlOf = ({ bucket, prefix }: Place, key: string = prefix): string => `s3://${bucket}/${key}`;
 
-/** Ignores other objects, and those in deeper folders. @returns the oldest first */
+/**
+ * Returns the backups among the objects, the oldest first. It ignores other objects, and those in deeper
+ * folders.
+ */
 export function backupsAmong(objects: readonly StoredObject[], place: Place): BackupObject[] {
   const folder = folderOf(place);
   const backups = objects.flatMap(({ key, bytes }) => {
@@ -33,7 +41,10 @@ export function backupsAmong(objects: readonly StoredObject[], place: Place): Ba
   return backups.sort((a, b) => a.createdMs - b.createdMs);
 }
 
-/** It sorts after the owner's other backups even if a clock was wrong, so it replaces none, and is deleted last. */
+/**
+ * Names the next backup. It sorts after the owner's other backups even if a clock was wrong, so it replaces
+ * none, and is deleted last.
+ */
 export function nextBackup(
   place: Place,
   { cluster, owner, unverified }: Ownership & { readonly cluster: string },
@@ -51,7 +62,7 @@ export function nextBackup(
   return { key: `${folderOf(place)}${cluster}-${stamp}-${owner}.backup`, cluster, owner, createdMs };
 }
 
-/** The owner's verified backups, except the newest `keep`. */
+/** Returns the backups to delete, which are the owner's verified ones except the newest `keep`. */
 export function surplusOf(
   backups: readonly BackupObject[],
   { owner, unverified }: Ownership,
@@ -62,13 +73,17 @@ export function surplusOf(
 
 export interface Choice {
   readonly newest: BackupObject;
-  /** The one before it. */
+  /** The backup before the newest. */
   readonly previous: BackupObject | undefined;
-  /** The newest of another cluster with the same name. */
+  /** The newest backup of another cluster with the same name. */
   readonly ofOther: BackupObject | undefined;
 }
 
-/** @throws BatonError `not-found`; `conflict` if clusters of several names have backups there */
+/**
+ * Chooses the backup to restore.
+ * @throws BatonError `not-found` if there is none, and `conflict` if clusters of several names have backups
+ * there
+ */
 export function chooseBackup(backups: readonly BackupObject[], place: Place): Choice {
   const newest = backups.at(-1);
   if (newest === undefined)

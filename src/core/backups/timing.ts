@@ -1,4 +1,7 @@
-/** When a scheduled backup is due, repeated or overdue. */
+/**
+ * Decides when a scheduled backup is due, when a failed one is repeated, and when one is overdue. The leader
+ * calls it (scheduled-backups.ts) with the schedule's timetable and the replicated progress.
+ */
 import { MAX_SKEW_MS } from '../clock/cluster-time.ts';
 import type { BackupProgress, Failure } from '../model/upkeep.ts';
 import type { Timetable } from '../triggers/ticks.ts';
@@ -6,13 +9,16 @@ import type { Timetable } from '../triggers/ticks.ts';
 const HOUR_MS = 3_600_000;
 const RETRY_MS = { first: 30_000, most: HOUR_MS } as const;
 
-/** Missed ticks give one backup. A stored time that is far ahead came from a wrong clock, and delays nothing. */
+/**
+ * Returns when the next backup is due. Several missed times give one backup. A stored time that is far ahead
+ * came from a wrong clock, and delays nothing.
+ */
 export function dueMs(
   timetable: Timetable,
   { coveredMs, failure, running }: BackupProgress,
   wallMs: number,
 ): number {
-  // The clocks of two leaders may differ in opposite directions.
+  // The skew counts twice, because the clocks of two leaders may differ in opposite directions.
   const latestMs = wallMs + 2 * MAX_SKEW_MS;
   const isAhead =
     failure === undefined

@@ -1,41 +1,59 @@
 /**
- * The wall time that the hosts agree on (docs/internals/adr/0076-the-clusters-time.md). Other clocks are held as offsets from this process'
- * monotonic clock, so a step of its own wall clock moves none of them.
+ * The wall time that the hosts agree on, so that a process with a wrong clock does not act on it
+ * (docs/internals/adr/0076-the-clusters-time.md). Replicas take the median of their clocks, and data planes
+ * and workers get the result in beacons. Other clocks are stored as offsets from this process' monotonic
+ * clock, so a step of its own wall clock moves none of them.
  *
- *   CT1  a process uses its own wall clock while that is close to the agreed time, or while it knows none;
- *   CT2  the agreed time is always the reading of one host's clock, so the delays of messages do not add up;
- *   CT3  one clock alone makes no agreed time;
- *   CT4  in a cluster of two clocks, neither counts while they disagree. One may have drifted, and taken the agreed time along.
+ *   CT1  A process uses its own wall clock while that is close to the agreed time, or while it knows none.
+ *   CT2  The agreed time is always the reading of one host's clock, so the delays of messages do not add up.
+ *   CT3  One clock alone makes no agreed time.
+ *   CT4  In a cluster of two clocks, neither counts while they disagree. One may have drifted, and taken the
+ *        agreed time along.
  */
 import { limits } from '../../lib/limits.ts';
 
-/** Far more than a message is delayed, and less than the tolerance for JWTs and vouchers. */
+/**
+ * Clocks agree within this time. It is far more than the delay of a message, and less than the tolerance for
+ * JWTs and vouchers.
+ */
 export const MAX_SKEW_MS: number = limits.clockSkewMs;
 /** The clock of a replica counts for this long after its last message. */
 const VOTE_MS = 3_000;
-/** Three reports of a host's clock, and far more than an election. */
+/**
+ * A host's clock, and the agreed time, usually count for this long. That covers three reports of a host's
+ * clock, and far more than an election.
+ */
 const SILENCE_MS = 15_000;
-/** Further hosts would make each report more expensive, and the median no better. */
+/**
+ * At most this many other clocks count. Further ones would make each report more expensive, and the median no
+ * better.
+ */
 const MAX_HOSTS = 8;
 /** A process whose clock was wrong at the last message keeps the agreed time for this long. */
 const HOLD_MS = 600_000;
-/** A process that was paused first reads old messages, which look like a step back. */
+/**
+ * A step back must last this long, because a process that was paused first reads old messages, which look
+ * like one.
+ */
 const CONFIRM_MS = 500;
 const RENEW_MS = 1_000;
-/** A new process usually has a message from the leader long before this. */
+/**
+ * A new process waits at most this long for an agreed time. It usually has a message from the leader long
+ * before.
+ */
 const START_MS = 60_000;
 
 /** The times in a message between replicas. */
 export interface ClockReading {
   /** The sender's own clock. */
   readonly wallMs: number;
-  /** Undefined: the sender knows no agreed time. */
+  /** The agreed time, if the sender knows one. */
   readonly agreedMs: number | undefined;
 }
 
 interface Sample {
   readonly offsetMs: number;
-  /** Monotonic. */
+  /** The monotonic time until which the sample counts. */
   readonly untilMs: number;
 }
 
@@ -61,21 +79,24 @@ export class ClusterTime {
     this.#startedMs = own.now();
   }
 
-  /** CT1. It replaces `wall` in the clock port of a role. */
+  /** Returns the wall time to use (CT1). It replaces `wall` in the clock port of a role. */
   readonly wall = (): number => {
     const ownMs = this.#own.wall();
     const agreedMs = this.#agreedMs() ?? ownMs;
-    // Two limits, so that a clock near one does not make the time jump back and forth.
+    // There are two limits, so that a clock near one does not make the time jump back and forth.
     this.#isOwnWrong = Math.abs(ownMs - agreedMs) > (this.#isOwnWrong ? MAX_SKEW_MS / 2 : MAX_SKEW_MS);
     return this.#isOwnWrong ? agreedMs : ownMs;
   };
 
-  /** The process has just started, and its clock has not been compared yet. */
+  /** Whether the process has just started, and its clock has not been compared yet. */
   get isPending(): boolean {
     return !Number.isFinite(this.#agreed.offsetMs) && this.#own.now() - this.#startedMs < START_MS;
   }
 
-  /** For a process that does not decode every beacon. A step of its own clock may be the end of a suspension. */
+  /**
+   * Whether a process that does not decode every beacon should decode the next. A step of its own clock may
+   * be the end of a suspension.
+   */
   get needsBeacon(): boolean {
     if (this.#own.now() - this.#beaconMs >= RENEW_MS || this.#earlierSinceMs !== undefined) return true;
     const ownMs = this.#own.wall();
@@ -86,19 +107,29 @@ export class ClusterTime {
     return { wallMs: this.#own.wall(), agreedMs: this.#agreedMs() };
   }
 
-  /** For data planes and workers. @param wallMs undefined: the leader knows no agreed time */
+  /**
+   * Data planes and workers call this with a beacon's time, which is undefined if the leader knows no agreed
+   * one.
+   */
   onBeacon(wallMs: number | undefined): void {
     this.#beaconMs = this.#own.now();
     if (wallMs !== undefined) this.#adopt(wallMs);
   }
 
-  /** @param replicas the number of the cluster's replicas. Of three, the two that remain keep the time that a majority has agreed on */
+  /**
+   * Replicas call this with the times in another replica's message.
+   * @param replicas the number of the cluster's replicas. Of three, the two that remain keep the time that a
+   * majority has agreed on
+   */
   onReplica(id: string, { wallMs, agreedMs = this.#agreedMs() }: ClockReading, replicas: number): void {
     this.#vote(id, wallMs, VOTE_MS);
     this.#agree(agreedMs, replicas);
   }
 
-  /** For a single replica, which compares its clock with those that workers and data planes report. Each host counts once (CT3). */
+  /**
+   * A single replica calls this with the clocks that workers and data planes report. Each host counts once
+   * (CT3).
+   */
   onHost(host: string, wallMs: number): void {
     if (host === this.#host) return;
     this.#vote(`host ${host}`, wallMs, SILENCE_MS);
@@ -135,7 +166,7 @@ export class ClusterTime {
 
   #adopt(wallMs: number): void {
     const nowMs = this.#own.now();
-    // An offset that is no longer held counts too, since a pause may be longer than that.
+    // An expired offset counts here too, since a pause may be longer than its lifetime.
     const isStepBack = wallMs < nowMs + this.#agreed.offsetMs - MAX_SKEW_MS;
     const isOwnWrong = Math.abs(wallMs - this.#own.wall()) > MAX_SKEW_MS;
     if (isStepBack && isOwnWrong) {

@@ -1,13 +1,15 @@
 /**
- * The leader's side of the commands to one incarnation of one worker. They are numbered from 1 and re-sent until acknowledged, a bounded
- * window at a time; the worker applies each number once, so a repeated create starts no second sandbox.
+ * The leader's queue of commands to one incarnation (run of the process) of one worker. NATS may lose
+ * messages, so commands are numbered from 1, and sent again until a heartbeat acknowledges them. Only a
+ * bounded window is unacknowledged at a time, and the rest waits in the backlog. The worker applies each
+ * number once, so a repeated create starts no second sandbox.
  */
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { CommandEnvelope, WorkerCommand } from '../model/command.ts';
 import type { Fence, Incarnation } from '../model/fence.ts';
 
-/** Takes the place of a command that was given up, so that the numbers stay contiguous. */
+/** This takes the place of a command that was given up, so that the numbers stay contiguous. */
 const NOTHING: WorkerCommand = { kind: 'forget-artifacts', digests: [] };
 const RESEND_MS = 150;
 const RESEND_MAX_MS = 2_000;
@@ -16,7 +18,7 @@ export class CommandSession {
   readonly #fence: Fence;
   readonly incarnation: Incarnation;
   #nextSeq = 1;
-  /** Sent and not acknowledged, oldest first. */
+  /** The commands that are sent and not acknowledged, oldest first. */
   #window: CommandEnvelope[] = [];
   #backlog: WorkerCommand[] = [];
   #resendAtMs: number = Number.POSITIVE_INFINITY;
@@ -31,14 +33,17 @@ export class CommandSession {
     return this.#window.length + this.#backlog.length;
   }
 
-  /** @returns the number that it will carry; 0: the worker's queue is full, and nothing was queued */
+  /**
+   * Queues a command, and returns the number that it will carry. If the backlog is full, it queues nothing
+   * and returns 0.
+   */
   submit(command: WorkerCommand): number {
     if (this.#backlog.length >= limits.commandBacklog) return 0;
     this.#backlog.push(command);
     return this.#nextSeq + this.#backlog.length - 1;
   }
 
-  /** The worker applied everything up to here. */
+  /** Call this when the worker has applied all commands up to this number. */
   acknowledge(seq: number): void {
     assert(seq < this.#nextSeq, `a worker acknowledges command ${seq}, which was never sent`);
     const before = this.#window.length;
@@ -49,9 +54,10 @@ export class CommandSession {
   }
 
   /**
-   * The worker counts as dead. Pending creates are started elsewhere; pending ends are decided anew if the worker comes back. A create that
-   * was sent already is replaced, under its number, by the end of the same sandbox: a worker that did not apply the create never starts it,
-   * and one that did refuses the number.
+   * Call this when the worker counts as dead. Pending creates are started elsewhere, and pending ends are
+   * decided anew if the worker comes back. A create that was sent already is replaced, under its number, by
+   * the end of the same sandbox. A worker that did not apply the create then never starts it, and one that
+   * did refuses the number.
    */
   giveUp(): void {
     const giveUp = (command: WorkerCommand): WorkerCommand => {
@@ -62,12 +68,15 @@ export class CommandSession {
     this.#backlog = this.#backlog.map(giveUp);
   }
 
-  /** True when `seq` could be an answer to this session. */
+  /** Whether `seq` could acknowledge a command of this session. */
   hasSent(seq: number): boolean {
     return seq < this.#nextSeq;
   }
 
-  /** New commands as far as the window allows; when the resend interval has passed, the whole window again. */
+  /**
+   * Returns the commands to send: new ones as far as the window allows, and the whole window again if the
+   * resend interval has passed.
+   */
   take(nowMs: number): CommandEnvelope[] {
     const out = nowMs >= this.#resendAtMs ? this.#window.slice() : [];
     if (out.length > 0) {

@@ -1,15 +1,21 @@
-/** The latest measurements of one worker. Not every heartbeat has all of them. */
+/**
+ * The leader's copy of one worker's latest measurements of memory and CPU. Not every heartbeat has all of
+ * them, so worker-view.ts merges each into the previous ones.
+ */
 import type { RevisionId } from '../../lib/ids.ts';
 import type { MemoryUsage, WorkerReadings } from '../model/worker-report.ts';
 
 export interface Readings extends Pick<WorkerReadings, 'room' | 'begunStarts'> {
-  /** An entry may outlast the revision's last sandbox on this worker. */
+  /**
+   * The memory of each revision's sandboxes together. An entry may outlast the revision's last sandbox on
+   * this worker.
+   */
   readonly memoryMiB: ReadonlyMap<RevisionId, number>;
-  /** The same for one sandbox. */
+  /** For each revision, the memory that the end of one sandbox frees. */
   readonly sandboxMiB: ReadonlyMap<RevisionId, number>;
-  /** The same for the largest sandbox. */
+  /** For each revision, the memory of its largest sandbox. */
   readonly largestMiB: ReadonlyMap<RevisionId, number>;
-  /** Its cores, and those that each revision uses. Undefined: it has reported none. */
+  /** The worker's cores, if it has reported them. `usedCores` has those that each revision uses. */
   readonly cores?: number | undefined;
   readonly usedCores: ReadonlyMap<RevisionId, number>;
 }
@@ -39,7 +45,10 @@ export function mergeReadings(last: Readings, { room, begunStarts, memory, cpu }
   };
 }
 
-/** The memory that the end of one sandbox frees. The last clone also frees its template, which only `least` includes. */
+/**
+ * Returns the memory that the end of one sandbox frees. The last clone also frees its template, which only
+ * `least` includes.
+ */
 function meansOf({ revisions, mebibytes, sandboxes, least }: MemoryUsage): Map<RevisionId, number> {
   const meanOf = (i: number): number =>
     sandboxes[i] === 1

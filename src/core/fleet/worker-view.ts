@@ -1,6 +1,8 @@
 /**
- * One worker as it last reported itself. Reports merge by version (model/worker-report.ts), so loss, duplication and
- * reordering of messages end in the same view.
+ * The leader's view of one worker, as that has last reported itself. `merge` takes each report, and returns
+ * the sandboxes that have changed (reconstruction.ts applies them). A hello only counts the sandboxes, a
+ * heartbeat has the latest changes, and an inventory lists all. Reports merge by version (worker-report.ts),
+ * so loss, duplication and reordering of messages end in the same view.
  */
 import type { Digest, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { Label } from '../model/resources.ts';
@@ -19,7 +21,10 @@ import { mergeReadings, NO_READINGS, type Readings } from './readings.ts';
 const NO_ARTIFACTS: ReadonlySet<Digest> = new Set();
 const NO_CAPACITY: WorkerCapacity = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
 
-/** `before` undefined: it is new to this view. `after` undefined: the worker does not have it. */
+/**
+ * The change of one sandbox. `before` is undefined if it is new to this view, and `after` if the worker does
+ * not have it.
+ */
 export interface SandboxChange {
   readonly before: SandboxStatus | undefined;
   readonly after: SandboxStatus | undefined;
@@ -28,11 +33,14 @@ export interface SandboxChange {
 export interface MergeResult {
   readonly changes: readonly SandboxChange[];
   readonly needInventory: boolean;
-  /** The report is of an earlier incarnation, or of a second process under this id. */
+  /**
+   * This is set if the report is of an earlier incarnation (run of the worker), or of a second process under
+   * this id.
+   */
   readonly refused: 'older' | 'duplicate' | undefined;
-  /** A new incarnation: all sandboxes of the earlier one are gone. */
+  /** Whether the report is of a new incarnation, so that all sandboxes of the earlier one are gone. */
   readonly restarted: boolean;
-  /** The inventory became complete with this report. */
+  /** Whether the inventory became complete with this report. */
   readonly inventoried: boolean;
 }
 
@@ -60,21 +68,30 @@ export class WorkerView {
   labels: readonly Label[] = [];
   natsServer = '';
   readings: Readings = NO_READINGS;
-  /** Ready and starting by revision, from the hello; used until the inventory arrives. */
+  /**
+   * The ready and starting sandboxes of each revision, from the hello. They are used until the inventory
+   * arrives.
+   */
   counts: readonly RevisionCounts[] = [];
   readonly sandboxes: Map<SandboxId, SandboxStatus> = new Map();
   hasInventory = false;
-  /** Number of the last hello; 0: there was none. */
+  /** The number of the last hello, or 0 if there was none. */
   #helloSeq = 0;
-  /** The artifacts that it holds unpacked; another object when they change. */
+  /** The artifacts that the worker has unpacked. Each change makes a new object. */
   artifacts: ReadonlySet<Digest> = NO_ARTIFACTS;
-  /** The worker's version as of which they are known. */
+  /** The worker's version as of which `artifacts` is known. */
   #artifactsVersion = 0;
-  /** Number of the latest heartbeat: an earlier one that comes late changes nothing. */
+  /**
+   * The number of the latest heartbeat. An earlier one that comes late does not overwrite the worker's
+   * properties.
+   */
   #seq = 0;
   /** Everything up to this version was seen. */
   #version = 0;
-  /** Reported gone beyond the version: nothing older may bring it back. Bounded by the versions still in flight. */
+  /**
+   * The sandboxes that were reported gone at a version beyond `#version`, so that no older status brings them
+   * back. The versions still in flight bound its size.
+   */
   readonly #gone = new Map<SandboxId, number>();
   #partial: PartialInventory | undefined;
 
@@ -82,12 +99,12 @@ export class WorkerView {
     this.id = id;
   }
 
-  /** Its inventory or at least its counts have arrived: before that it may be full. */
+  /** Whether the worker's inventory or at least its counts have arrived. Before that, it may be full. */
   get isKnown(): boolean {
     return this.hasInventory || this.#helloSeq > 0;
   }
 
-  /** Every change up to this one is in this view. */
+  /** The version up to which every change is in this view. */
   get version(): number {
     return this.#version;
   }
@@ -150,7 +167,7 @@ export class WorkerView {
       this.natsServer = heartbeat.natsServer;
       this.readings = mergeReadings(this.readings, heartbeat);
     }
-    // Few heartbeats have it, so a late one counts too.
+    // Few heartbeats have the info, so that of a late one counts too.
     this.info = heartbeat.info ?? this.info;
     for (const status of heartbeat.changes) this.#apply(status, changes);
     const gap = heartbeat.sinceVersion > this.#version;
@@ -201,7 +218,10 @@ export class WorkerView {
     return { changes, needInventory: false, refused: undefined, restarted, inventoried };
   }
 
-  /** The worker has exactly these sandboxes as of that version: older ones that are missing are gone. */
+  /**
+   * Completes an inventory. The worker has exactly these sandboxes as of its version, so older ones that are
+   * missing are gone.
+   */
   #close(partial: PartialInventory, changes: SandboxChange[]): void {
     for (const [id, before] of this.sandboxes) {
       if (before.version > partial.version || partial.ids.has(id)) continue;
@@ -214,14 +234,16 @@ export class WorkerView {
     this.#forgetGone();
   }
 
-  /** The view's own version rejects late statuses of these. */
+  /**
+   * Drops the entries that are no longer needed, because the view's own version rejects their late statuses.
+   */
   #forgetGone(): void {
     for (const [id, version] of this.#gone) if (version <= this.#version) this.#gone.delete(id);
   }
 
   #apply(status: SandboxStatus, changes: SandboxChange[]): void {
     const before = this.sandboxes.get(status.id);
-    // Everything up to this version is in the view already: the message is late.
+    // Everything up to this version is in the view already, so the message is late.
     if (status.version <= (before?.version ?? this.#version)) return;
     if ((this.#gone.get(status.id) ?? 0) >= status.version) return;
     if (status.state === 'gone') {
@@ -234,7 +256,7 @@ export class WorkerView {
     changes.push({ before, after: status });
   }
 
-  /** How many sandboxes of a revision the worker claims before its inventory arrives. */
+  /** Returns how many sandboxes of a revision the worker has reported in its hello. */
   claimed(id: RevisionId): number {
     const count = this.counts.find(({ revision }) => revision === id);
     return count === undefined ? 0 : count.starting + count.ready;

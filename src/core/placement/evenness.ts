@@ -1,4 +1,7 @@
-/** Compares how full two workers are, by the reserved share of their CPU and memory. */
+/**
+ * Compares how full two workers are, by the reserved share of their CPU and memory. The leader uses that to
+ * decide whether a sandbox should move to another worker, and to report an uneven cluster.
+ */
 import type { ResourceSpec } from '../model/resources.ts';
 import type { Candidate } from './filter.ts';
 import { mostAllocated } from './placement.ts';
@@ -18,7 +21,8 @@ export const areVeryUneven = (from: Candidate, to: Candidate): boolean =>
   fullnessOf(from) > VERY_UNEVEN * fullnessOf(to);
 
 /**
- * Whether `from` is a quarter fuller than `to` would be with two such sandboxes. With that margin, the next deployment does not move it back.
+ * Whether a sandbox should move: `from` must be a quarter fuller than `to` would be with two such sandboxes.
+ * With that margin, the next deployment does not move it back.
  * @param earlier sandboxes that count as having moved already
  */
 export function isWorthMoving(

@@ -1,16 +1,20 @@
 /**
- * Which worker starts a sandbox: filter, then score (docs/internals/adr/0009-placement.md). The comment of `PLACEMENT` has the steps that
- * add a policy.
+ * Chooses the worker that starts a sandbox, for the leader's placing.ts. It filters the workers (filter.ts),
+ * and then a strategy scores them (docs/internals/adr/0009-placement.md). A holder is a worker that has the
+ * sandbox's code already. The comment of `PLACEMENT` has the steps that add a policy.
  *
- *   PL1  a worker is never given more reservations than its capacity, nor a sandbox whose size its host does not have free;
- *   PL2  nothing is placed on a worker that is cordoned, does not report, or lacks a label of the selector;
- *   PL3  the choice is a function of what is passed in: the workers in their order, the turn, and the generator;
- *   PL4  a choice scores at most SCORED workers, however many there are, and then only those in a less crowded failure domain;
- *   PL5  the strategies that spread sandboxes avoid a worker whose starts are queued;
- *   PL6  failure domains (spread.ts) count before any score or bonus.
+ *   PL1  A worker is never given more reservations than its capacity, nor a sandbox whose size its host does
+ *        not have free.
+ *   PL2  Nothing is placed on a worker that is cordoned, does not report, or lacks a label of the selector.
+ *   PL3  The choice is a function of its inputs: the workers in their order, the turn, and the random
+ *        generator.
+ *   PL4  A choice scores at most SCORED workers, however many there are, and then only those in a less
+ *        crowded failure domain.
+ *   PL5  The strategies that spread sandboxes avoid a worker whose starts are queued.
+ *   PL6  Failure domains (spread.ts) count before any score or bonus.
  *
- * The scores are kube-scheduler's, over CPU and memory as they would be after the placement, without its rounding to
- * whole numbers: 50 mCPU on a machine of 64 cores would not move them.
+ * The scores are kube-scheduler's, over CPU and memory as they would be after the placement. They are not
+ * rounded to whole numbers as there, because 50 mCPU on a machine of 64 cores would not move them.
  */
 import type { Prng } from '../../lib/prng.ts';
 import type { CapabilityName } from '../model/capabilities.ts';
@@ -18,34 +22,42 @@ import type { ResourceSpec } from '../model/resources.ts';
 import { fits, type Candidate, type FitRequest } from './filter.ts';
 import type { Spread } from './spread.ts';
 
-/** Where a function's round begins the next time. */
+/** The position at which a revision's round robin continues. */
 export interface Turn {
   next: number;
 }
 
-/** kube-scheduler's minFeasibleNodesToFind: more candidates cost more time and hardly improve the choice. */
+/**
+ * A search scores this many workers, like kube-scheduler's minFeasibleNodesToFind. More cost time, and hardly
+ * improve the choice.
+ */
 export const SCORED = 100;
-/** Draws before a random choice looks at all workers. */
+/** A random choice draws this many times before it looks at all workers. */
 const DRAWS = 16;
 const BEST = 100;
-/** Half of a worker's capacity: so much fuller one may be that has the image. */
+/** A worker that has the image may be fuller by half of its capacity, and still wins. */
 const IMAGE_BONUS = BEST / 2;
-/** PL5: each round of starts that a new one would wait for costs as much as a tenth of the worker's capacity. */
+/**
+ * Each round of starts that a new one would wait for costs as much as a tenth of the worker's capacity (PL5).
+ */
 const ROUND_PENALTY = BEST / 10;
-/** Workers do not report their cores. This is the default capacity per core. */
+/** The default capacity per core, from which a worker's cores are estimated. */
 const CPU_MILLIS_PER_CORE = 4_000;
 
-/** LeastAllocated: the mean free share, 0 to 100. */
+/** Returns kube-scheduler's LeastAllocated: the mean free share, from 0 to 100. */
 export function leastAllocated(candidate: Candidate, request: ResourceSpec): number {
   return BEST - mostAllocated(candidate, request);
 }
 
-/** MostAllocated: the mean used share, 0 to 100. */
+/** Returns kube-scheduler's MostAllocated: the mean used share, from 0 to 100. */
 export function mostAllocated(candidate: Candidate, request: ResourceSpec): number {
   return (BEST * (cpuShare(candidate, request) + memoryShare(candidate, request))) / 2;
 }
 
-/** NodeResourcesBalancedAllocation: 100 less the standard deviation of the two shares. */
+/**
+ * Returns kube-scheduler's NodeResourcesBalancedAllocation: 100 less the standard deviation of the two
+ * shares.
+ */
 export function balancedAllocation(candidate: Candidate, request: ResourceSpec): number {
   return BEST * (1 - Math.abs(cpuShare(candidate, request) - memoryShare(candidate, request)) / 2);
 }
@@ -71,11 +83,11 @@ interface Cursor {
   at: number;
 }
 
-/** What a strategy chooses among, and what it continues from. */
+/** The workers that a strategy chooses among, and the positions that it continues from. */
 export interface Choice<T extends Candidate> {
-  /** One at least, in an order that only grows at its end. */
+  /** At least one worker, in an order that only grows at its end. */
   readonly workers: readonly T[];
-  /** Those among them that hold the artifact already. */
+  /** The workers among them that have the artifact already. */
   readonly holders: readonly T[];
   readonly request: FitRequest & Pick<PlacementRequest, 'isSlowToFetch' | 'spread'>;
   readonly turn: Turn;
@@ -89,11 +101,14 @@ export type PlacementStrategy =
   'least-allocated' | 'bin-packing' | 'random' | 'round-robin' | 'artifact-locality';
 
 interface Strategy {
-  /** For a policy that the last release lacks. Its replicas could not decode the name, so they cause a refusal of the deployment. */
+  /**
+   * The capability of a policy that the last release lacks. Its replicas could not decode the name, so they
+   * cause a refusal of the deployment.
+   */
   readonly since?: CapabilityName;
-  /** The worker that it chooses, as Markdown for docs/reference/function-keys.md. */
+  /** A description of the worker that it chooses, as Markdown for docs/reference/function-keys.md. */
   readonly description: string;
-  /** @returns a worker that fits, or undefined if none does */
+  /** Returns a worker that fits, or undefined if none does. */
   choose<T extends Candidate>(choice: Choice<T>): T | undefined;
 }
 
@@ -119,7 +134,7 @@ export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
 
   'bin-packing': {
     description: 'The fullest worker that has room.',
-    /** From the first worker each time: what is empty at the end of the order stays empty. */
+    /** Searches from the first worker each time, so that empty workers at the end of the order stay empty. */
     choose({ workers, request }) {
       return search(workers, request, 0, mostAllocated).best;
     },
@@ -127,7 +142,7 @@ export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
 
   random: {
     description: 'Any worker that has room, with equal chances.',
-    /** Draws that do not fit are drawn again, then one of all that fit is taken. */
+    /** Draws again after a worker that does not fit, and finally takes one of all that fit. */
     choose({ workers, request, random }) {
       for (let draw = 0; draw < DRAWS; draw++) {
         const worker = workers[random.below(workers.length)];
@@ -160,9 +175,12 @@ export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
 
 export interface PlacementRequest extends FitRequest {
   readonly strategy: PlacementStrategy;
-  /** The holders start it much sooner: they have its image, its large artifact or its template. */
+  /**
+   * Whether the holders start the sandbox much sooner, because they have its image, its large artifact or its
+   * template.
+   */
   readonly isSlowToFetch: boolean;
-  /** Undefined: the places of its siblings do not count. */
+  /** Without this, the places of the revision's other sandboxes do not count. */
   readonly spread?: Spread | undefined;
 }
 
@@ -175,12 +193,15 @@ export class Placer {
     this.#random = random;
   }
 
-  /** Each revision begins its round at a random worker: otherwise the first worker would get one sandbox of each. */
+  /**
+   * Returns a revision's first position for round robin. It is random, or the first worker would get one
+   * sandbox of each revision.
+   */
   newTurn(): Turn {
     return { next: this.#random.uint32() };
   }
 
-  /** @returns undefined when it fits nowhere */
+  /** Returns the worker for a sandbox, or undefined if it fits nowhere. */
   place<T extends Candidate>(
     workers: readonly T[],
     request: PlacementRequest,
@@ -193,7 +214,7 @@ export class Placer {
   }
 }
 
-/** A worker that has the image is preferred, as by kube-scheduler's ImageLocality. */
+/** Chooses the emptiest worker. One that has the image is preferred, as by kube-scheduler's ImageLocality. */
 function leastAllocatedFirst<T extends Candidate>(choice: Choice<T>): T | undefined {
   const { workers, holders, request, anywhere, holding } = choice;
   const best = emptiest(workers, request, anywhere);
@@ -215,7 +236,9 @@ function emptiest<T extends Candidate>(
   return best;
 }
 
-/** PL4. Of equal scores the first one found wins. */
+/**
+ * Returns the best of a limited number of workers that fit (PL4). Of equal scores, the first one found wins.
+ */
 function search<T extends Candidate>(
   workers: readonly T[],
   request: Choice<T>['request'],

@@ -1,15 +1,18 @@
 /**
- * Failure domains: zones, the hosts in a zone, and the workers on a host. Siblings are the sandboxes of one revision or one process.
+ * Spreads siblings, the sandboxes of one revision or one background process, over failure domains: zones, the
+ * hosts in a zone, and the workers on a host. So the loss of one domain leaves some of them. placement.ts
+ * ranks workers by it, and the leader uses it to choose the sandboxes that stop.
  *
- *   FD1  the sandboxes of a minimum, and the first three in any case, go to the zone with the fewest siblings, then to such a host, then to
- *        such a worker. Further ones prefer only a domain without any, and none once three hosts have some: each new host costs a download;
- *   FD2  when some siblings must end, the others stay in as many domains as they can.
+ *   FD1  The sandboxes of a minimum, and the first three in any case, go to the zone with the fewest
+ *        siblings, then to such a host, then to such a worker. Further ones prefer only a domain without any,
+ *        and none once three hosts have some, because each new host costs a download.
+ *   FD2  When some siblings must end, the others stay in as many domains as they can.
  */
 
 export interface Located {
-  /** Its label `zone`. Workers without one share a zone. */
+  /** The worker's label `zone`. Workers without one share a zone. */
   readonly zone?: string;
-  /** Undefined: it has a host of its own. */
+  /** The worker's host. Without one, it counts as having a host of its own. */
   readonly host?: string;
 }
 
@@ -18,22 +21,28 @@ interface Sibling {
 }
 
 const ENOUGH_HOSTS = 3;
-/** Each even placement counts all siblings, so a larger minimum is treated like further sandboxes. */
+/**
+ * At most this many siblings are spread evenly, because each such placement counts all of them. The rest of a
+ * larger minimum is treated like further sandboxes.
+ */
 const MAX_EVEN = 64;
 
 const zoneOf = (worker: Located): unknown => worker.zone;
 const hostOf = (worker: Located): unknown => worker.host ?? worker;
 const itself = (worker: Located): unknown => worker;
 
-/** FD1: ranks the workers for one more sibling. */
+/** Ranks the workers for one more sibling (FD1). */
 export class Spread {
   readonly #zones = new Map<unknown, number>();
   readonly #hosts = new Map<unknown, number>();
   readonly #workers = new Map<unknown, number>();
-  /** Counts above this are equal. */
+  /** Counts above this are treated as equal. */
   #most = MAX_EVEN;
 
-  /** Undefined: all workers are equally good. @param stays false for a sibling that is ending, or is being replaced */
+  /**
+   * Counts the siblings, or returns undefined if all workers are equally good.
+   * @param stays returns false for a sibling that is ending, or is being replaced
+   */
   static of<T extends Sibling>(
     siblings: Iterable<T>,
     stays: (sibling: T) => boolean,
@@ -54,7 +63,7 @@ export class Spread {
     return spread;
   }
 
-  /** Lower is better. */
+  /** Returns how crowded the worker's domains are with siblings. Lower is better. */
   crowding(worker: Located): number {
     const most = this.#most;
     const inZone = Math.min(most, this.#zones.get(zoneOf(worker)) ?? 0);
@@ -63,21 +72,24 @@ export class Spread {
     return (inZone * MAX_EVEN + onHost) * MAX_EVEN + onWorker;
   }
 
-  /** The worker's zone or host has siblings, so a search for an even placement should go on. */
+  /** Whether the worker's zone or host has siblings, so that a search for an even placement should go on. */
   isShared(worker: Located): boolean {
     if (this.#most === 1) return false;
     return this.#hosts.has(hostOf(worker)) || (Boolean(worker.zone) && this.#zones.has(worker.zone));
   }
 }
 
-/** @returns the count before */
+/** Increments a domain's count, and returns its previous value. */
 function increment(counts: Map<unknown, number>, domain: unknown): number {
   const count = counts.get(domain) ?? 0;
   counts.set(domain, count + 1);
   return count;
 }
 
-/** FD2: the domains take turns, so that any number of the first ones is spread. Otherwise the order stays. */
+/**
+ * Sorts siblings so that the domains take turns, and any number of the first ones is spread (FD2). Otherwise
+ * the order stays.
+ */
 export function interleaved<T extends Sibling>(siblings: readonly T[]): T[] {
   let order = [...siblings];
   if (order.length <= 2) return order;
@@ -91,7 +103,7 @@ export function interleaved<T extends Sibling>(siblings: readonly T[]): T[] {
   return order;
 }
 
-/** FD2: without `one`, several others would be left on one host or in one zone. */
+/** Whether several other siblings would be left on one host or in one zone without `one` (FD2). */
 export function isOnlyElsewhere(one: Sibling, others: readonly Sibling[]): boolean {
   const [first, second] = others;
   if (first === undefined || second === undefined) return false;

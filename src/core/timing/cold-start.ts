@@ -1,20 +1,27 @@
-/** The arithmetic of a cold start, from durations that three hosts have measured. */
+/**
+ * Divides a cold start into stages, from the durations that the data plane, the leader and the worker have
+ * each measured with their own clock. The API and the header `Server-Timing` show the result. A demand is the
+ * data plane's message that requests are queued.
+ */
 import type { ColdStart, StartTimes } from '../model/timing.ts';
 
-/** Clocks of two hosts run at slightly different speeds. */
+/** A stage may be negative by this much, because the clocks of two hosts run at slightly different speeds. */
 const TOLERATED_MS = 1;
 
-/** As the data plane saw it, by its own clock. */
+/** The times of a request's wait, by the data plane's clock. */
 export interface Wait {
   readonly arrivedMs: number;
-  /** When the first demand for it was sent. */
+  /** When the first demand for the request was sent. */
   readonly demandedMs: number;
   /** When the endpoint of the sandbox arrived. */
   readonly endpointMs: number;
   readonly dispatchedMs: number;
 }
 
-/** Undefined: the start began before the request came, so the request has not waited for all of it. */
+/**
+ * Returns the stages, or undefined if the start began before the request came, so that the request has not
+ * waited for all of it.
+ */
 export function coldStartOf(wait: Wait, times: StartTimes): ColdStart | undefined {
   const { arrivedMs, demandedMs, endpointMs, dispatchedMs } = wait;
   const { placement, delivery: command, start } = times;
@@ -33,7 +40,7 @@ export function coldStartOf(wait: Wait, times: StartTimes): ColdStart | undefine
   };
 }
 
-/** By the names that users see, in order. */
+/** Returns the stages in order, under the names that users see. */
 export function stagesOf({ isResumed, ...stages }: ColdStart): (readonly [stage: string, micros: number])[] {
   return Object.entries(stages).map(([stage, time]) => [
     isResumed && stage === 'start' ? 'resume' : stage,

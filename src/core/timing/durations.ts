@@ -1,9 +1,13 @@
-/** A coarse histogram of durations, from a microsecond to an hour. Its percentiles are at most a tenth off. */
+/**
+ * A coarse histogram of durations, from a microsecond to an hour. Its percentiles are at most a tenth off.
+ * The buckets are the same in all processes, so data planes report counts by bucket, and the leader adds them
+ * up.
+ */
 
-/** Bounds of buckets grow by a factor of 2^(1/4). */
+/** The bounds of buckets grow by a factor of 2^(1/4). */
 const BUCKETS_PER_DOUBLING = 4;
 const LAST_BUCKET = 127;
-/** With more than this, all counts are halved, so that the latest durations have the most weight. */
+/** At this total, all counts are halved, so that the latest durations have the most weight. */
 const MOST_COUNTED = 10_000;
 
 export function bucketOf(ms: number): number {
@@ -20,7 +24,7 @@ export class Durations {
     this.#mostCounted = mostCounted;
   }
 
-  /** About how many durations the percentiles are of. */
+  /** The approximate number of durations behind the percentiles. */
   get total(): number {
     return this.#total;
   }
@@ -29,7 +33,7 @@ export class Durations {
     this.addTo(bucketOf(ms), 1);
   }
 
-  /** @param bucket from another histogram's {@link entries} */
+  /** Adds the count of a bucket from another histogram's {@link entries}. */
   addTo(bucket: number, count: number): void {
     if (this.#total >= this.#mostCounted) this.#halve();
     const at = Math.min(bucket, LAST_BUCKET);
@@ -37,12 +41,15 @@ export class Durations {
     this.#total += count;
   }
 
-  /** Buckets that are not empty, with their counts. */
+  /** Returns the buckets that are not empty, with their counts. */
   entries(): Iterable<readonly [bucket: number, count: number]> {
     return this.#counts;
   }
 
-  /** In milliseconds; 0 if there are no durations. @param share 0.5 for the median */
+  /**
+   * Returns a percentile in milliseconds, or 0 if there are no durations.
+   * @param share 0.5 for the median
+   */
   percentile(share: number): number {
     let left = share * this.#total;
     let last = 0;

@@ -1,4 +1,8 @@
-/** What a data plane has measured since it last told the leader. Revisions without requests cost nothing. */
+/**
+ * The durations of requests that a data plane has measured since it last reported them to the leader. For
+ * each revision it has a histogram of the warm requests, and the last cold start. Revisions without requests
+ * cost nothing.
+ */
 import type { RevisionId } from '../../lib/ids.ts';
 import type { ColdStart, RevisionTimes } from '../model/timing.ts';
 import { Durations } from './durations.ts';
@@ -19,7 +23,7 @@ export class RequestTimes {
     this.#of(revision).coldStart = coldStart;
   }
 
-  /** Removes and returns the times of so many revisions, those first that have waited longest. */
+  /** Removes and returns the times of up to `most` revisions, first those that have waited longest. */
   take(most: number): RevisionTimes[] {
     const taken: RevisionTimes[] = [];
     for (const [revision, { warm, coldStart }] of this.#revisions) {

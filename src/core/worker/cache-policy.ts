@@ -1,5 +1,6 @@
 /**
- * Decides which artifact or image a worker removes from its disk. Code that a sandbox uses is never removed.
+ * Decides which artifact or image a worker removes from its disk. The caches in src/sandbox call it. Code
+ * that a sandbox uses is never removed.
  *
  * The least recently used code goes first: while unused code takes more than its share of the disk, except the code that was used last, and
  * while the disk is short of space or inodes. So code goes before logs or the queue run short. The leader also removes code that no
@@ -8,13 +9,15 @@
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 
-/** One stored copy. Without jails, an artifact may have several. */
+/**
+ * One stored copy of an artifact or image. Without jails (isolated sandboxes), an artifact may have several.
+ */
 export interface CachedCode {
   readonly digest: Digest;
   readonly bytes: number;
-  /** Wall time of its last use. */
+  /** The wall time of its last use. */
   readonly usedMs: number;
-  /** A sandbox runs from it, or waits for it. */
+  /** Whether a sandbox runs from it, or waits for it. */
   readonly isInUse: boolean;
 }
 
@@ -40,20 +43,23 @@ export function chargeShared(
 export interface DiskSpace {
   readonly freeBytes: number;
   readonly totalBytes: number;
-  /** Absent: the file system has no fixed number. */
+  /** This is absent if the file system has no fixed number of inodes. */
   readonly inodes?: { readonly free: number; readonly total: number };
 }
 
 /** The share of the disk for code that no sandbox uses. */
 const BUDGET_SHARE = 0.25;
-/** As many as ext4 has for 1 GiB. */
+/** A disk with fewer free inodes is short of them. ext4 has this many for 1 GiB. */
 const SHORT_INODES = 65_536;
 
 export function lacksInodes({ inodes }: DiskSpace): boolean {
   return inodes !== undefined && inodes.free < Math.min(SHORT_INODES, inodes.total / 2);
 }
 
-/** Removal begins well above the free space at which logs, pulls and the queue stop. */
+/**
+ * Whether the disk would be short of space or inodes after the write. That begins well above the free space
+ * at which logs, pulls and the queue stop.
+ */
 export function isShort(space: DiskSpace, wantedBytes: number): boolean {
   if (lacksInodes(space)) return true;
   const { freeBytes, totalBytes } = space;
@@ -73,8 +79,8 @@ export function fitsBudget(cached: readonly CachedCode[], space: DiskSpace, want
 }
 
 /**
- * @param wantedBytes about to be written
- * @returns the least recently used code, if the disk is short or the cache is over its budget
+ * Returns the least recently used code, if the disk is short or the cache is over its budget.
+ * @param wantedBytes the size that is about to be written
  */
 export function nextEviction(
   cached: readonly CachedCode[],
@@ -82,7 +88,7 @@ export function nextEviction(
   wantedBytes: number,
 ): Digest | undefined {
   const idle = cached.filter(({ isInUse }) => !isInUse).toSorted((a, b) => a.usedMs - b.usedMs);
-  // The last one may be larger than the budget: otherwise each of its cold starts would fetch it.
+  // The last unused one may exceed the budget. Otherwise each of its cold starts would fetch it.
   const isOverBudget = idle.length > 1 && budgetLeft(cached, space) < 0;
   return isShort(space, wantedBytes) || isOverBudget ? idle[0]?.digest : undefined;
 }

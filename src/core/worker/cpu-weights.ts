@@ -1,15 +1,22 @@
 /**
- * The CPU weights of a worker's jails. Jails of one function that sets no `cpu` share one weight, so that it takes
- * no CPU from its neighbours by scaling. Only its busy jails count: idle ones must not cost it its share.
+ * Computes the CPU weights of a worker's jails (isolated sandboxes), which cgroups.ts applies. Jails of one
+ * function that sets no `cpu` are siblings. They share one weight, so that the function takes no CPU from its
+ * neighbours by scaling. Only its busy jails count, because idle ones must not cost it its share.
  *
  * A counter of CPU time does not show how long a jail has waited for a core. But the kernel gives all jails that wait
  * the same time per unit of weight. So a jail counts as busy in proportion to the one that got the most.
  */
 import { DEFAULT_CPU_MILLIS } from '../model/resources.ts';
 
-/** CPU time per unit of weight between two reviews. The timers of idle servers use far less. */
+/**
+ * A jail counts as fully busy only from this CPU time per unit of weight between two reviews. The timers of
+ * idle servers use far less.
+ */
 const LEAST_BUSY_MS = 0.5;
-/** Among this many busy jails, a start would take too long. So the newest has this weight for its first second of CPU. */
+/**
+ * Among this many busy siblings, a start would take too long. So the newest has this weight for its first
+ * second of CPU.
+ */
 const BOOT = { busy: 5, usedMs: 1_000, weight: Math.round(DEFAULT_CPU_MILLIS / 3) } as const;
 
 export interface Weight {
@@ -21,7 +28,7 @@ interface Member {
   readonly jail: string;
   readonly group: string;
   weight: number;
-  /** Its counter at the last review, and the counter's rise per unit of weight. */
+  /** The jail's counter at the last review. `gotMs` is the counter's rise per unit of weight. */
   usedMs: number;
   gotMs: number;
 }
@@ -35,7 +42,10 @@ export class CpuWeights {
     return this.#members.size > this.#groups.size;
   }
 
-  /** @param declaredMillis the `cpu` of its function, if that is set @returns its weight. Its siblings follow at the next review */
+  /**
+   * Adds a jail, and returns its weight. Those of its siblings change at the next review.
+   * @param declaredMillis the `cpu` of its function, if that is set
+   */
   add(jail: string, name: string, declaredMillis?: number): number {
     const cpuMillis = declaredMillis ?? DEFAULT_CPU_MILLIS;
     const group = declaredMillis === undefined ? name : `${name}/${jail}`;
@@ -47,7 +57,7 @@ export class CpuWeights {
     return member.weight;
   }
 
-  /** @returns the weights that change */
+  /** Removes a jail, and returns the weights that change. */
   remove(jail: string): Weight[] {
     const member = this.#members.get(jail);
     const siblings = member && this.#groups.get(member.group);
@@ -60,7 +70,10 @@ export class CpuWeights {
     return siblings.size === 1 ? divide(siblings, Infinity) : [];
   }
 
-  /** Call this once a second. @param usedMsOf reads a jail's counter @returns the weights that change */
+  /**
+   * Divides the shared weights anew, and returns those that change. Call this once a second.
+   * @param usedMsOf reads a jail's counter of CPU time
+   */
   review(usedMsOf: (jail: string) => number): Weight[] {
     let mostMs = LEAST_BUSY_MS;
     for (const member of this.#members.values()) {
@@ -73,7 +86,10 @@ export class CpuWeights {
   }
 }
 
-/** An idle jail may get the next request, so it has the same weight as the busy ones. */
+/**
+ * Divides a function's weight by its busy jails. An idle jail may get the next request, so it has the same
+ * weight as the busy ones.
+ */
 function divide(members: ReadonlySet<Member>, mostMs: number): Weight[] {
   const busy = Math.round([...members].reduce((sum, { gotMs }) => sum + gotMs / mostMs, 0));
   const weight = Math.round(DEFAULT_CPU_MILLIS / Math.max(1, busy));

@@ -1,19 +1,22 @@
-/** The line that a function's log gets when one of its sandboxes ends abnormally. Events and request records do not survive a restart. */
+/**
+ * The line that a worker adds to a function's log when one of its sandboxes ends abnormally. The log has it
+ * because events and request records do not survive a restart.
+ */
 import type { SandboxStatus } from '../model/sandbox.ts';
 
 /** The driver's reasons for a start that nobody needs any more. */
 const CANCELED: ReadonlySet<string> = new Set(['killed', 'killed before it started']);
-/** Success, and death by the SIGTERM that the sandbox was sent. */
+/** The statuses of an orderly exit: success, and death by the SIGTERM that the sandbox was sent. */
 const ORDERLY_STATUSES: ReadonlySet<number> = new Set([0, 143]);
 
-/** The worker's next start writes it. */
+/** The line for a sandbox that ended with its worker. The worker writes it at its next start. */
 export const ENDED_WITH_WORKER =
   'baton: the sandbox ended: its worker was killed or lost power, and has started again now';
 
 /**
- * @param state undefined: it was paused, and is evicted or has failed to resume
- * @param reason the driver's
- * @returns undefined if the end is normal
+ * Returns the line for a sandbox's end, or undefined if the end is normal.
+ * @param state its last state, or undefined if it was paused, and is evicted or has failed to resume
+ * @param reason the reason that the driver gives
  */
 export function endLineOf(
   state: SandboxStatus['state'] | undefined,

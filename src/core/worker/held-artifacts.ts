@@ -1,6 +1,7 @@
 /**
- * The artifacts that a worker holds unpacked: the most recently used, and at least one for each sandbox that it can run. Others are deleted
- * once no sandbox runs from them. Reports list only the latest ones, since leaders refuse longer lists.
+ * Tracks the artifacts that a worker has unpacked, for worker-core.ts and its reports. The most recently used
+ * ones stay, at least one for each sandbox that the worker can run. Others are deleted once no sandbox runs
+ * from them. Reports list only the latest ones, since leaders refuse longer lists.
  */
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -14,16 +15,19 @@ export const NO_ARTIFACT_CHANGES: ArtifactChanges = { added: [], removed: [] };
 
 export class HeldArtifacts {
   readonly #maxKept: number;
-  /** Least recently used first. */
+  /** The artifacts that stay on the disk, the least recently used first. */
   readonly #kept: Set<Digest>;
-  /** The reported ones, in the same order. */
+  /** The artifacts that are reported, in the same order. */
   readonly #held: Set<Digest>;
-  /** Changes since the last report. */
+  /** The changes since the last report. */
   #unsent = new Map<Digest, 'added' | 'removed'>();
-  /** Given up, and still on the disk. */
+  /** The artifacts that were given up, and are still on the disk. */
   readonly #superfluous: Set<Digest>;
 
-  /** @param held the most recently used last @param sandboxes the worker's capacity */
+  /**
+   * @param held the artifacts on the disk, the most recently used last
+   * @param sandboxes the number of sandboxes that the worker can run
+   */
   constructor(held: readonly Digest[], sandboxes = 0) {
     this.#maxKept = Math.max(limits.artifactsPerWorker, sandboxes);
     this.#held = new Set(held.slice(-limits.artifactsPerWorker));
@@ -35,7 +39,7 @@ export class HeldArtifacts {
     return [...this.#held];
   }
 
-  /** @returns whether there is something to report */
+  /** Marks an artifact as just used, and returns whether there is something to report. */
   use(digest: Digest): boolean {
     const isNew = !this.#held.delete(digest);
     this.#held.add(digest);
@@ -51,7 +55,10 @@ export class HeldArtifacts {
     return true;
   }
 
-  /** It is no longer reported, and is deleted once no sandbox runs from it. @returns whether there is something to report */
+  /**
+   * Stops reporting an artifact, which is deleted once no sandbox runs from it. Returns whether there is
+   * something to report.
+   */
   giveUp(digest: Digest): boolean {
     this.#superfluous.add(digest);
     return this.drop(digest);
@@ -61,14 +68,14 @@ export class HeldArtifacts {
     return this.#superfluous.size > 0;
   }
 
-  /** Artifacts that can be deleted from the disk now; each is returned once. */
+  /** Returns the artifacts that can be deleted from the disk now. Each is returned once. */
   takeSuperfluous(inUse: ReadonlySet<Digest>): readonly Digest[] {
     const going = [...this.#superfluous].filter((digest) => !inUse.has(digest));
     for (const digest of going) this.#superfluous.delete(digest);
     return going;
   }
 
-  /** @returns whether there is something to report */
+  /** Forgets an artifact, and returns whether there is something to report. */
   drop(digest: Digest): boolean {
     this.#kept.delete(digest);
     return this.#unlist(digest);
@@ -80,7 +87,7 @@ export class HeldArtifacts {
     return true;
   }
 
-  /** Changes since the last call, or since the last complete report. */
+  /** Returns the changes since the last call. */
   takeChanges(): ArtifactChanges {
     if (this.#unsent.size === 0) return NO_ARTIFACT_CHANGES;
     const changes = [...this.#unsent];

@@ -1,10 +1,16 @@
-/** Divides a host's available memory into room for starts, and a reserve for the growth of running sandboxes. */
+/**
+ * Divides a host's available memory into room for starts, and a reserve for the growth of running sandboxes.
+ * The worker delays starts by the result, and reports it to the leader (memory-room.ts). A jail is an
+ * isolated sandbox, and all jails of a worker may have a common limit.
+ */
 import type { MemoryRoom } from '../model/memory-room.ts';
 import type { HostMemory } from './types.ts';
 
-/** Less than the reserve of the pause cache, so that paused sandboxes stop before idle ones. */
+/**
+ * The usual reserve. It is less than that of pause-cache.ts, so that paused sandboxes stop before idle ones.
+ */
 const RESERVE = { share: 1 / 16, leastMiB: 128, mostMiB: 512 } as const;
-/** Below this, the kernel drops the code of running programs, and the host stalls. */
+/** The smallest reserve. Below this, the kernel drops the code of running programs, and the host stalls. */
 export const LAST_RESERVE_MIB = 32;
 
 export function roomOf(host: HostMemory): MemoryRoom {

@@ -1,30 +1,41 @@
 /**
- * The order in which the kernel kills jails on a full host. It kills the process with the highest sum of its `oom_score_adj` and
- * its share of the memory in thousandths (proc_pid_oom_score_adj(5)). Every jail has a score above that of other programs.
+ * The order in which the kernel kills jails (isolated sandboxes) on a host that is out of memory. It kills
+ * the process with the highest sum of its `oom_score_adj` and its share of the memory in thousandths
+ * (proc_pid_oom_score_adj(5)). This file chooses the scores, and the drivers in src/sandbox write them. Every
+ * jail has a score above that of other programs.
  *
- * Without jails, only the size counts. runc and gVisor do not reveal whether the host or `memoryLimit` caused a kill, so there it counts as
- * a crash.
+ * Without jails, only the size counts. runc and gVisor do not reveal whether the host or `memoryLimit` caused
+ * a kill, so there it counts as a crash.
  */
 
-/** A sandbox that starts, is paused or stops, or one that only the load has asked for. */
+/**
+ * The score of a sandbox that starts, is paused or stops, and of a further one that only the load has asked
+ * for.
+ */
 export const KILLED_FIRST = 1_000;
-/** A further sandbox that `min` or a deployment has asked for. */
+/** The score of a further sandbox that `min` or a deployment has asked for. */
 const FURTHER = 850;
-/** A function that has just arrived, as from a lost host, goes before those that were here. */
+/**
+ * The score of a function that has just arrived, as from a lost host. It is killed before those that were
+ * here.
+ */
 const NEWCOMER = 750;
 const NEWCOMER_MS = 60_000;
-/** The only sandbox of a revision, a task, or a template, whose end would end its clones. */
+/**
+ * The score of the only sandbox of a revision, of a task, and of a template, whose end would end its clones.
+ */
 export const KILLED_LAST = 600;
 
 export interface Standing {
-  /** An older sandbox of its revision serves on this worker. */
+  /** Whether an older sandbox of its revision serves on this worker. */
   readonly isFurther: boolean;
+  /** Whether only the load has asked for the sandbox. */
   readonly isOptional: boolean;
-  /** Since it became ready. */
+  /** The time since the sandbox became ready. */
   readonly ageMs: number;
 }
 
-/** For a sandbox that serves, or a task that runs. */
+/** Returns the score of a sandbox that serves, or of a task that runs. */
 export function killScoreOf({ isFurther, isOptional, ageMs }: Standing): number {
   if (isFurther) return isOptional ? KILLED_FIRST : FURTHER;
   return ageMs < NEWCOMER_MS ? NEWCOMER : KILLED_LAST;
@@ -36,9 +47,10 @@ const MARGIN = 100;
 const STEP = 25;
 
 /**
- * The score of a serving sandbox while a trial, a release command or a start that may not fit is in progress. By its rank alone, a
- * large sandbox would be killed before that. At other times it may be the one that leaks.
- * @param share of the memory that jails can use, from 0 to 1
+ * Returns the lower score that a serving sandbox has while a trial, a release command or a start that may not
+ * fit is in progress. By its rank alone, a large sandbox would be killed before that. At other times it may
+ * be the one that leaks.
+ * @param share its share of the memory that jails can use, from 0 to 1
  */
 export function shielded(score: number, share: number): number {
   const most = KILLED_FIRST - MARGIN - STEP * Math.ceil((share * KILLED_FIRST) / STEP);

@@ -1,17 +1,24 @@
-/** Lines that wait for a disk or a collector, in one queue for each function. Beyond the bound, the longest queue loses its oldest lines. */
+/**
+ * A worker's log lines that wait for the disk (log-buffer.ts) or for a collector (output-export.ts). Each
+ * function has its own queue, and all share one bound. Beyond it, the longest queue loses its oldest lines,
+ * so a function that logs too much mostly loses its own.
+ */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { LogOwner, LogRecord } from '../model/query.ts';
 
 const LINE_OVERHEAD = 100;
-/** The lines of failed trials are never taken, so they get a smaller share. */
+/**
+ * The queue of the uid 0 counts this many times its size. It has the lines of new functions' trials, and
+ * those of failed ones are never taken.
+ */
 const TRIAL_WEIGHT = 8;
 
-/** Approximate size in memory and in a message. */
+/** Returns a line's approximate size in memory and in a message. */
 export const sizeOfLine = ({ text, callId = '' }: LogRecord): number =>
   text.length + callId.length + LINE_OVERHEAD;
 
 export interface LineBatch<Line = LogRecord> extends LogOwner {
-  /** Oldest first. */
+  /** The lines, oldest first. */
   readonly lines: readonly Line[];
 }
 
@@ -35,7 +42,7 @@ export class LineQueues<Line extends LogRecord> {
     return this.#size;
   }
 
-  /** Those that were taken from least recently come first. */
+  /** Returns all queues. Those that were taken from least recently come first. */
   all(): LineBatch<Line>[] {
     return [...this.#queues.values()];
   }
@@ -86,7 +93,7 @@ export class LineQueues<Line extends LogRecord> {
       let longest = queue;
       for (const other of this.#queues.values()) if (weightOf(other) > weightOf(longest)) longest = other;
       const { uid, name } = longest;
-      // An eighth at once, so that the search for the longest is rare.
+      // An eighth is dropped at once, so that the search for the longest is rare.
       this.#onDropped({ uid, name, lines: this.take(uid, longest.size / 8) });
     }
   }

@@ -1,6 +1,8 @@
 /**
- * The output of sandboxes that is not on disk yet. Lines are numbered across the worker, so that one cursor follows any selection. The
- * lines of a new function's trial and release command stay here until they are adopted.
+ * A worker's buffer for the output of sandboxes that is not on disk yet. output-keeper.ts saves it from here.
+ * Each line gets a cursor, a number that rises across the whole worker, so that a reader can follow any
+ * selection of functions with one cursor. A new function has no uid during its trial (its first sandbox) and
+ * its release command. Their lines stay here, under the uid 0, until they are adopted.
  */
 import { functionUid, type FunctionUid, type SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -10,7 +12,10 @@ import { discardedOf, withDiscarded } from './discarded.ts';
 import { LineQueues, type LineBatch } from './line-queues.ts';
 import type { LogSearch } from './log-search.ts';
 
-/** The last lines of a sandbox may follow the report of its end. */
+/**
+ * This many ended sandboxes are remembered, because the last lines of a sandbox may follow the report of its
+ * end.
+ */
 const REMEMBERED_ENDS = 256;
 const TRIALS = functionUid(0);
 
@@ -33,16 +38,19 @@ export interface DroppedLines extends LogOwner {
 
 export class LogBuffer {
   readonly #sources = new Map<SandboxId, LogSource>();
-  /** In the order of their ends. */
+  /** The sandboxes that have ended, in that order. */
   readonly #ended = new Set<SandboxId>();
-  /** Sandboxes with lines in the queue of the uid 0. */
+  /** The sandboxes with lines in the queue of the uid 0. */
   readonly #unowned = new Set<SandboxId>();
   readonly #dropped = new Map<FunctionUid, DroppedLines>();
   readonly #queues: LineQueues<LogRecord>;
   #saving: LineBatch | undefined;
   #cursor: number;
 
-  /** @param cursor above every cursor of the worker's earlier incarnations, so that readers who follow the log continue with this one */
+  /**
+   * @param cursor a number above every cursor of the worker's earlier runs, so that readers who follow the
+   * log continue with this run
+   */
   constructor(cursor = 0, maxSize: number = limits.logBufferBytes) {
     this.#cursor = cursor;
     this.#queues = new LineQueues(maxSize, (batch) => {
@@ -56,7 +64,7 @@ export class LogBuffer {
     return this.#queues.size;
   }
 
-  /** No line has a higher one. */
+  /** The cursor of the newest line. No line has a higher one. */
   get cursor(): number {
     return this.#cursor;
   }
@@ -65,19 +73,22 @@ export class LogBuffer {
     return this.#sources.get(sandbox) ?? UNKNOWN;
   }
 
-  /** The sandbox belongs to a function, and has not ended. */
+  /** Whether the sandbox belongs to a function, and has not ended. */
   isOpen(sandbox: SandboxId): boolean {
     return this.#sources.has(sandbox) && !this.#ended.has(sandbox);
   }
 
-  /** The sandboxes that have not ended, and whose lines are saved. */
+  /** Returns the sandboxes that have not ended, and whose lines are saved. */
   openSandboxes(): OpenSandbox[] {
     return [...this.#sources]
       .filter(([sandbox, { uid }]) => uid !== TRIALS && !this.#ended.has(sandbox))
       .map(([sandbox, source]) => ({ sandbox, ...source }));
   }
 
-  /** Lines that the sandbox wrote before get new cursors, because readers may have passed the old ones. */
+  /**
+   * Assigns a sandbox to its function. Lines that it wrote before get new cursors, because readers may have
+   * passed the old ones.
+   */
   belongsTo(sandbox: SandboxId, source: LogSource): void {
     this.#sources.set(sandbox, source);
     if (source.uid === TRIALS || !this.#unowned.delete(sandbox)) return;
@@ -114,12 +125,12 @@ export class LogBuffer {
     this.#unowned.delete(oldest);
   }
 
-  /** The functions with lines to save. */
+  /** Returns the functions with lines to save. */
   unsaved(): LogOwner[] {
     return this.#queues.all().filter(({ uid }) => uid !== TRIALS);
   }
 
-  /** Searches still find the lines until {@link endSaving}. */
+  /** Takes a function's oldest lines for a write. Searches still find them until {@link endSaving}. */
   beginSaving({ uid, name }: LogOwner, size: number): LineBatch {
     return (this.#saving = { uid, name, lines: this.#queues.take(uid, size) });
   }
@@ -135,7 +146,7 @@ export class LogBuffer {
     return dropped;
   }
 
-  /** Removes the function's lines. Undefined: it has none. */
+  /** Removes and returns the function's lines, if it has any. */
   purge(uid: FunctionUid): LineBatch | undefined {
     const owner = this.unsaved().find((one) => one.uid === uid);
     return owner && { uid, name: owner.name, lines: this.#queues.take(uid, Number.POSITIVE_INFINITY) };

@@ -1,8 +1,12 @@
 /**
- * Collects one page of a log query from runs of lines in memory and on disk. The runs of different functions overlap.
+ * Collects one page of a log query on a worker. A cursor is the number of a line among all of the worker's
+ * lines. Each function's lines are stored apart, in runs in memory (log-buffer.ts) and on disk
+ * (adapters/output-file), so the cursors of different runs overlap. Those stores add their runs to a
+ * `LogSearch`, which merges them.
  *
- *   LP1  a page has every matching line from the query's cursor to the reply's, each once, in the order of the cursors;
- *   LP2  a function that the query does not select affects no part of the reply.
+ *   LP1  A page has every matching line from the query's cursor to the reply's, each once, in the order of
+ *        the cursors.
+ *   LP2  A function that the query does not select affects no part of the reply.
  */
 import { functionUid } from '../../lib/ids.ts';
 import { NO_FILTER } from '../model/query.ts';
@@ -12,9 +16,9 @@ import { matchesFilter, overlapsFilter } from '../requests/call-logs.ts';
 import { withDiscarded } from './discarded.ts';
 import { sizeOfLine } from './line-queues.ts';
 
-/** Most characters in one reply: it fits a message in any encoding. */
+/** The most characters in one reply, so that it fits a message in any encoding. */
 const REPLY_CHARACTERS = 120_000;
-/** Further entries are summed up by reason. */
+/** A reply lists this many entries about discarded lines. Further ones are summed up by reason. */
 const LISTED_DISCARDS = 8;
 
 /** Lines of one function, by their first and last cursor and their earliest and latest time. */
@@ -29,7 +33,7 @@ export interface LineRange {
 export interface LineRun {
   readonly length: number;
   cursorAt(index: number): number;
-  /** Undefined: it is damaged. */
+  /** Returns the line, or undefined if it is damaged. */
   lineAt(index: number): LogRecord | undefined;
 }
 
@@ -76,14 +80,18 @@ export class LogSearch {
       });
   }
 
-  /** The ranges that may have lines of this page, in the order in which to search them. */
+  /** Returns the ranges that may have lines of this page, in the order in which to search them. */
   ordered<Range extends LineRange>(ranges: readonly Range[]): Range[] {
     return ranges
       .filter((range) => this.#exitOf(range) > this.#start && overlapsFilter(range, this.filter))
       .sort((a, b) => this.#entryOf(a) - this.#entryOf(b));
   }
 
-  /** @param isLate the page ends before the range, unless the next page would then begin where this one did */
+  /**
+   * Whether the range must still be searched for this page.
+   * @param isLate makes the page end before the range, unless the next page would then begin where this one
+   * did
+   */
   continuesWith(range: LineRange, isLate: boolean): boolean {
     const entry = this.#entryOf(range);
     if (isLate && entry - 1 > this.#start)
@@ -144,7 +152,10 @@ export class LogSearch {
     };
   }
 
-  /** A line that is being written may be both in memory and on disk. */
+  /**
+   * Sorts the found lines, and cuts them to one page. It drops duplicates, because a line that is being
+   * written may be both in memory and on disk.
+   */
   #trim(): void {
     const found = this.#found
       .sort((a, b) => this.#sign * (a.cursor - b.cursor))

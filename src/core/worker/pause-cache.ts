@@ -1,13 +1,18 @@
 /**
- * A worker's paused sandboxes and templates: which sandbox a create resumes, and which ones are evicted (docs/internals/adr/0033-paused-sandboxes.md).
+ * Decides about a worker's paused sandboxes and templates: which sandbox a create command resumes, and which
+ * ones are evicted (docs/internals/adr/0033-paused-sandboxes.md). A paused sandbox is frozen in memory, which
+ * saves the next start its boot. A template is a process that has loaded a revision, and from which sandboxes
+ * are cloned. worker-core.ts calls this class.
  *
- *   PC1  a create resumes only a sandbox that was started for the same revision, with the same specification;
- *   PC2  paused sandboxes use only the memory and the sandbox slots that running ones leave;
- *   PC3  the least valuable one is evicted first: boot time saved, times uses, per MiB and per time since the last use;
- *   PC4  paused sandboxes leave a reserve of the host's memory, which other workers and programs use too, and room for the starts;
- *   PC5  a template counts as a paused sandbox that each clone uses, and no create resumes;
- *   PC6  on a measured host, a template with running clones is not evicted for memory: they keep its pages, and the next clone
- *        would load a copy.
+ *   PC1  A create resumes only a sandbox that was started for the same revision, with the same specification.
+ *   PC2  Paused sandboxes use only the memory and the sandbox slots that running ones leave.
+ *   PC3  The least valuable one is evicted first. The value is the boot time saved, times the uses, per MiB
+ *        and per time since the last use.
+ *   PC4  Paused sandboxes leave a reserve of the host's memory, which other workers and programs use too, and
+ *        room for the starts.
+ *   PC5  A template counts as a paused sandbox that each clone uses, and that no create resumes.
+ *   PC6  On a measured host, a template with running clones is not evicted for memory. They keep its pages,
+ *        and the next clone would load a copy.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -19,7 +24,7 @@ import type { WorkerCapacity } from '../model/worker-report.ts';
 import { roomOf } from './host-room.ts';
 import type { HostMemory, StartedTemplate } from './types.ts';
 
-/** PC3: after this long a paused sandbox has half its value. */
+/** After this long, a paused sandbox has half its value (PC3). */
 const HALF_VALUE_MS = 60_000;
 /** The share of the host's memory that paused sandboxes leave free for other workers and programs (PC4). */
 const RESERVE_SHARE = 1 / 10;
@@ -28,9 +33,9 @@ const RESERVE_SHARE = 1 / 10;
 interface Processes {
   readonly create: CreateSandbox;
   bootMs: number;
-  /** The start, and each resume. */
+  /** The number of uses, which are the start and each resume. */
   uses: number;
-  /** Undefined: not measured yet. */
+  /** The measured memory, or undefined before the first measurement. */
   usedMiB: number | undefined;
 }
 
@@ -48,13 +53,13 @@ export interface Eviction {
 const NONE: readonly Eviction[] = [];
 
 export class PauseCache {
-  /** The last reading. Undefined: the driver does not measure the host. */
+  /** The last reading of the host's memory, if the driver measures that. */
   host: HostMemory | undefined;
   readonly #capacity: WorkerCapacity;
   readonly #running = new Map<SandboxId, Processes>();
-  /** The expected MiB of those that are booting. */
+  /** The expected size in MiB of each sandbox that is booting. */
   readonly #booting = new Map<SandboxId, number>();
-  /** In the order of their pauses. */
+  /** The paused sandboxes and templates, in the order of their pauses. */
   readonly #paused = new Map<SandboxId, Paused>();
   /** The MiB of evicted sandboxes that have not exited yet. */
   readonly #evicted = new Map<SandboxId, number>();
@@ -70,7 +75,7 @@ export class PauseCache {
     return this.#nextExpiryMs;
   }
 
-  /** For the leader. */
+  /** The host's memory as it is reported to the leader. Memory that an eviction would free counts as free. */
   get room(): MemoryRoom | undefined {
     if (this.host === undefined) return undefined;
     let pausedMiB = sum(this.#evicted.values());
@@ -79,7 +84,10 @@ export class PauseCache {
     return { ...room, freeMiB: room.freeMiB + pausedMiB, lastMiB: room.lastMiB + pausedMiB };
   }
 
-  /** @returns the paused sandbox that it resumes: the latest, so that surplus ones expire. Undefined: there is none */
+  /**
+   * Records a create command, and returns the paused sandbox that it resumes, if any. That is the latest one,
+   * so that unneeded ones expire.
+   */
   create(create: CreateSandbox): SandboxId | undefined {
     let found: SandboxId | undefined;
     for (const [id, paused] of this.#paused)
@@ -93,7 +101,7 @@ export class PauseCache {
     return found;
   }
 
-  /** @param bootMs undefined: it was resumed */
+  /** Call this when a sandbox is ready. `bootMs` is undefined if it was resumed. */
   started(id: SandboxId, bootMs: number | undefined): void {
     const running = this.#running.get(id);
     this.#booting.delete(id);
@@ -107,7 +115,10 @@ export class PauseCache {
     this.#mayBeOverfull = true;
   }
 
-  /** @param revision an adopted trial's create command has none */
+  /**
+   * Call this when a sandbox is paused. `revision` is passed in because the create command of an adopted
+   * trial has none.
+   */
   pause(id: SandboxId, revision: RevisionId, nowMs: number): void {
     const running = this.#running.get(id);
     if (running === undefined) return;
@@ -117,7 +128,7 @@ export class PauseCache {
     this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiryOf(paused));
   }
 
-  /** PC5: a clone has started. */
+  /** Call this when a clone has started, which counts as a use of its template (PC5). */
   useTemplate({ id, bootMs }: StartedTemplate, clone: SandboxId, nowMs: number): void {
     const create = this.#running.get(clone)?.create;
     if (create === undefined) return;
@@ -163,7 +174,10 @@ export class PauseCache {
     return expired;
   }
 
-  /** PC2. A running sandbox counts with its reservation, or with its use if that is higher. */
+  /**
+   * Evicts until the worker's capacity is enough for all sandboxes (PC2). A running one counts with its
+   * reservation, or with its use if that is higher.
+   */
   takeSurplus(nowMs: number): readonly Eviction[] {
     if (!this.#mayBeOverfull || this.#paused.size === 0) return NONE;
     this.#mayBeOverfull = false;
@@ -176,18 +190,21 @@ export class PauseCache {
     return this.#takeUntilFree(candidates, freeSlots, freeMiB, nowMs);
   }
 
-  /** PC4. The memory of evicted sandboxes counts as available, so that a slow shutdown does not evict the others too. */
+  /**
+   * Evicts until the host has its reserve (PC4). The memory of evicted sandboxes counts as available, so that
+   * a slow shutdown does not evict the others too.
+   */
   takeForHost(nowMs: number): readonly Eviction[] {
     if (this.host === undefined || this.#paused.size === 0) return NONE;
     const { totalMiB, availableMiB } = this.host;
     const besideReserveMiB = availableMiB - Math.max(limits.pauseReserveMiB, totalMiB * RESERVE_SHARE);
-    // The queue runs only a few starts at a time, so the largest one needs room, and not all.
+    // The start queue runs only a few starts at a time, so the largest one needs room, and not all.
     const besideStartMiB = roomOf(this.host).freeMiB - Math.max(0, ...this.#booting.values());
     const freeMiB = Math.min(besideReserveMiB, besideStartMiB) + sum(this.#evicted.values());
     return this.#takeUntilFree(this.#unused(), 0, freeMiB, nowMs);
   }
 
-  /** PC6: the paused sandboxes, and the templates without running clones. */
+  /** Yields the paused sandboxes, and the templates without running clones (PC6). */
   *#unused(): Iterable<readonly [SandboxId, Paused]> {
     let running: ReadonlySet<string> | undefined;
     for (const [id, paused] of this.#paused) {
@@ -231,7 +248,10 @@ export class PauseCache {
   }
 }
 
-/** PC1. Earlier releases could assign a revision's id twice, so the id alone is not enough. */
+/**
+ * Whether the create may resume this sandbox (PC1). Earlier releases could assign a revision's id twice, so
+ * the id alone is not enough.
+ */
 function isSameRevision({ revision, create: first }: Paused, create: CreateSandbox): boolean {
   return (
     revision === create.revision &&
@@ -242,7 +262,10 @@ function isSameRevision({ revision, create: first }: Paused, create: CreateSandb
   );
 }
 
-/** The same for a template and its clones. A trial has no revision id yet, and a task is no clone. */
+/**
+ * Returns a key that is the same for a template and its clones. A trial has no revision id yet, and a task is
+ * no clone.
+ */
 const templateKeyOf = ({ name, number, task }: CreateSandbox): string =>
   task === undefined ? `${name}/${number}` : '';
 
@@ -254,7 +277,10 @@ const expiryOf = ({ sinceMs, create, isTemplate }: Paused): number =>
 const sizeMiBOf = ({ usedMiB, create }: Paused): number =>
   Math.max(1, usedMiB ?? create.spec.resources.memoryMiB);
 
-/** The value of keeping a paused sandbox: boot time saved, times uses, per MiB and per time since the last use. The lowest is evicted first (PC3). */
+/**
+ * Returns the value of keeping a paused sandbox: boot time saved, times uses, per MiB and per time since the
+ * last use. The lowest is evicted first (PC3).
+ */
 function valueOf(paused: Paused, nowMs: number): number {
   const { bootMs, uses, sinceMs } = paused;
   return (Math.max(1, bootMs) * uses) / (sizeMiBOf(paused) * (nowMs - sinceMs + HALF_VALUE_MS));

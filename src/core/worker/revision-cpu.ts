@@ -1,14 +1,24 @@
-/** Estimates whether the serving sandboxes of one revision use all the CPU that they can get on this worker. It samples one at a time. */
+/**
+ * Estimates whether the serving sandboxes of one revision use all the CPU that they can get on this worker.
+ * The revision is then saturated, and start-queue.ts delays further sandboxes, which would only take CPU from
+ * these. Each sample counts the runnable threads of one sandbox, and the sandboxes take turns.
+ */
 import type { SandboxId } from '../../lib/ids.ts';
 
 const MAX_SAMPLES = 16;
-/** Of the sandboxes. With fewer, a long computation uses the cores, and the other requests only wait: further sandboxes help those. */
+/**
+ * A revision is saturated only if at least this share of the sampled sandboxes computes. With fewer, one long
+ * computation uses the cores while the other requests only wait, and further sandboxes help those.
+ */
 const COMPUTING_SHARE = 0.6;
-/** Below this many sandboxes for each core, cheap requests get sandboxes of their own beside dear ones. */
+/**
+ * Below this many sandboxes for each core, a saturated revision may still grow, so that cheap requests get
+ * sandboxes of their own beside expensive ones.
+ */
 export const SMALL_SCALE = 8;
 
 export class RevisionCpu {
-  /** In the order of their last samples. */
+  /** The revision's serving sandboxes, in the order of their last samples. */
   readonly sandboxes: Set<SandboxId> = new Set();
   readonly #cores: number;
   #samples: number[] = [];
@@ -18,7 +28,7 @@ export class RevisionCpu {
     this.#cores = cores;
   }
 
-  /** Undefined: a further sandbox could get CPU. */
+  /** Since when the revision has been saturated, or undefined if a further sandbox could get CPU. */
   get saturatedSinceMs(): number | undefined {
     return this.#saturatedSinceMs;
   }
@@ -27,7 +37,10 @@ export class RevisionCpu {
     return this.sandboxes.size < SMALL_SCALE * this.#cores;
   }
 
-  /** @param threadsOf counts the threads of a sandbox that use a core or wait for one */
+  /**
+   * Samples the sandbox whose turn it is.
+   * @param threadsOf counts the threads of a sandbox that use a core or wait for one
+   */
   sample(threadsOf: (sandbox: SandboxId) => number, nowMs: number): void {
     const [sandbox] = this.sandboxes;
     if (sandbox === undefined) return;

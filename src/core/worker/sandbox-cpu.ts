@@ -1,4 +1,7 @@
-/** The CPU that a worker's sandboxes use, from the counters of their CPU time, and its summary for the leader. */
+/**
+ * Derives the CPU use of a worker's sandboxes from the counters of their CPU time. reporter.ts adds its sum
+ * for each revision to some heartbeats.
+ */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { CpuUsage } from '../model/worker-report.ts';
@@ -6,14 +9,17 @@ import type { CpuUsage } from '../model/worker-report.ts';
 interface Measured {
   readonly usedMs: number;
   readonly atMs: number;
-  /** A moving average, in which each earlier second counts half as much. */
+  /** A moving average of the cores in use, in which each earlier second counts half as much. */
   readonly cores: number;
 }
 
 export class SandboxCpu {
   readonly #measured = new Map<SandboxId, Measured>();
 
-  /** Call this about once a second. A counter falls if a process has left the sandbox. */
+  /**
+   * Records a sandbox's counter. Call this about once a second. A counter falls if a process has left the
+   * sandbox.
+   */
   measured(id: SandboxId, usedMs: number, nowMs: number): void {
     const before = this.#measured.get(id);
     if (before?.atMs === nowMs) return;
@@ -21,7 +27,10 @@ export class SandboxCpu {
     this.#measured.set(id, { usedMs, atMs: nowMs, cores: cores ?? 0 });
   }
 
-  /** Also forgets the sandboxes that have ended. Trials and tasks count for the revision 0. */
+  /**
+   * Returns the use of each revision, and forgets the sandboxes that have ended. Trials and tasks count for
+   * the revision 0.
+   */
   usage(sandboxes: ReadonlyMap<SandboxId, SandboxStatus>, cores: number): CpuUsage {
     const sums = new Map<RevisionId, number>();
     for (const [id, measured] of this.#measured) {

@@ -1,4 +1,7 @@
-/** The memory that a worker's driver has last measured for each sandbox, and its summary for the leader. */
+/**
+ * Stores the memory that a worker's driver has last measured for each sandbox. reporter.ts adds its summary
+ * for each revision to a heartbeat every few seconds, and at once when a sandbox has grown much.
+ */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { MemoryUsage } from '../model/worker-report.ts';
@@ -9,7 +12,7 @@ const NOTABLE_GROWTH = 1.25;
 
 interface Measured {
   usedMiB: number;
-  /** The lowest measurement from its readiness on. */
+  /** The lowest measurement since the sandbox became ready. */
   leastMiB: number;
 }
 
@@ -20,7 +23,7 @@ interface Sizes {
   leastMiB: number;
 }
 
-/** The leader counts these towards their revision. */
+/** Whether the leader counts the sandbox towards its revision. */
 const isOfRevision = ({ trial, task, state }: SandboxStatus): boolean =>
   !trial && task === undefined && state !== 'paused';
 
@@ -35,7 +38,7 @@ export class SandboxMemory {
     return total;
   }
 
-  /** @returns whether the leader should get it at once */
+  /** Records a measurement, and returns whether the leader should get it at once. */
   measured(status: SandboxStatus, usedMiB: number): boolean {
     const before = status.state === 'starting' ? undefined : this.#measured.get(status.id);
     this.#measured.set(status.id, { usedMiB, leastMiB: Math.min(usedMiB, before?.leastMiB ?? usedMiB) });
@@ -49,12 +52,12 @@ export class SandboxMemory {
     this.#measured.delete(id);
   }
 
-  /** The next report has the usage. */
+  /** Puts the usage into the next report. */
   reportSoon(): void {
     this.#reportedMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Undefined: it was reported recently, or nothing is measured. */
+  /** Returns the usage to report, or undefined if it was reported recently or nothing is measured. */
   takeUsage(sandboxes: ReadonlyMap<SandboxId, SandboxStatus>, nowMs: number): MemoryUsage | undefined {
     if (this.#measured.size === 0 || nowMs - this.#reportedMs < REPORT_EVERY_MS) return undefined;
     this.#reportedMs = nowMs;
@@ -73,7 +76,7 @@ export class SandboxMemory {
     const byRevision = new Map<RevisionId, Sizes>();
     for (const [id, { usedMiB, leastMiB }] of this.#measured) {
       const status = sandboxes.get(id);
-      // A resumed sandbox has a new id.
+      // A resumed sandbox has a new id, so the entry of its old one is dropped here.
       if (status === undefined) this.#measured.delete(id);
       if (status === undefined || !isOfRevision(status)) continue;
       const sizes = byRevision.get(status.revision) ?? {

@@ -1,10 +1,13 @@
 /**
- * Decides whether a worker's host has the memory for a queued start. start-queue.ts holds the start until it has.
+ * Decides whether a worker's host has the memory for a queued start. start-queue.ts delays the start until it
+ * has. A start is optional if only the load asks for it, and otherwise required. Siblings are the serving
+ * sandboxes of the same revision on this worker.
  *
- *   SM1  a start needs its revision's size: the leader's figure, or the present use of a sibling if that is higher;
- *   SM2  a start counts with that size until shortly after it is ready, on top of its measured use. So there is room for a function
- *        that grows with its first requests, and a burst slows down as the host fills;
- *   SM3  a required start waits only for starts in progress, whose real size is about to be known.
+ *   SM1  A start needs its revision's size: the leader's figure, or the present use of a sibling if that is
+ *        higher.
+ *   SM2  A start counts with that size until shortly after it is ready, on top of its measured use. So there
+ *        is room for a function that grows with its first requests, and a burst slows down as the host fills.
+ *   SM3  A required start waits only for starts in progress, whose real size is about to be known.
  */
 import type { SandboxId } from '../../lib/ids.ts';
 import type { CreateSandbox } from '../model/command.ts';
@@ -12,9 +15,15 @@ import { unmeasuredMiB, type MemoryKeys } from '../model/memory.ts';
 
 /** How long a start still counts with its expected size after it is ready, because a function grows with its first requests (SM2). */
 const GROWTH_MS = 1_500;
-/** SM3: a start that hangs must not hold the others. */
+/**
+ * A required start waits only for starts that are younger than this, so that one which hangs does not block
+ * the others (SM3).
+ */
 const LONGEST_WAIT_MS = 3_000;
-/** A shorter lack is not worth a report: paused sandboxes may be exiting. */
+/**
+ * A lack of memory is reported after this time. A shorter one is not worth a report, because paused sandboxes
+ * may be exiting.
+ */
 const LASTING_LACK_MS = 500;
 
 export interface SizedStart extends Pick<CreateSandbox, 'sandbox' | 'isOptional' | 'sizeMiB'> {
@@ -22,19 +31,22 @@ export interface SizedStart extends Pick<CreateSandbox, 'sandbox' | 'isOptional'
 }
 
 export interface MemoryProbe {
-  /** Beyond the reserve (host-room.ts). Undefined: it cannot be measured, and no start is held. */
+  /**
+   * Returns the free memory beyond the host's reserve (host-room.ts). If it cannot be measured, no start is
+   * delayed.
+   */
   freeMiB(): number | undefined;
-  /** Undefined: it has not been measured. */
+  /** Returns the sandbox's memory, or undefined if it has not been measured. */
   usedMiB(sandbox: SandboxId): number | undefined;
 }
 
 interface Recent {
   readonly revision: string;
   readonly beganMs: number;
-  /** The leader's figure; 0: it has none. */
+  /** The leader's figure for the size, or 0 if it has none. */
   readonly knownMiB: number;
   sizeMiB: number;
-  /** Undefined: it is still starting. */
+  /** When the sandbox became ready. It is absent while it is starting. */
   readyMs?: number;
 }
 
@@ -42,9 +54,9 @@ export class StartMemory {
   readonly #probe: MemoryProbe;
   /** The sandboxes that are starting or have just become ready, and so count with their expected size (SM2). */
   readonly #recent = new Map<SandboxId, Recent>();
-  /** By revision, the oldest first. */
+  /** The serving sandboxes of each revision, the oldest first. */
   readonly #serving = new Map<string, Set<SandboxId>>();
-  /** By revision: since when some of its queued starts have not fitted. */
+  /** For each revision, since when some of its queued starts have not fitted. */
   readonly #lackingSinceMs = new Map<string, number>();
 
   constructor(probe: MemoryProbe) {
@@ -69,7 +81,7 @@ export class StartMemory {
     this.#recent.set(start.sandbox, { revision, beganMs: nowMs, knownMiB: start.sizeMiB ?? 0, sizeMiB });
   }
 
-  /** Its start has ended, or was canceled. One that serves still counts for a while. */
+  /** Call this when a start has ended, or was canceled. A sandbox that serves still counts for a while. */
   end(revision: string, sandbox: SandboxId, nowMs: number): void {
     const recent = this.#recent.get(sandbox);
     if (recent === undefined) return;
@@ -88,12 +100,15 @@ export class StartMemory {
     this.#recent.delete(sandbox);
   }
 
-  /** Undefined: none serves. */
+  /** Returns the revision's oldest serving sandbox, if it has one. */
   oldestOf(revision: string): SandboxId | undefined {
     return this.#serving.get(revision)?.values().next().value;
   }
 
-  /** The optional starts that will not fit once those in progress are ready. @param queued by revision */
+  /**
+   * Returns the optional starts that will not fit once those in progress are ready, if that lack has lasted.
+   * @param queued the queued starts of each revision
+   */
   lacking(queued: ReadonlyMap<string, ReadonlyMap<SandboxId, SizedStart>>, nowMs: number): SandboxId[] {
     for (const revision of this.#lackingSinceMs.keys())
       if (!queued.has(revision)) this.#lackingSinceMs.delete(revision);
@@ -122,7 +137,7 @@ export class StartMemory {
     return isLacking && nowMs - sinceMs >= LASTING_LACK_MS;
   }
 
-  /** SM1. The oldest sibling has had the most time to grow. */
+  /** Returns the size that a start needs (SM1). The oldest sibling has had the most time to grow. */
   #sizeOf(revision: string, { sizeMiB = 0, spec }: SizedStart): number {
     const oldest = this.oldestOf(revision);
     const siblingMiB = (oldest === undefined ? undefined : this.#probe.usedMiB(oldest)) ?? 0;

@@ -1,4 +1,8 @@
-/** How many stem cells a worker keeps: as many as were asked for in the busiest second of the last minute. */
+/**
+ * Decides how many stem cells a worker has. A stem cell is a process that has booted in advance, and into
+ * which a start loads a JavaScript function (stem-cells.ts). The worker wants as many as were asked for in
+ * the busiest second of the last minute.
+ */
 
 const SECOND_MS = 1_000;
 const WINDOW_MS = 60_000;
@@ -7,10 +11,10 @@ const GROWTH = 8;
 
 export class StemCellDemand {
   readonly #least: number;
-  /** Each begins with a start; the latest is first. */
+  /** The recent seconds with their numbers of starts, the latest first. Each begins with a start. */
   #seconds: { readonly fromMs: number; starts: number }[] = [];
 
-  /** @param least kept without any start; 0: there are never any */
+  /** @param least the number of cells without any start; with 0 there are never any */
   constructor(least: number) {
     this.#least = least;
   }
@@ -21,12 +25,15 @@ export class StemCellDemand {
     else this.#seconds = [{ fromMs: nowMs, starts: 1 }, ...this.#within(WINDOW_MS, nowMs)];
   }
 
-  /** While starts go on. A boot takes the processor from them, so it is only what the present rate needs. */
+  /**
+   * Returns the number to have while starts go on. A boot takes the processor from them, so it is only what
+   * the present rate needs.
+   */
   needed(nowMs: number): number {
     return this.#busiest(2 * SECOND_MS, nowMs);
   }
 
-  /** At rest. */
+  /** Returns the number to have while no starts go on. */
   wanted(nowMs: number): number {
     return Math.max(this.#least, this.#busiest(WINDOW_MS, nowMs));
   }

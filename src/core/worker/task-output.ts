@@ -1,8 +1,12 @@
-/** The output of one command, from the first chunk that its client may still need. Chunks are numbered from 0. */
+/**
+ * A worker's buffer for the output of one command that a client reads, such as `baton run` (run-session.ts).
+ * Chunks are numbered from 0. The buffer begins with the first chunk that the client may still need, so a
+ * repeated read gets the same data.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { OutputChunk } from '../model/task.ts';
 
-/** Of a chunk in memory and in a message, besides its data. */
+/** The size of a chunk in memory and in a message, besides its data. */
 const OVERHEAD_BYTES = 64;
 
 const sizeOf = ({ data }: OutputChunk): number => data.length + OVERHEAD_BYTES;
@@ -36,12 +40,17 @@ export class TaskOutput {
     for (const chunk of discarded) this.#bytes -= sizeOf(chunk);
   }
 
-  /** A quarter at a time, so that a long output costs constant time per chunk. */
+  /**
+   * Discards the oldest quarter of the chunks at once, so that a long output costs constant time per chunk.
+   */
   discardOldest(): void {
     this.discardBefore(this.#first + Math.ceil(this.#chunks.length / 4));
   }
 
-  /** As many chunks as fit one message. @returns a later `at` if the chunks in between are discarded */
+  /**
+   * Returns as many chunks as fit one message, from the number `wanted` on. `at` is higher than that if the
+   * chunks in between were discarded.
+   */
   read(wanted: number): { readonly at: number; readonly chunks: readonly OutputChunk[] } {
     const at = Math.min(Math.max(wanted, this.#first), this.end);
     const chunks: OutputChunk[] = [];

@@ -1,4 +1,8 @@
-/** The inputs and effects of a worker's core. Effects are carried out in order; none starts before an earlier `persist` is durable. */
+/**
+ * The options, inputs and effects of a worker's core (worker-core.ts). The role in src/worker carries out the
+ * effects in order, and starts none before an earlier `persist` is durable. A trial is a sandbox that tests a
+ * deployment, a jail is an isolated sandbox, and a template is a process from which sandboxes are cloned.
+ */
 import type { Digest, SandboxId } from '../../lib/ids.ts';
 import type { CreateSandbox, Prefetch } from '../model/command.ts';
 import type { Label } from '../model/resources.ts';
@@ -14,49 +18,55 @@ export interface WorkerCoreOptions {
   readonly isolates: boolean;
   readonly hostPorts?: string | undefined;
   readonly cores?: number | undefined;
-  /** Counts the starts that have left the driver's queue. Undefined: it has none. */
+  /** Counts the starts that have left the driver's queue, if it has one. */
   readonly begunStarts?: (() => number) | undefined;
   readonly sealingKey?: string | undefined;
   readonly hostId?: string | undefined;
   readonly labels: readonly Label[];
   readonly heartbeatMs: number;
-  /** A trial that was not adopted in this time is killed: its leader is gone. */
+  /** A trial that was not adopted in this time is killed, because its leader is gone. */
   readonly trialLifetimeMs: number;
   /** The highest fence in the worker's state file. */
   readonly fence: Fence;
   readonly cordoned: boolean;
   readonly draining: boolean;
-  /** Artifacts that earlier incarnations left unpacked, the most recently used last. */
+  /** The artifacts that earlier runs of the worker left unpacked, the most recently used last. */
   readonly artifacts: readonly Digest[];
 }
 
-/** Of the worker's host, or of its cgroup if that has less. */
+/** The memory of the worker's host, or of its cgroup if that has less. */
 export interface HostMemory {
   readonly totalMiB: number;
-  /** Includes caches that the kernel can reclaim. */
+  /** The available memory, which includes caches that the kernel can reclaim. */
   readonly availableMiB: number;
-  /** In use by this worker's sandboxes. */
+  /** The memory that this worker's sandboxes use. */
   readonly sandboxesMiB: number;
-  /** Files that its busy jails have mapped. They are a part of `availableMiB`. */
+  /** The size of the files that its busy jails have mapped. They are a part of `availableMiB`. */
   readonly mappedMiB?: number | undefined;
-  /** A start of unknown size has grown into the reserve, and waits for memory. */
+  /** Whether a start of unknown size has grown into the host's reserve, and waits for memory. */
   readonly hasFrozenStart?: boolean | undefined;
-  /** Free swap space. Undefined: a cgroup's limit applies. */
+  /** The free swap space. It is absent if a cgroup's limit applies. */
   readonly swapMiB?: number | undefined;
-  /** The room below the limit of all jails, or else that of shared-limit.ts. Undefined: there is no such limit. */
+  /**
+   * The room below the limit of all jails, or else below that of shared-limit.ts. It is absent if there is no
+   * such limit.
+   */
   readonly jailsLeftMiB?: number | undefined;
 }
 
 /** One measurement by a driver. */
 export interface Reading {
-  /** About once a second for each sandbox. `usedCpuMs` is the CPU time that it has used so far. */
+  /** Each sandbox is measured about once a second. `usedCpuMs` is the CPU time that it has used so far. */
   readonly sandbox?: { readonly id: SandboxId; readonly usedMiB?: number; readonly usedCpuMs?: number };
-  /** At least once a second. On a nearly full host, also before a start or an exit is reported. */
+  /**
+   * The host is measured at least once a second. If it is nearly full, that also happens before a start or an
+   * exit is reported.
+   */
   readonly host?: HostMemory;
 }
 
 export type WorkerEffect =
-  /** Durable before any later effect. */
+  /** Store this state. It must be durable before any later effect. */
   | {
       readonly kind: 'persist';
       readonly change: 'fence' | 'cordon';
@@ -64,21 +74,21 @@ export type WorkerEffect =
       readonly cordoned: boolean;
       readonly draining: boolean;
     }
-  /** Sent to the leader of `term`; after a delay when inventories are spread. */
+  /** Send the report to the leader of `term`, after a delay when inventories are spread. */
   | {
       readonly kind: 'report';
       readonly term: number;
       readonly report: WorkerReport;
     }
   | { readonly kind: 'start'; readonly create: CreateSandbox }
-  /** `isInUse`: the leader has not withdrawn it first. */
+  /** Stop the sandbox after its requests. `isInUse` means that the leader has not withdrawn it first. */
   | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number; readonly isInUse?: true }
-  /** Instead of a start. Answered by `onStarted` or `onResumeFailed`. */
+  /** Resume a paused sandbox instead of starting one. Call `onStarted` or `onResumeFailed` afterwards. */
   | { readonly kind: 'resume'; readonly create: CreateSandbox; readonly paused: SandboxId }
-  /** Answered by `onPaused`, or by `onGone` if it had to be drained instead. */
+  /** Pause the sandbox. Call `onPaused` afterwards, or `onGone` if it had to be drained instead. */
   | { readonly kind: 'pause'; readonly sandbox: SandboxId; readonly graceMs: number }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
-  /** No data plane holds their addresses any more. */
+  /** No data plane has the addresses of these sandboxes any more, so their ports may be used again. */
   | { readonly kind: 'free-addresses'; readonly sandboxes: readonly SandboxId[] }
   | Prefetch
   | { readonly kind: 'forget-artifacts'; readonly digests: readonly Digest[] }
@@ -98,9 +108,12 @@ export interface SandboxStarted extends Cloning {
 export interface StartedTemplate {
   readonly id: SandboxId;
   readonly pid: number;
-  /** The time that it saves each clone. */
+  /** The boot time that the template saves each clone. */
   readonly bootMs: number;
 }
 
-/** Why a command did nothing; counted, and acknowledged again where that helps the sender. */
+/**
+ * The reason why a command did nothing. Refusals are counted, and a command is acknowledged again where that
+ * helps the sender.
+ */
 export type Refusal = 'fenced' | 'other-incarnation' | 'already-applied' | 'gap';

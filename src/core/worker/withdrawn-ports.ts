@@ -1,11 +1,19 @@
-/** Withdrawn sandboxes with a TCP address that a data plane may still hold. They wait for a beacon's `storedSeq` (leader/cluster/stored-seq.ts). */
+/**
+ * A worker's list of withdrawn sandboxes whose TCP address a data plane may still have. Such a port must not
+ * go to another function yet, or that would get this one's requests. worker-core.ts frees it when a beacon's
+ * `storedSeq` shows that all data planes have stored the withdrawal (stored-seq.ts in the leader). Otherwise
+ * the port rests for a fixed time.
+ */
 import type { SandboxId } from '../../lib/ids.ts';
 
-/** As many as there are ports. The ports of those that do not fit rest for the full time. */
+/**
+ * The list has room for as many sandboxes as there are ports. The ports of further ones rest for the full
+ * time.
+ */
 const MOST = 65_536;
 
 export class WithdrawnPorts {
-  /** The seq of each one's withdrawal, under the current fence. */
+  /** For each sandbox, the number of the endpoint batch that withdrew it, under the current fence. */
   readonly #seqs = new Map<SandboxId, number>();
 
   get isEmpty(): boolean {
@@ -16,7 +24,7 @@ export class WithdrawnPorts {
     if (this.#seqs.size < MOST) this.#seqs.set(sandbox, withdrawSeq);
   }
 
-  /** @returns those that no data plane holds any more */
+  /** Removes and returns the sandboxes that no data plane has any more. */
   take(storedSeq: number): SandboxId[] {
     const dropped: SandboxId[] = [];
     for (const [sandbox, seq] of this.#seqs) {
@@ -28,7 +36,7 @@ export class WithdrawnPorts {
     return dropped;
   }
 
-  /** A new fence numbers its batches from the beginning. */
+  /** Call this for a new fence, whose leader numbers its batches from the beginning. */
   clear(): void {
     this.#seqs.clear();
   }
