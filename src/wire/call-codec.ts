@@ -8,6 +8,7 @@ import type {
   CallHeaders,
   CallId,
   CallOrders,
+  CallRef,
   CallsReport,
   CallState,
 } from '../core/model/call.ts';
@@ -105,7 +106,8 @@ export function encodeCallOrders({ backlogs, output, ...orders }: CallOrders): U
 
 export function encodeAttemptOutput(fence: Fence, output: AttemptOutput): Uint8Array {
   const backlogs = { seq: 0, total: 0, maxTotal: 0, bytes: 0, dataPlanes: 0, crowded: [] };
-  return encodeCallOrders({ fence, backlogs, assigned: [], aborted: [], withdrawn: [], round: 0, output });
+  const none = { assigned: [], aborted: [], withdrawn: [], ended: [] };
+  return encodeCallOrders({ fence, backlogs, round: 0, output, ...none });
 }
 
 export function decodeCallOrders(bytes: Uint8Array): CallOrders {
@@ -126,9 +128,10 @@ export function decodeCallOrders(bytes: Uint8Array): CallOrders {
         quotas: orders.quotas.map(({ prefix, limit, bytes }) => ({ prefix, limit, bytes })),
       }),
     },
-    assigned: orders.assigned.map((call) => ({ id: callId(call.id), seq: call.seq })),
+    assigned: orders.assigned.map(callRef),
     aborted: orders.aborted,
     withdrawn: orders.withdrawn,
+    ended: orders.ended,
     round: orders.round,
     output: orders.output && { id: callId(orders.output.id), lines: orders.output.output?.lines },
   }));
@@ -142,10 +145,11 @@ export function decodeCallsReport(bytes: Uint8Array): CallsReport {
     'calls report',
     wire.CallsReport,
     bytes,
-    ({ round, held, dropped, isStopping, wantedOutput: wanted }) => ({
+    ({ round, held, dropped, awaited, isStopping, wantedOutput: wanted }) => ({
       round,
       held: held.map(callId),
       dropped: dropped.map(({ id, seq, isGone }) => ({ id: callId(id), seq, isGone })),
+      awaited: awaited.map(callRef),
       isStopping,
       wantedOutput: wanted && {
         id: callId(wanted.id),
@@ -161,6 +165,8 @@ function callId(text: string): CallId {
   if (!isCallId(text)) throw new WireError('malformed', 'call id');
   return text;
 }
+
+const callRef = ({ id, seq }: wire.CallRef): CallRef => ({ id: callId(id), seq });
 
 function paired(flat: readonly string[]): CallHeaders {
   const headers: [string, string][] = [];

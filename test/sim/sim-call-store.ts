@@ -16,6 +16,8 @@ export class SimCallStore {
   lossPct = 0;
   /** Called for each write that takes effect. */
   onWrite: (write: RecordWrite, seq: number, sentMs: number) => void = () => undefined;
+  /** Called for each read that is sent. */
+  onRead: (filter: string, process: SimProcess) => void = () => undefined;
   /** Reads do not find later records, although followers receive them: the server that answers reads lags. */
   appliedSeq: number = Number.POSITIVE_INFINITY;
   /** Writes time out and reads work, as on a server whose disk was full. */
@@ -78,11 +80,13 @@ export class SimCallStore {
             lastSeq: Math.min(info.lastSeq, this.appliedSeq),
           };
         }),
-      read: (filter) =>
-        this.#request(process, async () => {
+      read: (filter) => {
+        this.onRead(filter, process);
+        return this.#request(process, async () => {
           const record = await this.#memory.read(filter);
           return (record?.seq ?? 0) > this.appliedSeq ? undefined : record;
-        }),
+        });
+      },
       remove: (seq) => this.#request(process, () => this.#memory.remove(seq)),
       purge: (filter, untilSeq) => this.#request(process, () => this.#memory.purge(filter, untilSeq)),
       write: (write) => {

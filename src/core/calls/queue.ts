@@ -31,7 +31,9 @@ export class CallQueue {
     ({ head: a }, { head: b }) => (a.dueMs - b.dueMs || a.seq - b.seq) < 0,
   );
   /** All open calls. */
-  readonly byAge: Heap<OpenCall> = new Heap((a, b) => a.head.firstDueMs < b.head.firstDueMs);
+  readonly byAge: Heap<OpenCall> = new Heap(
+    (a, b) => (a.head.firstDueMs - b.head.firstDueMs || a.firstSeq - b.firstSeq) < 0,
+  );
   /** The calls that have a runner, and the size of their bodies. */
   readonly active: Set<OpenCall> = new Set();
   activeBytes = 0;
@@ -45,6 +47,16 @@ export class CallQueue {
   constructor(uid: FunctionUid, name: FunctionName) {
     this.uid = uid;
     this.name = name;
+  }
+
+  /**
+   * The waiting call to assign next. A call that found no capacity is due again after a pause. If calls run one at a time, it keeps its
+   * place meanwhile, so that only a call with an error is overtaken.
+   */
+  next(concurrency: number): OpenCall | undefined {
+    const oldest = this.byAge.first;
+    const keepsPlace = concurrency === 1 && oldest?.runner === undefined && oldest?.head.error === '';
+    return keepsPlace ? oldest : this.waiting.first;
   }
 
   figures(nowMs: number): QueueFigures {
@@ -68,6 +80,7 @@ export class Runner {
   assigned: CallRef[] = [];
   aborted: CallId[] = [];
   withdrawn: CallId[] = [];
+  ended: CallId[] = [];
   round = 0;
 
   constructor(id: DataPlaneId) {
@@ -81,6 +94,7 @@ export class Runner {
   }
 
   get hasOrders(): boolean {
-    return this.round + this.assigned.length + this.aborted.length + this.withdrawn.length > 0;
+    const { round, assigned, aborted, withdrawn, ended } = this;
+    return round + assigned.length + aborted.length + withdrawn.length + ended.length > 0;
   }
 }

@@ -13,6 +13,7 @@ import type { DataPlaneId, FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { isOpen, uidOfCall } from '../model/call.ts';
 import type { Backlogs, CallHead, CallId, CallOrders, CallsReport } from '../model/call.ts';
+import { AwaitedCalls } from './awaited.ts';
 import { BacklogCounts } from './backlog-counts.ts';
 import { Heap } from './heap.ts';
 import { CallQueue, Runner, SILENT_ROUNDS, type OpenCall } from './queue.ts';
@@ -58,6 +59,7 @@ export class CallScheduler {
   readonly #paused = new Set<FunctionUid>();
   readonly #orphans = new Set<FunctionUid>();
   readonly #runners = new Map<DataPlaneId, Runner>();
+  readonly #awaited = new AwaitedCalls((id) => this.#calls.has(id));
   #seq = 0;
   #round = 0;
   /** CS4: the calls that the previous leader assigned are known. */
@@ -113,6 +115,7 @@ export class CallScheduler {
   /** All records up to here were passed to {@link record}. */
   followed(seq: number): void {
     this.#seq = seq;
+    this.#awaited.followed(seq);
   }
 
   /** Ignores a record that is not newer than the known one. */
@@ -149,6 +152,7 @@ export class CallScheduler {
     if (call === undefined) return;
     const { queue } = call;
     this.#remove(call);
+    this.#awaited.ended(id);
     this.quotas.changed(accountOf(call.head));
     this.counts.changed(accountOf(call.head));
     if (queue.byAge.size > 0) return;
@@ -211,6 +215,7 @@ export class CallScheduler {
       call.queue.restsUntilMs = nowMs + REST_MS;
       this.#place(call, undefined);
     }
+    for (const call of report.awaited) this.#awaited.add(runner, call);
     if (report.round === 0) return;
     runner.silentRounds = 0;
     runner.hasAnswered = true;
@@ -249,12 +254,12 @@ export class CallScheduler {
     if (runners.length === 0) return [];
     const backlogs = this.#backlogs();
     return runners.map((runner) => {
-      const { assigned, aborted, withdrawn, round } = runner;
-      Object.assign(runner, { assigned: [], aborted: [], withdrawn: [], round: 0 });
+      const { assigned, aborted, withdrawn, ended, round } = runner;
+      Object.assign(runner, { assigned: [], aborted: [], withdrawn: [], ended: [], round: 0 });
       // The next roll call repeats what does not fit the message.
       const most = limits.callsPerDataPlane;
       const stops = { aborted: aborted.slice(0, most), withdrawn: withdrawn.slice(0, most) };
-      return [runner.id, { backlogs, assigned, round, ...stops }];
+      return [runner.id, { backlogs, assigned, round, ended: ended.slice(0, limits.callWaiters), ...stops }];
     });
   }
 
@@ -267,8 +272,8 @@ export class CallScheduler {
       const leastLoaded = this.#leastLoaded();
       if (leastLoaded === undefined || left-- === 0) return;
       this.#turns.delete(queue);
-      const call = queue.waiting.first;
       const fn = this.#options.functionOf(queue.uid);
+      const call = fn && queue.next(fn.concurrency);
       if (call === undefined || fn === undefined || this.#paused.has(queue.uid)) continue;
       if (queue.active.size >= fn.concurrency || queue.activeBytes >= limits.heldFunctionCallsBytes) continue;
       const dueMs = Math.max(call.head.dueMs, queue.restsUntilMs);

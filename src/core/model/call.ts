@@ -218,6 +218,8 @@ export interface CallOrders {
   readonly aborted: readonly CallId[];
   /** The calls that must not start. Those that have started continue. */
   readonly withdrawn: readonly CallId[];
+  /** The calls that the data plane has reported as `awaited`, and that are no longer open. */
+  readonly ended: readonly CallId[];
   /** Unless it is 0, the number of a roll call. The data plane replies with all calls that it has. */
   readonly round: number;
   /** The reply to `wantedOutput`. Such a message has no other content than its fence. */
@@ -236,6 +238,8 @@ export interface CallsReport {
   readonly round: number;
   readonly held: readonly CallId[];
   readonly dropped: readonly DroppedCall[];
+  /** The calls for whose end callers wait, each with the open record that the data plane has read. */
+  readonly awaited: readonly CallRef[];
   readonly isStopping: boolean;
   /** A request for log lines. Such a report has no other content. */
   readonly wantedOutput?: OutputRequest | undefined;

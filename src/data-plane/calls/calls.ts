@@ -15,6 +15,7 @@ import { Reply, type CallsContext } from './context.ts';
 import { Runner } from './runner.ts';
 import { Statuses, type StatusRequest } from './statuses.ts';
 import { Submissions, type Submission } from './submissions.ts';
+import { Waits } from './waits.ts';
 
 /** Applies the function's access rules. It responds to a request that it refuses. */
 export type Admit = (fn: RoutedFunction, onAdmitted: (request: InboundRequest) => void) => void;
@@ -27,6 +28,7 @@ interface Parts {
   readonly records: CallRecords;
   readonly submissions: Submissions;
   readonly statuses: Statuses;
+  readonly waits: Waits;
   readonly runner: Runner;
 }
 
@@ -45,9 +47,10 @@ export class Calls {
     const random = ports.random.fork('calls');
     const records = new CallRecords(callStore, clock, random);
     const context = { records, random, logger, ...options };
-    const statuses = new Statuses(context);
-    const runner = new Runner(context, (id) => statuses.wake(id));
-    this.#parts = { records, statuses, runner, submissions: new Submissions(context) };
+    const waits: Waits = new Waits(context, (call) => runner.reportAwaited(call));
+    const runner = new Runner(context, (id) => waits.wake(id));
+    const statuses = new Statuses(context, waits);
+    this.#parts = { records, statuses, waits, runner, submissions: new Submissions(context) };
   }
 
   start(): void {
@@ -70,7 +73,7 @@ export class Calls {
 
   /** Resolves when no call runs here any more. Requests are served until {@link close}. */
   async drain(graceMs: number): Promise<void> {
-    this.#parts?.statuses.stop();
+    this.#parts?.waits.stop();
     await this.#parts?.runner.stop(graceMs);
   }
 
@@ -112,7 +115,7 @@ export class Calls {
     statuses.findFunction(reply, asked).then(enter, (error: unknown) => reply.fail(error));
   }
 
-  #onOrders({ submissions, runner }: Parts, orders: CallOrders): void {
+  #onOrders({ submissions, waits, runner }: Parts, orders: CallOrders): void {
     const { link, metrics } = this.#options;
     const order = compareFence(orders.fence, link.fence);
     if (order < 0) metrics.fenced.inc();
@@ -121,5 +124,6 @@ export class Calls {
     if (orders.output !== undefined) return runner.onOutput(orders.output);
     submissions.counted(orders.backlogs);
     runner.carryOut(orders);
+    for (const id of orders.ended) waits.onEnded(id);
   }
 }

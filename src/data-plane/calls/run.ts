@@ -164,7 +164,7 @@ export class CallRun {
     };
     link.tell(
       'calls',
-      encodeCallsReport({ round: 0, held: [], dropped: [], isStopping: false, wantedOutput }),
+      encodeCallsReport({ round: 0, held: [], dropped: [], awaited: [], isStopping: false, wantedOutput }),
     );
     return within(
       clock,

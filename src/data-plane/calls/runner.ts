@@ -20,6 +20,8 @@ export class Runner {
   /** A data plane that stops may do so with the whole cluster. */
   readonly #isUnattended = (): boolean => this.#isStopping || !this.#context.link.heardLately;
   #dropped: DroppedCall[] = [];
+  #awaited: CallRef[] = [];
+  #isReportDue = false;
   #isAsked = false;
   #isStopping = false;
   #onIdle: (() => void) | undefined;
@@ -40,6 +42,12 @@ export class Runner {
     for (const call of assigned) this.#begin(call);
     for (const id of withdrawn) this.#runs.get(id)?.withdraw();
     if (round !== 0) this.#report(round);
+  }
+
+  /** Asks the leader for a notice when the call has ended. */
+  reportAwaited({ id, seq }: CallRef): void {
+    this.#awaited.push({ id, seq });
+    this.#reportSoon();
   }
 
   onOutput({ id, lines }: AttemptOutput): void {
@@ -102,15 +110,31 @@ export class Runner {
   }
 
   #drop({ id, seq }: CallRef, isGone: boolean): void {
-    if (this.#dropped.length === 0) this.#context.clock.soon(() => this.#report(0));
+    this.#reportSoon();
     // The leader finds the rest missing at its roll calls.
     if (this.#dropped.length < limits.callsPerDataPlane / 2) this.#dropped.push({ id, seq, isGone });
   }
 
+  #reportSoon(): void {
+    if (this.#isReportDue) return;
+    this.#isReportDue = true;
+    this.#context.clock.soon(() => {
+      this.#isReportDue = false;
+      this.#report(0);
+    });
+  }
+
   #report(round: number): void {
     const held = round === 0 ? [] : [...this.#runs.keys()];
-    const report = { round, held, dropped: this.#dropped, isStopping: this.#isStopping };
+    const report = {
+      round,
+      held,
+      dropped: this.#dropped,
+      awaited: this.#awaited,
+      isStopping: this.#isStopping,
+    };
     this.#dropped = [];
+    this.#awaited = [];
     this.#context.link.tell('calls', encodeCallsReport(report));
   }
 }

@@ -15,12 +15,11 @@ import type { RoutedFunction } from '../../core/model/function.ts';
 import { limits } from '../../lib/limits.ts';
 import { durationOf } from './call-headers.ts';
 import { lookUp, type CallsContext, type Reply } from './context.ts';
+import type { Waits } from './waits.ts';
 
 /** With a call id after it, this path is baton's on every host. */
 export const CALLS_PATH = '/.baton/calls/';
 
-/** The store is read after a tenth of the time waited so far, within these bounds. */
-const POLL_MS = { least: 20, most: 1_000 } as const;
 const NO_STORE: readonly [string, string] = ['cache-control', 'no-store'];
 
 export interface StatusRequest {
@@ -39,24 +38,12 @@ export function statusRequestOf(target: string): StatusRequest | undefined {
 
 export class Statuses {
   readonly #context: CallsContext;
-  /** Ends the pause of each request that waits for a call. */
-  readonly #sleepers = new Map<CallId, Set<() => void>>();
+  readonly #waits: Waits;
   readonly #waiting = new SharedBudget(limits.callWaiters);
-  #isStopping = false;
 
-  constructor(context: CallsContext) {
+  constructor(context: CallsContext, waits: Waits) {
     this.#context = context;
-  }
-
-  /** This data plane has written a record of the call. */
-  wake(id: CallId): void {
-    for (const wake of this.#sleepers.get(id) ?? []) wake();
-  }
-
-  /** Waiting requests get the present status. */
-  stop(): void {
-    this.#isStopping = true;
-    for (const id of this.#sleepers.keys()) this.wake(id);
+    this.#waits = waits;
   }
 
   /**
@@ -85,7 +72,7 @@ export class Statuses {
   /** The request has passed the function's access rules. */
   async serve(reply: Reply, fn: RoutedFunction, { id, wantsResult, query }: StatusRequest): Promise<void> {
     const { method } = reply.request;
-    reply.watch(() => this.wake(id));
+    reply.watch(() => this.#waits.wake(id));
     if (method === 'DELETE' && !wantsResult) return this.#cancel(reply, fn, id);
     if (method !== 'GET' && method !== 'HEAD')
       return reply.refuse('bad-request', "use GET for a call's status or result, and DELETE to cancel it");
@@ -100,7 +87,9 @@ export class Statuses {
       const uid = uidOfCall(id);
       if (!this.#waiting.take(uid, 1))
         return reply.refuse('queue-full', 'too many requests are waiting for calls; retry, or omit wait');
-      call = await this.#untilEnded(reply, id, waitMs).finally(() => this.#waiting.release(uid, 1));
+      call = await this.#waits
+        .untilEnded(reply, call.head, waitMs)
+        .finally(() => this.#waiting.release(uid, 1));
     }
     if (call === undefined) return reply.refuse('unknown-call');
     if (wantsResult) return replay(reply, call);
@@ -113,35 +102,6 @@ export class Statuses {
     return call === undefined || isExpired(call.head, clock.wall()) ? undefined : call;
   }
 
-  /** A call that ends meanwhile is returned even if its result has already expired. */
-  async #untilEnded(reply: Reply, id: CallId, waitMs: number): Promise<StoredCall | undefined> {
-    const { records, clock } = this.#context;
-    const beganMs = clock.now();
-    for (;;) {
-      const waitedMs = clock.now() - beganMs;
-      const pauseMs = Math.min(Math.max(waitedMs / 10, POLL_MS.least), POLL_MS.most, waitMs - waitedMs);
-      if (!this.#isStopping) await this.#sleep(id, pauseMs);
-      if (reply.isOver) return undefined;
-      const call = await records.find(id, records.patience());
-      const isLast = this.#isStopping || clock.now() - beganMs >= waitMs;
-      if (call === undefined || !isOpen(call.head) || isLast) return call;
-    }
-  }
-
-  #sleep(id: CallId, pauseMs: number): Promise<void> {
-    const sleepers = this.#sleepers.get(id) ?? new Set();
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        timer.cancel();
-        sleepers.delete(wake);
-        if (sleepers.size === 0) this.#sleepers.delete(id);
-        resolve();
-      };
-      const timer = this.#context.clock.after(Math.ceil(pauseMs), wake);
-      this.#sleepers.set(id, sleepers.add(wake));
-    });
-  }
-
   async #cancel(reply: Reply, fn: RoutedFunction, id: CallId): Promise<void> {
     const { records } = this.#context;
     const isPatient = records.patience();
@@ -152,7 +112,7 @@ export class Statuses {
     if (head === undefined) return reply.refuse('unknown-call');
     if (head.state !== 'cancelled') return reply.refuse('call-ended', `the call has already ${head.state}`);
     reply.json('call-status', 200, statusOf(head), [NO_STORE]);
-    this.wake(id);
+    this.#waits.wake(id);
     // The leader does this too, but there may be none until the record of the cancellation expires.
     await records.removeLeftovers(head, isPatient);
   }

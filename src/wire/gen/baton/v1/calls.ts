@@ -126,6 +126,7 @@ export interface CallOrders {
   readonly dataPlanes: number;
   readonly output: AttemptOutput | undefined;
   readonly quotas: readonly QueueQuota[];
+  readonly ended: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -142,6 +143,7 @@ export interface CallsReport {
   readonly dropped: readonly DroppedCall[];
   readonly isStopping: boolean;
   readonly wantedOutput: OutputRequest | undefined;
+  readonly awaited: readonly CallRef[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1331,6 +1333,7 @@ function createBaseCallOrders(): CallOrders {
     dataPlanes: 0,
     output: undefined,
     quotas: [],
+    ended: [],
     _unknownFields: {},
   };
 }
@@ -1375,6 +1378,9 @@ export const CallOrders: MessageFns<CallOrders> = {
     }
     for (const v of message.quotas) {
       QueueQuota.encode(v!, writer.uint32(5442).fork()).join();
+    }
+    for (const v of message.ended) {
+      writer.uint32(82).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1504,6 +1510,14 @@ export const CallOrders: MessageFns<CallOrders> = {
             message.quotas.push(QueueQuota.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.ended.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1610,7 +1624,15 @@ export const DroppedCall: MessageFns<DroppedCall> = {
 };
 
 function createBaseCallsReport(): CallsReport {
-  return { round: 0, held: [], dropped: [], isStopping: false, wantedOutput: undefined, _unknownFields: {} };
+  return {
+    round: 0,
+    held: [],
+    dropped: [],
+    isStopping: false,
+    wantedOutput: undefined,
+    awaited: [],
+    _unknownFields: {},
+  };
 }
 
 export const CallsReport: MessageFns<CallsReport> = {
@@ -1629,6 +1651,9 @@ export const CallsReport: MessageFns<CallsReport> = {
     }
     if (message.wantedOutput !== undefined) {
       OutputRequest.encode(message.wantedOutput, writer.uint32(5282).fork()).join();
+    }
+    for (const v of message.awaited) {
+      CallRef.encode(v!, writer.uint32(42).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1692,6 +1717,14 @@ export const CallsReport: MessageFns<CallsReport> = {
             }
 
             message.wantedOutput = OutputRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.awaited.push(CallRef.decode(reader, reader.uint32()));
             continue;
           }
         }

@@ -1,0 +1,37 @@
+/**
+ * The calls for whose end callers wait, with the data planes that hold those callers (ADR 105). An entry lasts only while its call is
+ * open, so the open calls bound their number.
+ */
+import type { CallId, CallRef } from '../model/call.ts';
+import type { Runner } from './queue.ts';
+
+export class AwaitedCalls {
+  readonly #isOpen: (id: CallId) => boolean;
+  readonly #runners = new Map<CallId, Set<Runner>>();
+  /** Calls that the index lacks, each with a record that was open. They have ended, or the leader has not received them yet. */
+  readonly #unknown = new Map<CallId, number>();
+
+  constructor(isOpen: (id: CallId) => boolean) {
+    this.#isOpen = isOpen;
+  }
+
+  add(runner: Runner, { id, seq }: CallRef): void {
+    this.#runners.set(id, (this.#runners.get(id) ?? new Set<Runner>()).add(runner));
+    if (!this.#isOpen(id)) this.#unknown.set(id, seq);
+  }
+
+  /** The index has all records up to here, so a call that it still lacks has ended. */
+  followed(lastSeq: number): void {
+    for (const [id, seq] of this.#unknown) {
+      if (seq > lastSeq) continue;
+      this.#unknown.delete(id);
+      if (!this.#isOpen(id)) this.ended(id);
+    }
+  }
+
+  /** Adds a notice to the next orders of the data planes that wait. */
+  ended(id: CallId): void {
+    for (const runner of this.#runners.get(id) ?? []) runner.ended.push(id);
+    this.#runners.delete(id);
+  }
+}
