@@ -18,6 +18,10 @@ export interface SourceMessage {
   /** The first `limits.sourceHeaders`. A name or a value may be any text. */
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly body: Uint8Array;
+  /** An earlier delivery may not have reached this connection: it is the first one here, or the one before it is missing. */
+  readonly followsGap: boolean;
+  /** Asks the source how many messages it has delivered up to `lastSeq` that are neither acknowledged nor left. */
+  unacknowledged(): Promise<{ readonly count: number; readonly lastSeq: number }>;
   /** Best effort: without it, the message is delivered again after a few seconds. */
   ack(): void;
   /** Postpones that second delivery. */

@@ -197,6 +197,19 @@ it(
   },
 );
 
+it('runs small and large messages in their order with async.concurrency 1, also over a full backlog', async () => {
+  const seqs = Array.from({ length: 40 }, (_, at) => at + 1);
+  await atSource(async (manager) => {
+    await manager.streams.add({ name: 'LEDGER', subjects: ['ledger'] });
+    for (const seq of seqs)
+      await manager.jetstream().publish('ledger', 'x'.repeat(seq % 2 === 1 ? 200_000 : 100));
+  });
+  const flags = witness.flags('ledger', [{ source: 'shop', stream: 'LEDGER' }]);
+  await cluster.json('deploy', ...flags, '--set', 'async={concurrency: 1, maxBacklog: 15}');
+  await until('a call of each message', () => witness.callsOf('ledger').length >= seqs.length, WAIT_MS);
+  expect(witness.callsOf('ledger').map((call) => Number(call.headers['x-baton-sequence']))).toEqual(seqs);
+});
+
 it('makes a call of whatever NATS stores, and continues after its last message when its consumer is deleted', async () => {
   const ODD_HEADER = 'HPUB raw.a 38 38\r\nNATS/1.0\r\nOrder Id: 7\r\nKept: sound\r\n\r\n\r\n';
   const stored = await atSource(async ({ streams }, connection) => {

@@ -18,7 +18,7 @@ const PULL_BYTES = 8_388_608;
 const STATUS = { heartbeat: 100, expired: 408, noResponders: 503 } as const;
 const SILENT = 'the consumer does not respond';
 
-export interface PulledMessage extends Omit<SourceMessage, 'outlivesAck' | 'leave'> {
+export interface PulledMessage extends Omit<SourceMessage, 'outlivesAck' | 'leave' | 'unacknowledged'> {
   /** Asks for its next delivery after this time. */
   delay(ms: number): void;
 }
@@ -33,6 +33,8 @@ export class Pulling {
   readonly #subscription: Subscription;
   /** The present request, and how much it may still deliver. */
   #request = { number: 0, messages: 0, bytes: 0, hasDelivered: false };
+  /** The consumer's number of the last delivery. Deliveries are numbered without gaps, also repeated ones. */
+  #delivery = Number.NEGATIVE_INFINITY;
   #silentIntervals = 0;
   #reason: Error | undefined;
 
@@ -92,7 +94,10 @@ export class Pulling {
     request.messages--;
     request.bytes -= (message as MsgImpl).size();
     if (request.messages <= 0 || request.bytes <= 0) this.#pull();
-    this.#onMessage(messageOf(message as MsgImpl));
+    const { delivery, ...pulled } = messageOf(message as MsgImpl);
+    const followsGap = delivery !== this.#delivery + 1;
+    this.#delivery = delivery;
+    this.#onMessage({ followsGap, ...pulled });
   }
 
   #onStatus({ subject, headers }: Msg): void {
@@ -115,13 +120,14 @@ function ifConnected(send: () => unknown): void {
   }
 }
 
-function messageOf(message: MsgImpl): PulledMessage {
+function messageOf(message: MsgImpl): Omit<PulledMessage, 'followsGap'> & { readonly delivery: number } {
   // $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<stream seq>.<consumer seq>.<time>.<pending>
   const tokens = message.reply.split('.');
-  const [seq, , time] = tokens.slice(tokens.length === 9 ? 5 : 7);
+  const [seq, delivery, time] = tokens.slice(tokens.length === 9 ? 5 : 7);
   return {
     subject: message.subject,
     seq: Number(seq),
+    delivery: Number(delivery),
     // Rounded to a double, as in the ids of the calls that are already stored.
     timestamp: String(Number(time)),
     headers: headersOf(message),

@@ -10,7 +10,13 @@ import {
   type TlsOptions,
 } from 'nats';
 import { BatonError, explain } from '../../lib/errors.ts';
-import type { Consuming, MessageSources, SourceConsumer, SourceReader } from '../../ports/message-sources.ts';
+import type {
+  Consuming,
+  MessageSources,
+  SourceConsumer,
+  SourceMessage,
+  SourceReader,
+} from '../../ports/message-sources.ts';
 import { certificatesIn, readKeyPair, readPem } from '../../tls/files.ts';
 import { addressOf, probe } from '../nats/dial.ts';
 import { codeOf, CODES } from './connection.ts';
@@ -76,9 +82,13 @@ export class NatsSources implements MessageSources {
       await demandDelivery(manager, consumer, info);
       const left = new LeftMessages(manager, info);
       const outlivesAck = (): Promise<boolean> => keepsAcknowledged(manager, consumer.stream);
+      const unacknowledged: SourceMessage['unacknowledged'] = async () => {
+        const { num_ack_pending: count, delivered } = await manager.consumers.info(consumer.stream, name);
+        return { count: count - left.count, lastSeq: delivered.stream_seq };
+      };
       const pulling = new Pulling(connection, info, (message) => {
         const leave = async (): Promise<void> => message.delay(await left.add(message.seq));
-        reader.onMessage({ ...message, outlivesAck, leave });
+        reader.onMessage({ ...message, outlivesAck, unacknowledged, leave });
       });
       return {
         ended: pulling.ended.finally(() => left.stop()).finally(release),

@@ -28,6 +28,11 @@ export class TriggerHost {
     return this.term.raft.mayAct();
   }
 
+  /** Whether the function runs one asynchronous call at a time. */
+  isSerial(uid: FunctionUid): boolean {
+    return this.term.raft.state.byUid(uid)?.settings?.async?.concurrency === 1;
+  }
+
   /** Resolves once the call is durable. The same key gives the same call. @throws BatonError as {@link LeaderCalls.submit} */
   async submit(uid: FunctionUid, call: OwnCall): Promise<CallId> {
     return (await this.calls.submit(this.#function(uid), call)).id;

@@ -5,7 +5,8 @@
  *   SRC2  the call's id derives from the message, so a second delivery adds nothing;
  *   SRC3  a message that cannot be enqueued is held. The source sends no more once `limits.sourceMessages` are unacknowledged;
  *   SRC4  the cursor is stored before the first message arrives, and follows the acknowledged ones. It may lag, which SRC2 makes harmless;
- *   SRC5  a message that is too large is never acknowledged if that could delete it. It is left in its stream, where it holds up no other.
+ *   SRC5  a message that is too large is never acknowledged if that could delete it. It is left in its stream, where it holds up no other;
+ *   SRC6  with `async.concurrency: 1`, a message is enqueued only after all earlier ones, so that its call runs after theirs.
  */
 import type { CallId } from '../../core/model/call.ts';
 import type { StreamTrigger } from '../../core/model/trigger.ts';
@@ -25,6 +26,7 @@ import type {
   SourceConsumer,
   SourceMessage,
 } from '../../ports/message-sources.ts';
+import { HeldMessages } from './held-messages.ts';
 import type { TriggerHost } from './host.ts';
 import { messageRequest } from './requests.ts';
 import { RunningTrigger, type Owner } from './running.ts';
@@ -160,8 +162,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
 
   /** @returns the reason for its end */
   async #consume(): Promise<Error> {
-    /** By sequence number. Emptied when this connection ends: the next one receives them again. */
-    const held = new Set<number>();
+    const held = new HeldMessages(this.host.clock);
     const consumer = this.#consumer();
     let note: string | undefined;
     const consuming = await this.#sources.consume(consumer, {
@@ -177,7 +178,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
         return this.#reached(position);
       },
       onMessage: (message) => {
-        if (!held.has(message.seq)) void this.#enqueue(message, held);
+        if (held.add(message)) void this.#enqueue(message, held);
       },
     });
     this.#consuming = consuming;
@@ -241,7 +242,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
   }
 
   /** A large message may wait for its turn at the store for longer than the source waits for its acknowledgement. */
-  async #enqueue(message: SourceMessage, held: Set<number>): Promise<void> {
+  async #enqueue(message: SourceMessage, held: HeldMessages): Promise<void> {
     const { clock } = this.host;
     const extend = (): void => {
       message.extend();
@@ -252,15 +253,16 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     timer.cancel();
   }
 
-  async #submitWhileHeld(message: SourceMessage, held: Set<number>): Promise<void> {
+  async #submitWhileHeld(message: SourceMessage, held: HeldMessages): Promise<void> {
     const { seq } = message;
-    held.add(seq);
     for (
       let pauseMs = FIRST_PAUSE_MS;
       held.has(seq) && !this.isStopped;
       pauseMs = Math.min(2 * pauseMs, LAST_PAUSE_MS.message)
     ) {
       try {
+        if (this.host.isSerial(this.owner.uid)) await held.turn(message);
+        if (!held.has(seq) || this.isStopped) return;
         if (this.heldBecause === undefined) {
           const verdict = await this.#submit(message);
           if (verdict === 'ack') message.ack();

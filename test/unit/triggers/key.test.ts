@@ -63,6 +63,8 @@ it('passes on the headers of a message, except those that a publisher must not s
     body: Uint8Array.of(1),
     ack() {},
     extend() {},
+    followsGap: false,
+    unacknowledged: () => Promise.resolve({ count: 1, lastSeq: 1 }),
     outlivesAck: () => Promise.resolve(true),
     leave: () => Promise.resolve(),
   };

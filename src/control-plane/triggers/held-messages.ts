@@ -1,0 +1,80 @@
+/**
+ * The messages that one connection to a source has received and not yet enqueued, and their order (ADR 105). It is the turn of a message
+ * when no earlier one is held here, and none is unacknowledged elsewhere, as at a previous leader. The source delivers those again.
+ */
+import { sleep } from '../../lib/waiting.ts';
+import type { SourceMessage } from '../../ports/message-sources.ts';
+import type { Clock } from '../../ports/system.ts';
+
+/** Between two checks whether the missing messages have arrived. */
+const GAP_POLL_MS = 250;
+/**
+ * A frozen leader's request for messages expires after 30 s, and they are delivered again after 5 s more. A message that is missing for
+ * longer is held by another reader, and must not stop the trigger.
+ */
+const GAP_MS = 40_000;
+
+export class HeldMessages {
+  readonly #clock: Clock;
+  /** By sequence number. The value ends the message's wait for its turn. */
+  readonly #held = new Map<number, (() => void) | undefined>();
+  /** The gaps in the deliveries so far, and how many of them are known to be filled. */
+  #gaps = 0;
+  #filledGaps = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  has(seq: number): boolean {
+    return this.#held.has(seq);
+  }
+
+  /** @returns false: it is already held */
+  add({ seq, followsGap }: SourceMessage): boolean {
+    if (followsGap) this.#gaps++;
+    if (this.#held.has(seq)) return false;
+    this.#held.set(seq, undefined);
+    return true;
+  }
+
+  /** @returns false: it was no longer held */
+  delete(seq: number): boolean {
+    const wasHeld = this.#held.delete(seq);
+    this.#held.get(this.#firstSeq())?.();
+    return wasHeld;
+  }
+
+  /** The connection has ended, and the next one receives them again. */
+  clear(): void {
+    for (const endWait of this.#held.values()) endWait?.();
+    this.#held.clear();
+  }
+
+  /** Resolves at the message's turn, or when it is no longer held. Rejects if the source fails. */
+  async turn(message: SourceMessage): Promise<void> {
+    const { seq } = message;
+    while (this.#held.has(seq)) {
+      if (seq !== this.#firstSeq()) await new Promise<void>((resolve) => this.#held.set(seq, resolve));
+      else if (this.#filledGaps < this.#gaps) await this.#untilNoneIsMissing(message);
+      else return;
+    }
+  }
+
+  async #untilNoneIsMissing(message: SourceMessage): Promise<void> {
+    const gaps = this.#gaps;
+    const endMs = this.#clock.now() + GAP_MS;
+    while (this.#held.has(message.seq) && this.#clock.now() < endMs) {
+      const { count, lastSeq } = await message.unacknowledged();
+      if (count <= [...this.#held.keys()].filter((seq) => seq <= lastSeq).length) break;
+      await sleep(this.#clock, GAP_POLL_MS);
+    }
+    this.#filledGaps = Math.max(this.#filledGaps, gaps);
+  }
+
+  #firstSeq(): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const seq of this.#held.keys()) first = Math.min(first, seq);
+    return first;
+  }
+}
