@@ -6,7 +6,7 @@
  * that are compared run one after the other in each of several rounds.
  */
 const BENCHMARKS: Readonly<Record<string, string>> = {
-  async: 'asynchronous calls a second, beside a bare JetStream queue',
+  async: 'asynchronous calls a second, beside BullMQ on Redis',
   burst: 'many real sandboxes that start at once, and the rate that lasts',
   ceiling: 'the placements a second of a leader on one core',
   certificates: 'a data plane with 10,000 certificates',

@@ -1,13 +1,18 @@
 /**
- * `npm run bench:async [-- --only throughput,scale,backlog,idle --json FILE --svg FILE]`: asynchronous calls of 1 KiB on three NATS servers
- * that sync every write. Each part has a cluster of its own, and flags for its size.
+ * `npm run bench:async [-- --only throughput,scale,backlog,idle --json FILE --svg FILE]`: asynchronous calls of 1 KiB on NATS servers
+ * that sync every write. Each part has clusters of its own, and flags for its size.
  *
- * Not measured: real sandboxes, large bodies, retries, and servers on separate disks.
+ * `throughput` compares one and three servers with BullMQ on one Redis that syncs every write too. It installs BullMQ from npm, and Redis
+ * with micromamba unless `redis-server` is on the PATH. With `--before CHECKOUT`, it compares three servers with that build instead. The
+ * other parts have three servers.
+ *
+ * Not measured: real sandboxes, large bodies, retries, servers on separate disks, and a replicated Redis.
  */
 import { replaceFile } from '../../cluster/result-file.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, positive, resultFiles, runBench, writeJson } from '../lib/program.ts';
+import { programIn } from '../lib/releases.ts';
 import { measureBacklog } from './backlog.ts';
 import { Queue } from './queue.ts';
 import { measureIdle } from './idle.ts';
@@ -39,11 +44,13 @@ await runBench('bench:async', async (bench) => {
     kills: { type: 'string', default: '5' },
     functions: { type: 'string', default: '10000' },
     seconds: { type: 'string', default: '8' },
+    before: { type: 'string' },
     json: { type: 'string' },
     svg: { type: 'string' },
   });
   const { json, svg } = resultFiles(flags);
   const parts = partsOf(flags.only);
+  const before = flags.before === undefined ? undefined : programIn(flags.before);
   const plan = {
     calls: count('calls', flags.calls),
     rounds: count('rounds', flags.rounds),
@@ -55,10 +62,10 @@ await runBench('bench:async', async (bench) => {
   };
   const onCluster = async (part: Part, measure: (queue: Queue) => Promise<Row[]>): Promise<Row[]> => {
     const queue = await Queue.open(bench, part);
-    return measure(queue).finally(() => queue.cluster.close());
+    return measure(queue).finally(() => queue.close());
   };
   const measures: Readonly<Record<Part, () => Promise<Row[]>>> = {
-    throughput: () => onCluster('throughput', (queue) => measureThroughput(bench, queue, plan)),
+    throughput: () => measureThroughput(bench, plan, before),
     scale: () => onCluster('scale', (queue) => measureScale(bench, queue, plan.waiting)),
     backlog: () => onCluster('backlog', (queue) => measureBacklog(bench, queue, plan)),
     idle: () => measureIdle(bench, plan.functions, plan.seconds),
