@@ -1,4 +1,12 @@
-/** Decides on join tokens, joins and host secrets. Refusals are thrown as BatonErrors. */
+/**
+ * Decides on join tokens, on the joins of hosts, and on changes of their addresses and data planes, for the
+ * API calls of `baton host`. Each decision is an edit of the replicated table of hosts, and refusals are
+ * thrown as BatonErrors.
+ *
+ * An applicant is a machine that asks to join. It shows a join token, and its secret identifies it from then
+ * on. A row without a secret belongs to an existing host that has no agent yet, and a matching applicant
+ * adopts that row.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { HostsView } from '../metadata/host-table.ts';
@@ -21,7 +29,7 @@ export interface Applicant {
 
 export interface ShownToken {
   readonly hash: string;
-  /** Of the authority that it pins. */
+  /** The fingerprint of the authority that the token pins. */
   readonly fingerprint: string;
 }
 
@@ -34,14 +42,17 @@ function refused(reason: string, message: string, hint: string): BatonError {
   return new BatonError('unauthorized', message, { fields: { reason }, hint });
 }
 
-/** The name of a token in lists and events. @param hash of the token */
+/** Returns the name of a token in lists and events, from the token's hash. */
 export const joinTokenId = (hash: string): string => hash.slice(0, 12);
 
 export function isSpent({ expiresMs, used, uses }: JoinToken, wallMs: number): boolean {
   return expiresMs <= wallMs || used >= uses;
 }
 
-/** Spent tokens stay until their room is needed, so that their refusal has the right reason. */
+/**
+ * Adds a join token. Spent tokens stay until their room is needed, so that their refusal has the right
+ * reason.
+ */
 export function decideToken(table: HostsView, token: JoinToken, wallMs: number): Decision {
   const all = table.listTokens();
   const isFull = all.length >= limits.joinTokens;
@@ -66,7 +77,7 @@ export function tokenWithId(table: HostsView, id: string): JoinToken {
   });
 }
 
-/** Undefined: it is revoked already. */
+/** Revokes a join token, or returns undefined if it is revoked already. */
 export function decideRevocation(token: JoinToken): Decision | undefined {
   if (token.isRevoked === true) return undefined;
   const message = `${joinTokenId(token.hash)}, after ${token.used} of ${token.uses} uses`;
@@ -76,7 +87,10 @@ export function decideRevocation(token: JoinToken): Decision | undefined {
   };
 }
 
-/** Undefined: the secret is unknown. @throws BatonError `unauthorized` for a removed host */
+/**
+ * Returns the host with this secret, or undefined if the secret is unknown.
+ * @throws BatonError `unauthorized` for a removed host
+ */
 export function hostWithSecret(table: HostsView, secretHash: string): Host | undefined {
   const number = table.numberOf(secretHash);
   if (number === undefined) return undefined;
@@ -97,7 +111,7 @@ export function unknownHost(): BatonError {
   );
 }
 
-/** The host that an earlier call with the same secret has created. */
+/** Returns the host that an earlier call with the same secret has created, so that a join can be repeated. */
 export function joinedBefore(
   table: HostsView,
   applicant: Applicant,
@@ -153,7 +167,10 @@ export function validToken(
   return token;
 }
 
-/** A replica host without an agent would not apply the change. @param action completes "cannot …" */
+/**
+ * Refuses a change while a replica host has no agent, because that host would not apply it.
+ * @param action the text that completes "cannot …"
+ */
 export function demandClaimedReplicas(table: HostsView, action: string): void {
   const unclaimed = table.list().filter(({ isReplica, secretHash }) => isReplica && secretHash === '');
   if (unclaimed.length === 0) return;
@@ -163,9 +180,10 @@ export function demandClaimedReplicas(table: HostsView, action: string): void {
 }
 
 /**
- * @param keys undefined in a dry run
+ * Checks that the applicant may join.
+ * @param keys its keys, or undefined in a dry run
  * @param replaced a host that counts as removed
- * @returns the row that the applicant claims; undefined: it gets a new one
+ * @returns the row that the applicant adopts, or undefined if it gets a new one
  */
 export function placeFor(
   table: HostsView,
@@ -204,7 +222,8 @@ function demandOwnName({ cluster }: HostsView, address: string, argument: string
 }
 
 /**
- * @param publicAddress undefined: it stays. Empty: the host has none
+ * Changes a host's addresses.
+ * @param publicAddress by default the present one; an empty text removes it
  * @returns undefined if the host has these addresses already
  * @throws BatonError `conflict` or `already-exists`
  */
@@ -237,7 +256,10 @@ export function decideAddress(
   };
 }
 
-/** Undefined: it has this number already. @throws BatonError `conflict` */
+/**
+ * Changes the number of a host's data planes, or returns undefined if it has this number already.
+ * @throws BatonError `conflict`
+ */
 export function decideDataPlanes(table: HostsView, host: Host, dataPlanes: number): Decision | undefined {
   if (dataPlanes === (host.dataPlanes ?? 1)) return undefined;
   const action = `change the data planes of ${host.address}`;
@@ -246,7 +268,7 @@ export function decideDataPlanes(table: HostsView, host: Host, dataPlanes: numbe
       hint: 'wait until baton host list shows it as active',
     });
   demandClaimedReplicas(table, action);
-  // Every NATS server needs a user for each.
+  // The edit concerns all hosts, because every NATS server needs a user for each data plane.
   return { edit: { isShared: true, hosts: [{ ...host, dataPlanes }] } };
 }
 
@@ -261,7 +283,10 @@ function demandRoom(hosts: readonly Host[], { isReplica }: Applicant): void {
     });
 }
 
-/** @param passwordsOf creates the NATS passwords of a new host */
+/**
+ * Admits an applicant, and counts the use of its token.
+ * @param passwordsOf creates the NATS passwords of a new host
+ */
 export function decideJoin(
   table: HostsView,
   applicant: Applicant & { readonly keys: HostKeys },

@@ -1,4 +1,8 @@
-/** The reports of agents to one leader. Times are monotonic. */
+/**
+ * One leader's record of the agents, the processes that manage the hosts of `baton host`. An agent keeps
+ * calling the leader for its configuration, and reports the version that it has applied. From these calls
+ * follows whether it is live or stalled (facts.ts). Times are monotonic.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { Fence } from '../model/fence.ts';
 import type { AgentFacts } from './facts.ts';
@@ -8,11 +12,14 @@ export interface AgentReport {
   readonly programVersion: string;
   readonly certificateExpiresMs: number;
   readonly certificateIssuer: string;
-  /** Differs for each start of an agent. */
+  /** An id that differs for each start of an agent. */
   readonly run?: string;
 }
 
-/** A version as agents see it. The epoch comes first, because `baton recover` may take the table back to an earlier version. */
+/**
+ * Returns a version of the table as agents see it. The epoch comes first, because `baton recover` may take
+ * the table back to an earlier version.
+ */
 export const versionText = (epoch: Fence['epoch'], version: number): string => `${epoch}.${version}`;
 
 function parseVersion(text: string): { readonly epoch: number; readonly version: number } {
@@ -20,7 +27,7 @@ function parseVersion(text: string): { readonly epoch: number; readonly version:
   return { epoch: Number(epoch), version: Number(version) };
 }
 
-/** Negative if `a` is older than `b`. */
+/** Returns a negative number if `a` is older than `b`. */
 export function compareVersions(a: string, b: string): number {
   const [first, second] = [parseVersion(a), parseVersion(b)];
   return first.epoch - second.epoch || first.version - second.version;
@@ -29,7 +36,7 @@ export function compareVersions(a: string, b: string): number {
 interface Agent {
   report: AgentReport;
   applied: number;
-  /** The oldest configuration that it has not applied, and when it first called without it. */
+  /** The oldest configuration that the agent has not applied, and when it first called without it. */
   owed?: { readonly version: number; readonly sinceMs: number } | undefined;
   /** The run before that of `report`. */
   formerRun?: string | undefined;
@@ -49,7 +56,11 @@ export class Agents {
     this.#sinceMs = nowMs;
   }
 
-  /** @param wanted the version of its configuration @returns the function to call when the agent's call ends */
+  /**
+   * Records the beginning of a call from the agent of the host with this number.
+   * @param wanted the version of its configuration
+   * @returns the function to call when the agent's call ends
+   */
   called(number: number, report: AgentReport, wanted: number, nowMs: number): (nowMs: number) => void {
     const agent: Agent = this.#agents.get(number) ?? { report, applied: 0, openCalls: 0, lastMs: nowMs };
     const { epoch, version } = parseVersion(report.appliedVersion);
@@ -81,12 +92,18 @@ export class Agents {
     return this.#agents.has(number) && this.#silentMs(number, nowMs) < limits.agentSilenceMs;
   }
 
-  /** Two agents call in turn. After a restart, the former one does not call again. */
+  /**
+   * Whether two agents call in turn for this host. After a mere restart, the former one does not call again.
+   */
   isDuplicated(number: number, nowMs: number): boolean {
     return nowMs - (this.#agents.get(number)?.duplicatedMs ?? -Infinity) < 2 * limits.agentSilenceMs;
   }
 
-  /** @param isWorkerAlive then the host runs, and its agent may be restarting, or waiting for a replica that lost power */
+  /**
+   * Returns the facts about a host's agent.
+   * @param isWorkerAlive gives the agent more time, because its host runs, and it may be restarting, or
+   * waiting for a replica that lost power
+   */
   factsOf(number: number, isWorkerAlive: boolean, nowMs: number): AgentFacts {
     const agent = this.#agents.get(number);
     const patienceMs = isWorkerAlive ? limits.agentReconnectMs : limits.agentSilenceMs;

@@ -1,6 +1,8 @@
 /**
- * Replaces the certificate authority in three phases: all hosts trust both, all get certificates of the new one, all drop the old one.
- * Each phase waits for every host, also for one that is down: it would otherwise come back unable to reach the others.
+ * Replaces the certificate authority of the hosts that `baton host` manages, in three phases: all hosts trust
+ * both authorities (`trusting`), all get certificates of the new one (`issuing`), and all drop the old one
+ * (`dropping`). Each phase waits for every host, also for one that is down, which would otherwise come back
+ * unable to reach the others. The leader carries out these decisions (control-plane/hosts/driver.ts).
  */
 import { limits } from '../../lib/limits.ts';
 import type { HostsView } from '../metadata/host-table.ts';
@@ -24,7 +26,10 @@ function entered(
   };
 }
 
-/** @param successor with the one cross-certificate that the present authority has signed */
+/**
+ * Begins the first phase.
+ * @param successor the new authority, with the one cross-certificate that the present authority has signed
+ */
 export function beginReplacement(table: HostsView, cluster: HostsCluster, successor: Authority): Decision {
   const { issuer } = cluster.authorities;
   const chain = [...successor.crossCertificates, ...issuer.crossCertificates];
@@ -32,7 +37,7 @@ export function beginReplacement(table: HostsView, cluster: HostsCluster, succes
   return entered(table, cluster, { phase: 'trusting', issuer, other }, `hosts add ${other.fingerprint}`);
 }
 
-/** Undefined: all hosts have completed the phase. */
+/** Describes the hosts that the phase waits for, or returns undefined if all have completed it. */
 export function authorityWaitsFor(facts: Facts, { phase, issuer, version }: Authorities): string | undefined {
   if (phase === 'stable') return undefined;
   const behind = facts.table.list().filter((host) => {
@@ -45,7 +50,10 @@ export function authorityWaitsFor(facts: Facts, { phase, issuer, version }: Auth
   return behind.length === 0 ? undefined : `${addressesOf(behind)} to apply the change`;
 }
 
-/** Call it once {@link authorityWaitsFor} is undefined, and the processes have had time to reload their files. */
+/**
+ * Ends the present phase. Call this once {@link authorityWaitsFor} is undefined, and the processes have had
+ * time to reload their files.
+ */
 export function nextPhase(table: HostsView, cluster: HostsCluster): Decision {
   const { phase, issuer, other = issuer } = cluster.authorities;
   if (phase === 'trusting') {
@@ -54,14 +62,17 @@ export function nextPhase(table: HostsView, cluster: HostsCluster): Decision {
   }
   if (phase === 'issuing') {
     const next = entered(table, cluster, { phase: 'dropping', issuer }, `hosts drop ${other.fingerprint}`);
-    // These admit no host any more, so they must not be listed as valid.
+    // Join tokens that pin the old authority admit no host any more, so they must not be listed as valid.
     const voided = table.listTokens().filter(({ fingerprint }) => fingerprint !== issuer.fingerprint);
     return { ...next, edit: { ...next.edit, droppedTokens: voided.map(({ hash }) => hash) } };
   }
   return entered(table, cluster, { phase: 'stable', issuer }, `replaced by ${issuer.fingerprint}`);
 }
 
-/** When a host's certificates are renewed: after a third of their lifetime, or at once if another authority issued them. */
+/**
+ * Returns when a host's certificates are renewed: after a third of their lifetime, or at once if another
+ * authority issued them.
+ */
 export function renewalMs(
   { authorities, certificateLifetimeMs }: HostsCluster,
   held: { readonly certificateExpiresMs: number; readonly certificateIssuer: string },

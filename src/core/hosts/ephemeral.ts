@@ -1,10 +1,14 @@
 /**
- * Decides when a dead host of `baton host token --ephemeral` is removed. Times are monotonic.
+ * Decides when the leader removes a dead ephemeral host, which is one that joined with a token of `baton host
+ * token --ephemeral`. control-plane/hosts/ephemeral.ts calls it. Times are monotonic.
  *
- *   EH1  a host is dead while neither its agent, nor its worker, nor a data plane of it reports;
- *   EH2  only time in which one leader could have received their reports counts. A new term, a pause and a lost bus restart the count;
- *   EH3  so does the silence of all other hosts, if there are several: the leader's own link may be down. A join proves that link;
- *   EH4  a host's row records that it has volumes, because a later leader gets no report from a dead worker.
+ *   EH1  A host is dead while neither its agent, nor its worker, nor one of its data planes reports.
+ *   EH2  Only time in which one leader could have received their reports counts. A new term, a pause and a
+ *        lost bus restart the count.
+ *   EH3  So does the silence of all other hosts, if there are several, because the leader's own link may be
+ *        down. A join proves that link.
+ *   EH4  A host's row records that it has volumes, because a later leader gets no report from a dead worker.
+ *        Such a host is not removed.
  */
 import { durationText } from '../../lib/quantities.ts';
 import { isEphemeral, type Host } from '../model/host.ts';
@@ -12,19 +16,26 @@ import type { Decision, Facts } from './facts.ts';
 import { isRestarting } from './restart.ts';
 import { decideRemoval } from './steps.ts';
 
-/** EH2: the longest time between two observations. */
+/** A longer time between two observations counts as a pause of the leader (EH2). */
 const GAP_MS = 5_000;
-/** Before a join replaces it. After an outage, a running worker reports well within this time. */
+/**
+ * A join may replace a host that has been dead for this long. After an outage, a running worker reports well
+ * within this time.
+ */
 const REPLACED_MS = 10_000;
 
 export class DeadHosts {
-  /** By host. */
+  /** Since when each host, by its number, has been dead. */
   #sinceMs = new Map<number, number>();
   #observedMs = Number.NEGATIVE_INFINITY;
-  /** EH3: when it last applied. */
+  /** When all other hosts were last silent (EH3). */
   #aloneMs = Number.NEGATIVE_INFINITY;
 
-  /** @param others all hosts but the leader's @param isDead EH1; false for all while the leader's bus is down */
+  /**
+   * Records which hosts are dead now.
+   * @param others all hosts but the leader's
+   * @param isDead applies EH1, and must be false for all while the leader's bus is down
+   */
   observe(others: readonly Host[], isDead: (host: Host) => boolean, nowMs: number): void {
     if (nowMs - this.#observedMs > GAP_MS) this.#sinceMs.clear();
     const dead = others.filter(isDead);
@@ -33,7 +44,9 @@ export class DeadHosts {
     if (dead.length > 1 && dead.length === others.length) this.#aloneMs = nowMs;
   }
 
-  /** Undefined: its time is not over. */
+  /**
+   * Decides the removal of a host that has been dead for its `ephemeralMs`, or returns undefined before that.
+   */
   decideExpiry(facts: Facts, host: Host): Decision | undefined {
     const { ephemeralMs = Number.POSITIVE_INFINITY } = host;
     const deadMs = Math.min(this.#deadMs(host), this.#observedMs - this.#aloneMs);
@@ -41,12 +54,12 @@ export class DeadHosts {
     return removalOf(facts, host, `it is ephemeral, and has been dead for ${durationText(ephemeralMs)}`);
   }
 
-  /** Whether another machine may join at its address. */
+  /** Whether another machine may join at this host's address. */
   isReplaceable(host: Host): boolean {
     return this.#deadMs(host) >= REPLACED_MS;
   }
 
-  /** 0 for a host that only an operator removes. */
+  /** Returns for how long the host has been dead. It is 0 for a host that only an operator removes. */
   #deadMs(host: Host): number {
     const sinceMs = isEphemeral(host) ? this.#sinceMs.get(host.number) : undefined;
     return sinceMs === undefined ? 0 : this.#observedMs - sinceMs;
@@ -62,7 +75,10 @@ function removalOf(facts: Facts, host: Host, message: string): Decision | undefi
   return decision?.event === undefined ? decision : { ...decision, event: { ...decision.event, message } };
 }
 
-/** EH4. @param hasVolumes undefined: its worker has no current report */
+/**
+ * Updates the row if the host has gained or lost its volumes (EH4).
+ * @param hasVolumes undefined if its worker has no current report
+ */
 export function decideVolumes(host: Host, hasVolumes: boolean | undefined): Decision | undefined {
   if (hasVolumes === undefined || hasVolumes === (host.hasVolumes ?? false)) return undefined;
   return { edit: { hosts: [{ ...host, hasVolumes }] } };

@@ -1,4 +1,9 @@
-/** The inputs and outputs of the leader's decisions about hosts. */
+/**
+ * The inputs and outputs of the leader's decisions about the hosts that `baton host` manages. The facts are
+ * the replicated table of hosts, and what this leader observes now. A decision is an edit of that table,
+ * which the control plane commits. Each host has an agent, which applies the table's versions to its
+ * processes.
+ */
 import type { ReplicaId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { EventKind } from '../leader/event-kinds.ts';
@@ -7,11 +12,11 @@ import type { HostsView } from '../metadata/host-table.ts';
 import type { Host, HostsEdit } from '../model/host.ts';
 
 export interface AgentFacts {
-  /** Changes wait for it: it is live, or may only be reconnecting. */
+  /** Whether changes wait for the agent, because it is live or may only be reconnecting. */
   readonly isAwaited: boolean;
-  /** It has failed to apply a configuration for a long time, for example on a full disk. */
+  /** Whether it has failed to apply a configuration for a long time, for example on a full disk. */
   readonly isStalled: boolean;
-  /** A version of the table; 0: unknown. */
+  /** The version of the table that it has applied, or 0 if that is unknown. */
   readonly applied: number;
   /** The fingerprint of the authority that issued its certificates. */
   readonly issuer: string;
@@ -19,7 +24,7 @@ export interface AgentFacts {
 
 export interface MemberFacts {
   readonly id: ReplicaId;
-  /** False: it is being added. */
+  /** This is false while the replica is being added. */
   readonly isVoter: boolean;
   readonly isReachable: boolean;
 }
@@ -28,12 +33,15 @@ export interface Facts {
   readonly table: HostsView;
   readonly wallMs: number;
   readonly members: readonly MemberFacts[];
-  /** Undefined: the queue is on exactly the servers of `queueServersOf`. */
+  /**
+   * What the queue of asynchronous calls waits for. It is undefined if the queue is on exactly the servers of
+   * `queueServersOf`.
+   */
   readonly queueWaitsFor: string | undefined;
-  /** No other server has a part in the queue. */
+  /** Whether no other server than those has a part in the queue. */
   readonly isQueueEvacuated: boolean;
   readonly agentOf: (host: Host) => AgentFacts;
-  /** Undefined: the leader knows no such worker. */
+  /** Returns the drain of the host's worker, or undefined if the leader knows no such worker. */
   readonly drainOf: (host: Host) => DrainRow | undefined;
 }
 
@@ -42,7 +50,7 @@ export interface Decision {
   readonly event?: { readonly kind: EventKind; readonly subject: string; readonly message: string };
 }
 
-/** `a, b, c and 4 more` */
+/** Lists hosts in the form `a, b, c and 4 more`. */
 export function addressesOf(hosts: readonly Host[]): string {
   const named = hosts.slice(0, limits.namedHosts).map(({ address }) => address);
   const more = hosts.length - named.length;

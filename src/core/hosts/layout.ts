@@ -1,11 +1,15 @@
-/** The parts of hosts' configurations that follow from the table alone. */
+/**
+ * The parts of the hosts' configurations that follow from the replicated table of hosts alone: whose keys are
+ * accepted, and which processes each host runs. The leader builds each agent's configuration from them
+ * (host-config.ts). The table's shared version is that of its last edit that concerns all hosts.
+ */
 import type { HostsView } from '../metadata/host-table.ts';
 import { isServingReplica, type Host, type HostState } from '../model/host.ts';
 
 export interface Layout {
-  /** Hosts whose keys are accepted. */
+  /** The hosts whose keys are accepted. */
   readonly admitted: readonly Host[];
-  /** Those of them with a NATS server. */
+  /** The admitted hosts that have a NATS server. */
   readonly natsHosts: readonly Host[];
   readonly servingReplicas: readonly Host[];
   /** The keys of replicas, data planes and workers. */
@@ -13,7 +17,7 @@ export interface Layout {
   readonly routeKeys: readonly string[];
 }
 
-/** It changes only with the table's shared version. */
+/** Returns the layout, which changes only with the table's shared version. */
 export function layoutOf(table: HostsView): Layout {
   const admitted = table.list().filter(({ state }) => state !== 'queued');
   const natsHosts = admitted.filter(({ isReplica }) => isReplica);
@@ -42,7 +46,7 @@ const RUNNING: Readonly<Record<HostState, 'nothing' | 'replica' | 'all'>> = {
   retired: 'nothing',
 };
 
-/** The processes that must run, in the order of their start. */
+/** Returns the processes that must run on the host, in the order of their start. */
 export function unitsOf({ state, isReplica }: Host): string[] {
   const running = RUNNING[state];
   return [

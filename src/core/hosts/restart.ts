@@ -1,15 +1,24 @@
-/** Decides whether a host may restart for an upgrade. */
+/**
+ * Decides whether a host may restart for an upgrade. It may not while another replica host is restarting or
+ * down, or has a stale copy of the queue of asynchronous calls. restarts.ts in the control plane calls this.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { isServingReplica, natsServerOf, replicaOf, type Host } from '../model/host.ts';
 import type { Facts } from './facts.ts';
 import { isChangingReplica } from './steps.ts';
 
-/** An abandoned restart stops counting, so that it does not block other hosts. */
+/**
+ * Whether the host is restarting. An abandoned restart stops counting, so that it does not block other hosts.
+ */
 export const isRestarting = ({ restart }: Host, wallMs: number): boolean =>
   restart !== undefined && wallMs - restart.sinceMs < limits.hostRestartMs;
 
-/** @param lagging the NATS servers whose copy of the queue is down or behind @throws BatonError `conflict` */
+/**
+ * Checks that the host may restart now.
+ * @param lagging the NATS servers whose copy of the queue is down or behind
+ * @throws BatonError `conflict`
+ */
 export function demandSafeRestart(facts: Facts, host: Host, lagging: readonly string[]): void {
   const refuse = (why: string, hint: string): never => {
     throw new BatonError('conflict', `cannot restart ${host.address}: ${why}`, { hint });

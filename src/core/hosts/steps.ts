@@ -1,11 +1,15 @@
 /**
- * The next step of each join and removal. It follows from the table and the present facts, so any leader can continue.
+ * Decides the next step of each host's join and removal (model/host.ts lists the states). The step follows
+ * from the replicated table of hosts and the present facts, so any leader can continue. driver.ts in the
+ * control plane carries it out. Each host's agent applies versions of the table, and a laggard is a host that
+ * has not applied one yet. The queue is the store of asynchronous calls, on the replica hosts' NATS servers.
  *
- *   HS1  a host starts no process before all live hosts accept its keys;
- *   HS2  replica hosts join one at a time. A removal does not wait for a join, which may never end;
- *   HS3  a NATS server keeps its routes until the queue has left it, and a replica runs until it is no member;
- *   HS4  after its drain, a host cannot hold up its own removal;
- *   HS5  a worker host whose agent is stalled holds up no change of another host.
+ *   HS1  A host starts no process before all live hosts accept its keys.
+ *   HS2  Replica hosts join one at a time. A removal does not wait for a join, which may never end.
+ *   HS3  A NATS server keeps its routes until the queue has left it, and a replica runs until it is no
+ *        member.
+ *   HS4  After its drain, a host cannot delay its own removal for ever.
+ *   HS5  A worker host whose agent is stalled delays no change of another host.
  */
 import { unreachable } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -25,23 +29,27 @@ import { demandClaimedReplicas, roleOf } from './admission.ts';
 import { addressesOf, type Decision, type Facts } from './facts.ts';
 
 export interface Wait {
-  /** Completes "waiting for …". */
+  /** The text that completes "waiting for …". */
   readonly waitsFor: string;
-  /** The leader repeats it until the facts change. */
+  /** An action that the leader repeats until the facts change. */
   readonly action?: 'drain' | 'add-replica' | 'remove-replica';
 }
 
 export type Step = Decision | Wait;
 
-/** For a shared version: the hosts that it waits for, or undefined. */
+/** Describes the hosts that have not applied this version yet, or returns undefined if there are none. */
 export type Laggards = (version: number) => string | undefined;
 
-/** Hosts in other states run nothing yet, or are about to stop (HS4). */
+/**
+ * The states of the hosts that a change waits for. Those in other states run nothing yet, or are about to
+ * stop (HS4).
+ */
 const AWAITED_STATES: ReadonlySet<HostState> = new Set(['starting', 'active', 'draining']);
 
 /**
- * Reads the hosts once, however many changes are in progress.
- * @param among `all` is without the exception of HS5: a revocation is not complete while a live host accepts the keys
+ * Returns the function that finds laggards. It reads the hosts once, however many changes are in progress.
+ * @param among `all` makes no exception for stalled agents (HS5), because a revocation is not complete while
+ * a live host accepts the keys
  */
 export function laggardsOf(facts: Facts, among: 'needed' | 'all' = 'needed'): Laggards {
   const { table } = facts;
@@ -61,7 +69,7 @@ export function laggardsOf(facts: Facts, among: 'needed' | 'all' = 'needed'): La
   };
 }
 
-/** The NATS servers that should hold the queue. */
+/** Returns the NATS servers that should store the queue. */
 export function queueServersOf(table: HostsView): string[] {
   return table
     .list()
@@ -69,7 +77,9 @@ export function queueServersOf(table: HostsView): string[] {
     .map(natsServerOf);
 }
 
-/** The NATS servers of hosts whose replica is no member any more, as after `baton recover --alone`. */
+/**
+ * Returns the NATS servers of hosts whose replica is no member any more, as after `baton recover --alone`.
+ */
 export function givenUpServersOf({ table, members }: Pick<Facts, 'table' | 'members'>): string[] {
   return table
     .list()
@@ -104,7 +114,7 @@ function removed({ number, address }: Host): Decision {
   };
 }
 
-/** Undefined: the host is active. */
+/** Returns the host's next change, or what that waits for. An active host has no step. */
 export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | undefined {
   const member = facts.members.find(({ id }) => id === replicaOf(host));
   const others = waitFor(laggards(host.version));
@@ -145,13 +155,19 @@ export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | u
 const waitFor = (waitsFor: string | undefined): Wait | undefined =>
   waitsFor === undefined ? undefined : { waitsFor };
 
-/** HS2: the queue is not complete before a joining server has its copy. */
+/**
+ * Returns the wait for the queue to leave a retiring host. The queue is not complete before a joining server
+ * has its copy, but a removal does not wait for that (HS2).
+ */
 function evacuationWait({ table, queueWaitsFor, isQueueEvacuated }: Facts): Wait | undefined {
   const isJoining = table.list().some(({ state }) => state === 'starting');
   return isJoining && isQueueEvacuated ? undefined : waitFor(queueWaitsFor);
 }
 
-/** The wait for a drained host to stop its processes. It is bounded, so that a host cannot hold up its own removal (HS4). */
+/**
+ * Returns the wait for a drained host to stop its processes. It is bounded, so that a host cannot block its
+ * own removal (HS4).
+ */
 function stopWait({ agentOf, wallMs }: Facts, host: Host, processes: string): Wait | undefined {
   const { isAwaited, applied } = agentOf(host);
   const isSkipped = !isAwaited || host.secretHash === '' || wallMs >= (host.stopByMs ?? 0);
@@ -160,7 +176,10 @@ function stopWait({ agentOf, wallMs }: Facts, host: Host, processes: string): Wa
     : { waitsFor: `${host.address} to stop its ${processes}` };
 }
 
-/** HS2. A queued host whose agent is gone loses its place. */
+/**
+ * Returns what a queued replica host waits for, or undefined if it is its turn (HS2). One whose agent is gone
+ * loses its place.
+ */
 function turnOf(facts: Facts, host: Host): Wait | undefined {
   const hosts = facts.table.list();
   const changing = hosts.find(isChangingReplica);
@@ -174,7 +193,7 @@ function turnOf(facts: Facts, host: Host): Wait | undefined {
   return { waitsFor: `the join of ${address}${fix}` };
 }
 
-/** Undefined: no sandbox is left to move. */
+/** Returns the wait for a worker's drain, or undefined if no sandbox is left to move. */
 export function drainWait(drain: DrainRow | undefined): Wait | undefined {
   if (drain === undefined || drain.phase === 'drained' || drain.phase === 'dead') return undefined;
   const { worker, phase, left, waiting } = drain;
@@ -185,7 +204,10 @@ export function drainWait(drain: DrainRow | undefined): Wait | undefined {
   return { waitsFor: `${sandboxes}: ${waiting[0]}; join another host, or pass --force to skip the drain` };
 }
 
-/** Undefined: the removal is in progress already. @throws BatonError `conflict` */
+/**
+ * Begins the removal of a host, or returns undefined if that is in progress already.
+ * @throws BatonError `conflict`
+ */
 export function decideRemoval(facts: Facts, host: Host, isForced: boolean): Decision | undefined {
   if (isLeaving(host))
     return isForced && host.state === 'draining' ? stopped(facts, host, 'stopping') : undefined;

@@ -1,6 +1,7 @@
 /**
- * Let's Encrypt's rate limits (https://letsencrypt.org/docs/rate-limits/), as token buckets. A bucket is stored as the time at which it is
- * full again, so a full one needs no row.
+ * Budgets model Let's Encrypt's rate limits (https://letsencrypt.org/docs/rate-limits/) as token buckets, so
+ * that steps.ts delays an order that would exceed one. A bucket is stored in the replicated state as the time
+ * at which it is full again, so a full one needs no row.
  */
 import { limits } from '../../lib/limits.ts';
 
@@ -12,7 +13,7 @@ export interface Budget {
   readonly size: number;
   /** An empty bucket is full after this long. */
   readonly periodMs: number;
-  /** Completes "the limit of". */
+  /** The text that completes "the limit of". */
   readonly text: string;
 }
 
@@ -25,7 +26,7 @@ export const ORDERS: Budget = {
   text: `${limits.certificateOrders} orders in 3 hours`,
 };
 
-/** baton's own limit: short-lived previews must not use up the budget of their domain. */
+/** This is baton's own limit, so that short-lived previews do not use up the budget of their domain. */
 export const TAGS: Budget = {
   name: 'tags',
   size: limits.tagCertificates,
@@ -47,7 +48,7 @@ export const hostBudget = (host: string): Budget => ({
   text: `${limits.hostCertificates} certificates a week for ${host}`,
 });
 
-/** A bucket that was charged while the clock was far ahead counts as full. */
+/** Returns when the bucket is full. One that was charged while the clock was far ahead counts as full now. */
 function fullMsOf(budgets: Budgets, { name, periodMs }: Budget, wallMs: number): number {
   const fullMs = budgets.get(name) ?? 0;
   return fullMs > wallMs + 3 * periodMs ? wallMs : Math.max(wallMs, fullMs);
@@ -55,17 +56,17 @@ function fullMsOf(budgets: Budgets, { name, periodMs }: Budget, wallMs: number):
 
 const refillMs = ({ periodMs, size }: Budget): number => Math.floor(periodMs / size);
 
-/** When the bucket next has a token. It may be in the past. */
+/** Returns when the bucket next has a token, which may be in the past. */
 export function availableMs(budgets: Budgets, budget: Budget, wallMs: number): number {
   return fullMsOf(budgets, budget, wallMs) - budget.periodMs + refillMs(budget);
 }
 
-/** The rows after one token is taken from each bucket. */
+/** Returns the rows after one token is taken from each bucket. */
 export function charged(budgets: Budgets, used: readonly Budget[], wallMs: number): Record<string, number> {
   return Object.fromEntries(used.map((one) => [one.name, fullMsOf(budgets, one, wallMs) + refillMs(one)]));
 }
 
-/** The row of a bucket whose next token is available at this time. */
+/** Returns the row of a bucket whose next token is available at this time. */
 export function emptyUntil(budget: Budget, untilMs: number): Record<string, number> {
   return { [budget.name]: untilMs + budget.periodMs - refillMs(budget) };
 }

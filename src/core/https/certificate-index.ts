@@ -1,4 +1,7 @@
-/** Certificates by the names that they cover. Replicas and data planes choose the same one for a host. */
+/**
+ * An index of the certificates for callers, by the names that they cover. Replicas and data planes both use
+ * it, so they choose the same certificate for a host.
+ */
 import { wildcardOf } from '../model/host-route.ts';
 import type { Selectable } from '../model/https.ts';
 
@@ -18,12 +21,12 @@ export class CertificateIndex<One extends Selectable> {
     return [...this.#byFingerprint.values()];
   }
 
-  /** Those that list this host or wildcard itself. */
+  /** Returns the certificates that list this host or wildcard itself. */
   named(name: string): readonly One[] {
     return this.#byName.get(name) ?? [];
   }
 
-  /** Those that list this host or its wildcard. */
+  /** Returns the certificates that list this host or its wildcard. */
   covering(host: string): One[] {
     return [...this.named(host), ...this.named(wildcardOf(host) ?? '')];
   }
@@ -44,7 +47,10 @@ export class CertificateIndex<One extends Selectable> {
     }
   }
 
-  /** Prefers an unexpired certificate, then an uploaded one, then one for the exact host, then the later expiry. */
+  /**
+   * Chooses the certificate for a host. It prefers an unexpired one, then an uploaded one, then one for the
+   * exact host, then the later expiry.
+   */
   find(host: string, wallMs: number): One | undefined {
     const exact = this.named(host);
     const rank = (one: One): number =>

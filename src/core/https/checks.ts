@@ -1,15 +1,18 @@
-/** The tests of whether a host leads to this cluster. They are soft state: a new leader tests again. */
+/**
+ * The results of checking whether a host name leads to this cluster, which steps.ts requires before it orders
+ * a certificate. host-check.ts does the checks. The results are not replicated, so a new leader checks again.
+ */
 
 export interface CheckResult {
-  /** Prevents an order. Empty: the host leads here. */
+  /** The problem that prevents an order, or empty if the host leads here. */
   readonly problem: string;
-  /** One of its addresses does not respond, so a validation may fail. */
+  /** This is set if one of the host's addresses does not respond, so that a validation may fail. */
   readonly warning?: string | undefined;
 }
 
 export interface HostCheck extends CheckResult {
   readonly checkedMs: number;
-  /** The first check in a row with this result. */
+  /** The time of the first check in a row with this result. */
   readonly sinceMs: number;
   /** When a problem or a warning last ended. */
   readonly repairedMs?: number | undefined;
@@ -18,7 +21,7 @@ export interface HostCheck extends CheckResult {
 const FIRST_RECHECK_MS = 2_000;
 const LAST_RECHECK_MS = 300_000;
 
-/** Empty: all addresses lead here. */
+/** Returns the problem or the warning. It is empty if all addresses lead here. */
 export const troubleOf = (result: CheckResult | undefined): string =>
   result?.problem || result?.warning || '';
 
@@ -33,7 +36,7 @@ export function afterCheck(before: HostCheck | undefined, result: CheckResult, w
   };
 }
 
-/** The longer a result lasts, the less often it is checked. */
+/** Returns when to check again. The longer a result lasts, the less often it is checked. */
 export function recheckMsOf({ checkedMs, sinceMs }: HostCheck): number {
   const pauseMs = Math.min(LAST_RECHECK_MS, Math.max(FIRST_RECHECK_MS, (checkedMs - sinceMs) / 8));
   return Math.ceil(checkedMs + pauseMs);

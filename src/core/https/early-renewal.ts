@@ -1,9 +1,16 @@
-/** `baton cert renew`: makes the next order of a host due, and leaves its certificate in service. */
+/**
+ * The decision for `baton cert renew`. It makes the next order for a host name due, and leaves the present
+ * certificate in service. steps.ts then plans the order like any other.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import type { HttpsEdit } from '../model/https.ts';
 import { Steps, type Facts } from './steps.ts';
 
-/** It ends the host's wait after a failure, but not one for a rate limit. @throws BatonError if the host is not ordered */
+/**
+ * Returns the edit that requests the renewal. It ends the host's wait after a failure, but not one for a rate
+ * limit.
+ * @throws BatonError if the host's certificates are not ordered
+ */
 export function earlyRenewal(facts: Facts, host: string): HttpsEdit {
   const { table, wallMs } = facts;
   const served = table.certificates.find(host, wallMs);

@@ -1,5 +1,6 @@
 /**
- * The waits after a failed request to the authority. They are replicated, so they outlast failovers and restarts.
+ * Decides the waits after a failed request to the certificate authority (ACME). A backoff delays the order of
+ * one host, and a pause delays all requests. Both are replicated, so they outlast failovers and restarts.
  *
  * A `Retry-After` with 429 or 503 holds for all hosts, unless the authority's message names the host or its domain.
  */
@@ -10,34 +11,44 @@ import { domainBudget, emptyUntil } from './budgets.ts';
 
 export interface AcmeFailure {
   /**
-   * `outage`: the authority is unreachable or broken. `no-account`: it does not know the account. `rejected`: it refuses this host.
-   * `lost`: it does not know the order. `slow`: the order is still open. `deactivated`: it refuses the account's key for good.
+   * - `outage`: the authority is unreachable or broken.
+   * - `no-account`: it does not know the account.
+   * - `deactivated`: it refuses the account's key for good.
+   * - `rejected`: it refuses this host.
+   * - `lost`: it does not know the order.
+   * - `slow`: the order is still open.
    */
   readonly kind: 'outage' | 'no-account' | 'deactivated' | 'rate-limit' | 'rejected' | 'lost' | 'slow';
   readonly reason: string;
-  /** From the header `Retry-After`. */
+  /** The time from the header `Retry-After`. */
   readonly retryAfterMs?: number | undefined;
 }
 
 const MINUTE_MS = 60_000;
-/** Let's Encrypt allows five failed validations of a host in an hour. The sixth order comes after 81 minutes. */
+/**
+ * The waits after successive rejections. Let's Encrypt allows five failed validations of a host in an hour,
+ * and the sixth order comes after 81 minutes.
+ */
 const REJECTION_MS = [10_000, MINUTE_MS, 5 * MINUTE_MS, 15 * MINUTE_MS, 60 * MINUTE_MS, 180 * MINUTE_MS];
 const FIRST_OUTAGE_MS = 2_000;
-/** For a rate limit without `Retry-After`. */
+/** The first wait for a rate limit without `Retry-After`. */
 const FIRST_RATE_LIMIT_MS = MINUTE_MS;
 const LAST_RATE_LIMIT_MS = 60 * MINUTE_MS;
-/** Above the longest period of a rate limit. */
+/** The longest `Retry-After` that is obeyed, which is above the longest period of a rate limit. */
 const MAX_RETRY_AFTER_MS = 8 * 1_440 * MINUTE_MS;
 /** The longest `Retry-After` that counts as the interval between two polls, and the interval that replaces a longer one. */
 const MAX_POLL_MS = MINUTE_MS;
 const USUAL_POLL_MS = 10_000;
 
-/** ZeroSSL sends a day for a validation that ends within minutes (https://github.com/acmesh-official/acme.sh/issues/6221). */
+/**
+ * Returns the interval between two polls of an order. ZeroSSL sends a day for a validation that ends within
+ * minutes (https://github.com/acmesh-official/acme.sh/issues/6221).
+ */
 export function pollIntervalMs(retryAfterMs = 0): number {
   return retryAfterMs > MAX_POLL_MS ? USUAL_POLL_MS : retryAfterMs;
 }
 
-/** A wait that began in the future was set by a wrong clock. */
+/** Whether the wait is in force. One that began in the future was set by a wrong clock, and is ignored. */
 export function isWaiting(backoff: Backoff | undefined, wallMs: number): backoff is Backoff {
   return (
     backoff !== undefined && wallMs < backoff.untilMs && wallMs > backoff.sinceMs - limits.hostClockSkewMs
@@ -68,7 +79,10 @@ export interface Failed {
   readonly domain: string;
 }
 
-/** Only a failure that concerns all hosts pauses the others: one bad name must not delay their renewals. */
+/**
+ * Returns the edit after a failed request for an order. Only a failure that concerns all hosts pauses the
+ * others, because one bad name must not delay their renewals.
+ */
 export function afterFailure(failed: Failed, failure: AcmeFailure, wallMs: number): HttpsEdit {
   const { account, order, domain } = failed;
   const backoff = next(order.backoff, failure, wallMs);
@@ -110,7 +124,10 @@ export function afterFailure(failed: Failed, failure: AcmeFailure, wallMs: numbe
   }
 }
 
-/** A failed request for advice only delays the next one, unless the authority asks all requests to wait. */
+/**
+ * Returns the edit after a failed request for advice on a renewal. That only delays the next such request,
+ * unless the failure concerns all requests.
+ */
 export function afterAdviceFailure(
   { order, pause }: Pick<Failed, 'order' | 'pause'>,
   failure: AcmeFailure,

@@ -1,16 +1,26 @@
-/** The names that public authorities refuse. A private authority may certify any name. */
+/**
+ * Recognizes the host names that public certificate authorities refuse, so that steps.ts places no order for
+ * them, and can explain why. A private authority may certify any name. An authority is identified by the URL
+ * of its ACME directory.
+ */
 
-/** The directories of Let's Encrypt, ZeroSSL, Google Trust Services and SSL.com. */
+/** Matches the directories of Let's Encrypt, ZeroSSL, Google Trust Services and SSL.com. */
 const PUBLIC = /^https:\/\/[^/]+\.(?:letsencrypt\.org|zerossl\.com|pki\.goog|ssl\.com)\//;
-/** Special-use names (RFC 6761, 6762 and 8375), and the usual private ones (RFC 6762, appendix G). */
+/** Matches special-use names (RFC 6761, 6762 and 8375), and the usual private ones (RFC 6762, appendix G). */
 const NOT_PUBLIC =
   /\.(?:test|example|invalid|local|localdomain|home\.arpa|internal|intranet|private|corp|home|lan)$/;
-/** RFC 5890, section 2.3.1. `xn--` begins an international name. */
+/**
+ * Matches the labels that RFC 5890, section 2.3.1, reserves, except `xn--`, which begins an international
+ * name.
+ */
 const RESERVED_LABEL = /^(?!xn)..--/;
 
 export const isPublicAuthority = (directory: string): boolean => PUBLIC.test(directory);
 
-/** Follows policy/pa.go of Boulder, Let's Encrypt's server. Undefined: the authority may certify the host. */
+/**
+ * Returns why the authority would refuse the host, or undefined if it may certify it. This follows
+ * policy/pa.go of Boulder, Let's Encrypt's server.
+ */
 export function refusalOf(directory: string, host: string): string | undefined {
   if (!isPublicAuthority(directory)) return undefined;
   if (!host.includes('.') || NOT_PUBLIC.test(host))

@@ -1,4 +1,8 @@
-/** When a certificate is renewed. */
+/**
+ * Decides when the certificate of a host name is renewed, and when one that nothing renews is reported. An
+ * authority may give advice, which is a window for the renewal (RFC 9773). steps.ts plans the orders by these
+ * times.
+ */
 import { hashLane } from '../../lib/lanes.ts';
 import type { Certificate, RenewalAdvice } from '../model/https.ts';
 
@@ -8,11 +12,17 @@ const DAY_MS = 24 * HOUR_MS;
 
 type Dated = Pick<Certificate, 'fingerprint' | 'notBeforeMs' | 'notAfterMs' | 'storedMs'>;
 
-/** Some authorities date a certificate back, so only the time since its issue counts. */
+/**
+ * Returns the certificate's lifetime. Some authorities date a certificate back, so only the time since its
+ * issue counts.
+ */
 const lifetimeOf = ({ notBeforeMs, notAfterMs, storedMs }: Dated): number =>
   notAfterMs - Math.min(notAfterMs, Math.max(notBeforeMs, storedMs));
 
-/** A random time in the authority's window (RFC 9773, section 4.2), the same for every leader. Without one: when a third is left. */
+/**
+ * Returns when to renew. With advice, that is a random time in the authority's window (RFC 9773, section
+ * 4.2), the same for every leader. Otherwise it is when a third of the lifetime is left.
+ */
 export function renewalMsOf(stored: Dated, advice: RenewalAdvice | undefined, wallMs: number): number {
   // A time in the future was taken from a wrong clock.
   const certificate =
@@ -27,7 +37,9 @@ export function renewalMsOf(stored: Dated, advice: RenewalAdvice | undefined, wa
   return Math.ceil(Math.max(earliestMs, Math.min(chosenMs, notAfterMs - lifetimeMs / 6)));
 }
 
-/** RFC 9773, section 4.3.2, suggests these bounds. */
+/**
+ * Returns the advice with the time to ask again, within the bounds that RFC 9773, section 4.3.2, suggests.
+ */
 export function adviceOf(
   window: RenewalAdvice['window'],
   retryAfterMs: number | undefined,
@@ -36,12 +48,18 @@ export function adviceOf(
   return { window, askAgainMs: wallMs + Math.min(DAY_MS, Math.max(MINUTE_MS, retryAfterMs ?? 6 * HOUR_MS)) };
 }
 
-/** From then on, a certificate that nothing renews is reported: its last 30 days, or the last quarter of a short life. */
+/**
+ * Returns from when a certificate that nothing renews is reported: in its last 30 days, or the last quarter
+ * of a short life.
+ */
 export function warningMsOf({ notBeforeMs, notAfterMs }: Dated): number {
   return notAfterMs - Math.min(30 * DAY_MS, (notAfterMs - notBeforeMs) / 4);
 }
 
-/** From then on, the hosts of an uploaded certificate are ordered. The operator has the first two thirds of the warning to replace it. */
+/**
+ * Returns from when the hosts of an uploaded certificate are ordered. The operator has the first two thirds
+ * of the warning to replace it.
+ */
 export function successorMsOf(uploaded: Dated): number {
   return Math.ceil(uploaded.notAfterMs - (uploaded.notAfterMs - warningMsOf(uploaded)) / 3);
 }

@@ -1,4 +1,8 @@
-/** The rows of `baton cert list`: each certificate, and each host that has none. */
+/**
+ * Builds the rows of `baton cert list`: one for each certificate, and one for each host name that needs a
+ * certificate and has none. A row's state follows from the next step that steps.ts would take. The metrics
+ * count the same rows.
+ */
 import { wildcardOf } from '../model/host-route.ts';
 import type { Certificate } from '../model/https.ts';
 import { troubleOf } from './checks.ts';
@@ -6,7 +10,7 @@ import { renewalMsOf, warningMsOf } from './renewal.ts';
 import { Steps, type Facts, type Wait } from './steps.ts';
 import type { WantedHost } from './wanted-hosts.ts';
 
-/** `baton cert --help` describes each. */
+/** The states of a row, each of which `baton cert --help` describes. */
 export const CERTIFICATE_STATES = [
   'valid',
   'unused',
@@ -24,15 +28,15 @@ export type CertificateState = (typeof CERTIFICATE_STATES)[number];
 
 export interface CertificateRow {
   readonly names: readonly string[];
-  /** Undefined: the host has none. */
+  /** The certificate, or undefined for a host that has none. */
   readonly certificate: Certificate | undefined;
-  /** Whose callers get it. */
+  /** The hosts whose callers get the certificate. */
   readonly hosts: readonly string[];
-  /** Those that it serves. */
+  /** The functions that it serves. */
   readonly functions: readonly string[];
   readonly state: CertificateState;
   readonly reason: string;
-  /** Of the renewal, or of the next attempt. */
+  /** The time of the renewal, or of the next attempt. */
   readonly nextMs: number | undefined;
 }
 
@@ -48,7 +52,10 @@ const STATE_OF: Readonly<Record<Wait['cause'], CertificateState>> = {
 const UPLOAD_HINT = 'replace it with baton cert set';
 const UNROUTED: Progress = { state: 'needs-upload', reason: 'no route has this host', nextMs: undefined };
 
-/** @param hosts undefined: all, and the certificates that serve none */
+/**
+ * Returns the rows for these hosts. Without the list, it returns those of all hosts, and of the certificates
+ * that serve none.
+ */
 export function certificateRows(facts: Facts, hosts?: readonly WantedHost[]): CertificateRow[] {
   const { table, wanted, wallMs } = facts;
   const steps = new Steps(facts);
@@ -83,7 +90,10 @@ export function certificateRows(facts: Facts, hosts?: readonly WantedHost[]): Ce
   return rows;
 }
 
-/** The rows for these hosts and wildcards, and for the routed hosts under the wildcards. Hosts without a certificate come first. */
+/**
+ * Returns the rows for these hosts and wildcards, and for the routed hosts under the wildcards. Hosts without
+ * a certificate come first.
+ */
 export function servedRows(facts: Facts, names: readonly string[]): CertificateRow[] {
   const asked = new Set(names);
   const named = names.map((host) => facts.wanted.get(host) ?? { host, functions: [], isTag: false });
@@ -93,7 +103,7 @@ export function servedRows(facts: Facts, names: readonly string[]): CertificateR
   return certificateRows(facts, [...named, ...covered]);
 }
 
-/** The last failure stays visible while the next attempt runs. */
+/** Returns the state of a host's order. The last failure stays visible while the next attempt runs. */
 function progressOf({ table, checks }: Facts, steps: Steps, wanted: WantedHost): Progress {
   const step = steps.of(wanted);
   const check = checks.get(wanted.host);

@@ -1,10 +1,13 @@
 /**
- * Decides the next step towards each host's certificate. Any leader can continue from the replicated state.
+ * Decides the next step towards the certificate of each host name, which the leader orders from an authority
+ * by ACME (orders.ts carries the steps out). It checks that the name leads to this cluster, places an order,
+ * and completes it. Later it asks the authority for advice on the renewal. Each step follows from the
+ * replicated state and the recent checks, so any leader can continue.
  *
- *   CO1  only a host of a route, a tag or a preview is ordered, and only while the account is enabled;
- *   CO2  an order needs a recent check that the host leads to this cluster;
- *   CO3  one order is placed at a time, and stored before the next, so a failover loses at most one;
- *   CO4  no request is sent during a pause, and one at a time after it.
+ *   CO1  Only a host of a route, a tag or a preview is ordered, and only while the account is enabled.
+ *   CO2  An order needs a recent check that the host leads to this cluster.
+ *   CO3  One order is placed at a time, and stored before the next, so a failover loses at most one.
+ *   CO4  No request is sent during a pause (a wait that applies to all hosts), and one at a time after it.
  */
 import { limits } from '../../lib/limits.ts';
 import type { HttpsTable } from '../metadata/https-table.ts';
@@ -35,11 +38,11 @@ export type Action =
 
 export interface Wait {
   readonly kind: 'wait';
-  /** `not-due`: the host has its certificate. `upload`: it cannot be ordered. */
+  /** With `not-due` the host has its certificate, and with `upload` it cannot be ordered. */
   readonly cause: 'not-due' | 'upload' | 'dns' | 'rate-limit' | 'failure';
   readonly reason: string;
   readonly untilMs: number;
-  /** Of a check before then. */
+  /** The time of a check that is due before `untilMs`. */
   readonly wakeMs?: number;
 }
 
@@ -48,7 +51,7 @@ const CHECK_VALID_MS = 60_000;
 const RETRY_AFTER_REPAIR_MS = 60_000;
 const CHECKS_AT_ONCE = 16;
 const REQUESTS_AT_ONCE = 4;
-/** Rows that one command removes. */
+/** The most rows of each kind that one command removes. */
 const SWEEP_ROWS = 200;
 
 const wait = (cause: Wait['cause'], reason: string, untilMs = Infinity): Wait => ({
@@ -58,15 +61,15 @@ const wait = (cause: Wait['cause'], reason: string, untilMs = Infinity): Wait =>
   untilMs,
 });
 
-/** The authority has refused an order of this host, and the wait is not for a rate limit. */
+/** Whether the authority has refused an order of this host, and the wait is not for a rate limit. */
 function isRejected(order: HostOrder | undefined): order is HostOrder & { readonly backoff: Backoff } {
   return order?.rejections !== undefined && order.backoff?.isRateLimit === false;
 }
 
-/** Plans for one moment. */
+/** Decides the steps for the facts of one moment. */
 export class Steps {
   readonly #facts: Facts;
-  /** The tags and previews that may be ordered. */
+  /** The hosts of tags and previews that may be ordered. */
   #admittedTags: ReadonlySet<string> | undefined;
 
   constructor(facts: Facts) {
@@ -102,7 +105,7 @@ export class Steps {
       : this.#watching(host, failure);
   }
 
-  /** The repair of an address ends the wait after a rejection. */
+  /** Returns the order's wait. The repair of an address ends the wait after a rejection early. */
   #backoffOf(order: HostOrder | undefined): Backoff | undefined {
     if (!isRejected(order)) return order?.backoff;
     const { host, backoff } = order;
@@ -110,7 +113,10 @@ export class Steps {
     return { ...backoff, untilMs: Math.min(backoff.untilMs, backoff.sinceMs + RETRY_AFTER_REPAIR_MS) };
   }
 
-  /** Let's Encrypt tries only one IPv4 address (Boulder, va/http.go), so one that is down may have caused the rejection. */
+  /**
+   * Keeps checking a host while it waits after a rejection. Let's Encrypt tries only one IPv4 address
+   * (Boulder, va/http.go), so one that is down may have caused the rejection.
+   */
   #watching(host: string, failure: Wait): Action | Wait {
     const { checks, wallMs } = this.#facts;
     const check = checks.get(host);
@@ -120,7 +126,7 @@ export class Steps {
     return { ...failure, wakeMs: Math.min(failure.untilMs, recheckMsOf(check)) };
   }
 
-  /** Until then, uploaded certificates make an order for the host unnecessary. */
+  /** Returns until when uploaded certificates make an order for the host unnecessary. */
   #uploadEndMs(host: string): number {
     const covering = this.#facts.table.certificates.covering(host);
     return Math.max(0, ...covering.filter(({ isUploaded }) => isUploaded).map(successorMsOf));
@@ -142,7 +148,10 @@ export class Steps {
     return refusalOf(this.#facts.table.account?.directory ?? '', host);
   }
 
-  /** Those that have a certificate keep their place. */
+  /**
+   * Chooses the hosts of tags and previews that may be ordered. Those that have a certificate keep their
+   * place.
+   */
   #admitTags(): ReadonlySet<string> {
     const { wanted, table } = this.#facts;
     const hosts = [...wanted.all()].flatMap(({ host, isTag }) =>
@@ -187,7 +196,10 @@ export class Steps {
     return { kind: 'place', charges: account.ignoresRateLimits ? [] : budgets, replaces };
   }
 
-  /** Let's Encrypt exempts renewals from its limits on orders and domains. Early ones count against that of the host. */
+  /**
+   * Returns the budgets (budgets.ts) that an order is charged to. Let's Encrypt exempts renewals from its
+   * limits on orders and domains. Early ones count against that of the host.
+   */
   #budgetsOf({ host, isTag }: WantedHost, isRenewal: boolean): Budget[] {
     const { table, registeredDomain } = this.#facts;
     const { isCharged = false, isRequested = false } = table.orders.get(host) ?? {};
@@ -196,7 +208,10 @@ export class Steps {
     return [ORDERS, domainBudget(registeredDomain(host)), hostBudget(host), ...(isTag ? [TAGS] : [])];
   }
 
-  /** @param running the actions in progress, by host @returns those to start, and the time of the next one that waits */
+  /**
+   * Returns the actions to start, and the time of the next one that waits.
+   * @param running the actions in progress, by host
+   */
   plan(running: ReadonlyMap<string, Action>): { start: Map<string, Action>; nextMs: number } {
     const { wanted, table } = this.#facts;
     const due: { host: string; action: Action; rank: number; failedMs: number }[] = [];
@@ -233,7 +248,7 @@ export class Steps {
     return busy.length - checks < (table.pause === undefined ? REQUESTS_AT_ONCE : 1);
   }
 
-  /** Removes the rows that nothing needs any more. Undefined: there are none. */
+  /** Returns the edit that removes the rows which nothing needs any more, or undefined if there are none. */
   sweep(): HttpsEdit | undefined {
     const { table, wanted, wallMs } = this.#facts;
     const isNeeded = (host: string): boolean => wanted.get(host) !== undefined && !this.#hasUpload(host);
@@ -255,7 +270,9 @@ export class Steps {
   }
 }
 
-/** Open orders first, then renewals, new hosts, those of tags and previews, and advice. */
+/**
+ * Ranks an action. Open orders come first, then renewals, new hosts, those of tags and previews, and advice.
+ */
 function rankOf({ kind }: Action, { isTag }: WantedHost, isRenewal: boolean): number {
   if (kind === 'complete') return 0;
   if (kind === 'ask-advice') return 4;

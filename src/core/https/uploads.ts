@@ -1,4 +1,7 @@
-/** The rules for uploaded certificates. */
+/**
+ * The rules for certificates that users upload with `baton cert set`: which earlier uploads one replaces, and
+ * which names an API token with a prefix may use. The leader applies them (control-plane/https/https.ts).
+ */
 import type { ReadonlyTables } from '../metadata/tables.ts';
 import { wildcardOf } from '../model/host-route.ts';
 import type { Certificate } from '../model/https.ts';
@@ -6,7 +9,7 @@ import { reaches } from '../model/token.ts';
 
 type Tables = Pick<ReadonlyTables, 'https' | 'functions'>;
 
-/** An upload replaces the uploaded certificates whose names it all has. */
+/** Returns the uploaded certificates that an upload replaces, which are those whose names it all has. */
 export function replacedBy({ https }: Pick<Tables, 'https'>, names: readonly string[]): Certificate[] {
   const covered = new Set(names);
   const candidates = new Set(names.flatMap((name) => https.certificates.named(name)));
@@ -14,8 +17,9 @@ export function replacedBy({ https }: Pick<Tables, 'https'>, names: readonly str
 }
 
 /**
- * The first name for which a token may not change certificates. As for routes, a wildcard and the hosts that it covers count as one host.
- * @param domains of the data planes; their hosts belong to all functions
+ * Returns the first name for which a token with this prefix may not change certificates. As for routes, a
+ * wildcard and the hosts that it covers count as one host.
+ * @param domains the domains of the data planes, whose hosts belong to all functions
  */
 export function closedName(
   { https, functions }: Tables,

@@ -1,4 +1,8 @@
-/** The hosts that need a certificate: an index over the routes, tags and previews of all functions. */
+/**
+ * The leader's index of the host names that need a certificate. They come from the functions' host routes,
+ * and from the addresses of tags and previews under the data planes' domains. orders.ts updates it, and
+ * steps.ts plans the orders.
+ */
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { joinAddress } from '../model/address.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -8,21 +12,21 @@ export interface WantedHost {
   /** A host or a wildcard. */
   readonly host: string;
   readonly functions: readonly FunctionName[];
-  /** Only tags and previews use it. */
+  /** Whether only tags and previews use the host. */
   readonly isTag: boolean;
 }
 
 type Named = Pick<FunctionRecord, 'name' | 'tags' | 'settings'>;
 
-/** No authority certifies names under `localhost` (RFC 6761, section 6.3). */
+/** Whether the host is under `localhost`, which no authority certifies (RFC 6761, section 6.3). */
 const isLocal = (host: string): boolean => `.${host}`.endsWith('.localhost');
 
 export class WantedHosts {
-  /** Of the data planes. */
+  /** The domains of the data planes. */
   readonly domains: readonly string[];
   readonly #byFunction = new Map<FunctionUid, readonly WantedHost[]>();
   readonly #byHost = new Map<string, WantedHost>();
-  /** By host: its use by each function. */
+  /** For each host, its use by each function. */
   readonly #uses = new Map<string, Map<FunctionUid, WantedHost>>();
 
   constructor(domains: readonly string[], records: readonly (Named & Pick<FunctionRecord, 'uid'>)[]) {
@@ -30,7 +34,7 @@ export class WantedHosts {
     for (const record of records) this.put(record.uid, record);
   }
 
-  /** The oldest first. */
+  /** Returns all hosts, the oldest first. */
   all(): Iterable<WantedHost> {
     return this.#byHost.values();
   }
@@ -43,7 +47,7 @@ export class WantedHosts {
     return (this.#byFunction.get(uid) ?? []).flatMap(({ host }) => this.get(host) ?? []);
   }
 
-  /** @param record undefined: the function was deleted */
+  /** Updates a function's hosts. `record` is undefined if it was deleted. */
   put(uid: FunctionUid, record: Named | undefined): void {
     const before = this.#byFunction.get(uid) ?? [];
     const after = record === undefined ? [] : this.#hostsOf(record);

@@ -1,19 +1,28 @@
-/** Decides whether most of a function's recent requests fail. failure-run.ts covers functions with too few requests for that. */
+/**
+ * Decides whether most of a function's recent requests fail, for the leader's alerts. failure-run.ts covers
+ * functions with too few requests for that.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { CallerOutcomes } from '../model/request-counts.ts';
 
-/** Longer than the gaps that an alert bridges, so that each success restarts the wait for it. */
+/**
+ * A success counts as recent for this long. That is longer than the gaps that an alert bridges, so that each
+ * success restarts the wait for it.
+ */
 const RECENT_SUCCESS_MS = 20_000;
 
 /** A function's requests in the last `limits.metricsWindowMs`. */
 export interface RecentRequests extends CallerOutcomes {
-  /** The time since the last successful request. Infinite: there was none in this term. */
+  /** The time since the last successful request. It is infinite if there was none in this term. */
   readonly sinceSuccessMs: number;
   /** Whether synchronous requests wait for a sandbox now, or the function's scale is limited by CPU. */
   readonly isOverloaded: boolean;
 }
 
-/** Callers also abandon long polls. A function with those succeeds now and then, and lacks neither sandboxes nor CPU. */
+/**
+ * Returns the abandoned requests that count as failures. Callers also abandon long polls, but a function with
+ * those succeeds now and then, and lacks neither sandboxes nor CPU.
+ */
 export function unanswered({ abandoned, isOverloaded, sinceSuccessMs }: RecentRequests): number {
   return isOverloaded || sinceSuccessMs >= RECENT_SUCCESS_MS ? abandoned : 0;
 }

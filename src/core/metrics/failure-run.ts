@@ -1,16 +1,17 @@
 /**
- * A function's failed requests in a row, which show a fault however rarely it is called. Any response below 500 ends the run. An abandoned
- * request may be a long poll, so it neither ends nor extends it.
+ * A failure run is a function's failed requests in a row. It shows a fault however rarely the function is
+ * called, so the leader uses it for alerts. Any response below 500 ends the run. An abandoned request may be
+ * a long poll, so it neither ends nor extends it.
  */
 import { limits } from '../../lib/limits.ts';
 import type { RequestCounts } from '../model/request-counts.ts';
 
 export interface FailureRun {
   readonly failures: number;
-  /** From the first failure to the last. */
+  /** The time from the first failure to the last. */
   readonly spanMs: number;
   readonly lastMs: number;
-  /** A success preceded it in this term. Otherwise it may have begun under an earlier leader. */
+  /** Whether a success preceded the run in this term. Otherwise it may have begun under an earlier leader. */
   readonly isWhole: boolean;
 }
 

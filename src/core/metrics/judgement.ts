@@ -1,11 +1,14 @@
 /**
- * Chooses the requests by which a canary is compared with its baseline. A visitor stays with its revision, so its requests are not
- * independent samples (ADR 86).
+ * Chooses the requests by which a canary is compared with its baseline, the revision before it. canaries.ts
+ * in the leader calls `judge`, and comparison.ts has the statistics. A visitor is a browser that a cookie
+ * keeps on one revision, so its requests are not independent samples (ADR 86). Declined requests are those
+ * with a redirect or a 4xx status, and the outlier is the visitor with the most of them.
  *
- *   JG1  each side is judged without the redirects and 4xx statuses of the visitor that got the most of them. Its server errors count;
- *   JG2  if the canary has too few requests besides that visitor's, those statuses can delay the verdict, but cause no rollback;
- *   JG3  the sides may have different proportions of visitors. So a rise of those statuses must also show among the visitors alone, or among
- *        the other callers alone.
+ *   JG1  Each side is judged without the outlier's declined requests. Its server errors count.
+ *   JG2  If the canary has too few requests besides the outlier's, declined requests can delay the verdict,
+ *        but cause no rollback.
+ *   JG3  The sides may have different proportions of visitors. So a rise of declined requests must also show
+ *        among the visitors alone, or among the other callers alone.
  */
 import { limits } from '../../lib/limits.ts';
 import {
@@ -17,14 +20,17 @@ import {
 } from '../model/request-counts.ts';
 import { compare, compareDeclined, unserved, type Comparison } from './comparison.ts';
 
-/** All requests of a revision in one step. */
+/** All requests of a revision in one step of the canary. */
 export interface Side extends Responses {
   readonly visitors: VisitorCounts;
 }
 
 export interface Judgement {
   readonly comparison: Comparison;
-  /** `declined`: the errors below include redirects and 4xx statuses. `one-visitor`: so they do, and JG2 applies. */
+  /**
+   * With `declined`, the errors below include redirects and 4xx statuses. With `one-visitor` they do too, and
+   * JG2 applies.
+   */
   readonly basis: 'errors' | 'declined' | 'one-visitor';
   readonly own: Outcomes;
   readonly baseline: Outcomes;
@@ -41,7 +47,10 @@ function judgeErrors(own: Outcomes, baseline: Outcomes): Judgement {
   return { comparison: compare(own, baseline), basis: 'errors', own, baseline };
 }
 
-/** JG1: a flood of 404s would dilute the error rate. */
+/**
+ * Returns the errors among the requests without the outlier's declined ones, because a flood of 404s would
+ * dilute the error rate (JG1).
+ */
 function errorsOf(side: Side): Outcomes {
   const others = side.requests - outlierOf(side).declined;
   return { requests: Math.max(others, Math.min(side.requests, limits.canaryRequests)), errors: side.errors };
@@ -51,7 +60,9 @@ interface Groups {
   readonly all: Responses;
   readonly visitors: Responses;
   readonly others: Responses;
-  /** JG2: the outlier is still among the visitors. */
+  /**
+   * Whether the outlier is still among the visitors, because too few requests would be left without it (JG2).
+   */
   readonly hasOutlier: boolean;
 }
 

@@ -1,15 +1,22 @@
-/** Merges the data planes' histories of one function. A period that nobody knows has no figures. */
+/**
+ * Merges the data planes' histories of one function's requests (function-history.ts) into the periods of a
+ * chart, for metrics-history.ts in the API. A period is one slot of time, summed over all data planes. One
+ * that no data plane knows has no figures, so that it does not look idle.
+ */
 import { RESOLUTIONS, type HistorySlot, type Resolution } from './function-history.ts';
 
-/** A rate over less time would be mostly noise. */
+/**
+ * A data plane's slot counts only if it knows this much of it, because a rate over less time would be mostly
+ * noise.
+ */
 const MIN_KNOWN_MS = 1_000;
-/** The current slot is left out while it is younger. */
+/** The current slot is left out while it is younger than this. */
 const MIN_CURRENT_MS = 5_000;
 /** Data planes that know this share of a slot less than others still count as complete, as after starting one by one. */
 const TOLERANCE = 0.1;
 
 export interface Period {
-  /** `partial`: some data plane lacks it, so the counts are lower bounds. */
+  /** With `partial`, some data plane lacks the period, so the counts are lower bounds. */
   readonly coverage: 'complete' | 'partial' | 'unknown';
   readonly durationMs?: number;
   readonly rate?: number;
@@ -27,7 +34,7 @@ export interface Range extends Resolution {
   readonly lastAgoMs: number;
 }
 
-/** The finest slots that cover the range. @param rangeMs at most `limits.historyMs` */
+/** Returns the finest slots that cover the range, or undefined if it exceeds `limits.historyMs`. */
 export function rangeOf(rangeMs: number, wallMs: number): Range | undefined {
   const slotMs = RESOLUTIONS.find((one) => one.slotMs * one.slots >= rangeMs)?.slotMs;
   if (slotMs === undefined) return undefined;
@@ -36,7 +43,10 @@ export function rangeOf(rangeMs: number, wallMs: number): Range | undefined {
   return { slotMs, slots: Math.ceil(rangeMs / slotMs), lastAgoMs };
 }
 
-/** @param parts one for each data plane; undefined: it sent none */
+/**
+ * Merges one slot.
+ * @param parts one for each data plane, which is undefined if that sent none
+ */
 export function periodOf(parts: readonly (HistorySlot | undefined)[], slotMs: number): Period {
   const known = parts.filter((part) => part !== undefined).filter(({ knownMs }) => knownMs >= MIN_KNOWN_MS);
   const sum = (value: (slot: HistorySlot) => number): number =>
@@ -64,5 +74,5 @@ export function periodOf(parts: readonly (HistorySlot | undefined)[], slotMs: nu
   };
 }
 
-/** The histograms are not more precise. */
+/** Rounds to three digits, because the histograms are not more precise. */
 const rounded = (ms: number): number => Number(ms.toPrecision(3));

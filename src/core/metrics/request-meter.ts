@@ -1,6 +1,7 @@
 /**
- * A data plane's counts of requests by revision: totals for its `/metrics` (revision-totals.ts), and increments for the leader. A revision's
- * requests are recent for `limits.seriesIdleMs`.
+ * Counts a data plane's requests by revision, in two forms: totals for its `/metrics` (revision-totals.ts),
+ * and increments, which the next reports take to the leader. A revision's requests count as recent for
+ * `limits.seriesIdleMs`.
  */
 import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -12,7 +13,10 @@ import { VisitorTally } from './visitor-tally.ts';
 
 const NOT_MODIFIED = 304;
 const EXPIRE_EVERY_MS = 10_000;
-/** Older increments were counted without a leader, and would distort the next one's rates. */
+/**
+ * An increment that is older than this is dropped. It was counted without a leader, and would distort the
+ * next one's rates.
+ */
 const STALE_MS = 30_000;
 /** A visitor's row, the sum of all, or the counts of refusals take at most the room of this many buckets in a report. */
 const ROW_BUCKETS = 5;
@@ -42,13 +46,14 @@ export class RequestMeter {
   readonly totals: RevisionTotals = new RevisionTotals();
   /** The revisions with recent requests. */
   readonly #revisions = new Map<RevisionId, Metered>();
-  /** Revisions with an increment, oldest first. */
+  /** The revisions with an increment, oldest first. */
   readonly #unreported = new Map<RevisionId, Metered>();
   #expiredMs = 0;
 
   /**
-   * @param ms from the request's arrival to the response headers
-   * @param visitor the id in its cookie
+   * Counts a request that has ended.
+   * @param ms the time from the request's arrival to the response headers
+   * @param visitor the id in its cookie, if that keeps a browser on the revision (visitors.ts)
    */
   ended(revision: RevisionId, status: number, ms: number, nowMs: number, visitor?: number): void {
     const metered = this.#touch(revision, nowMs);
@@ -69,8 +74,9 @@ export class RequestMeter {
   }
 
   /**
-   * A request that baton refused before it chose a revision. The leader gets errors and the refusals of a rate limit, apart from the
-   * revision's own results. Other refusals, such as a scanner's 401s, would only dilute the function's error rate.
+   * Counts a request that baton refused before it chose a revision, under the function's main revision. The
+   * leader gets errors and the refusals of a rate limit, apart from the revision's own results. Other
+   * refusals, such as a scanner's 401s, would only dilute the function's error rate.
    */
   refused(main: RevisionId, status: number, ms: number, nowMs: number): void {
     const metered = this.#touch(main, nowMs);
@@ -117,7 +123,8 @@ export class RequestMeter {
 
   /**
    * Brings {@link totals} up to date for a scrape.
-   * @param busy revisions with requests in flight or queued. They are not idle, even if no request has ended
+   * @param busy the revisions with requests in flight or queued, which are not idle even if no request has
+   * ended
    */
   refresh(busy: readonly RevisionId[], nowMs: number): void {
     for (const revision of busy) this.#touch(revision, nowMs);
@@ -164,7 +171,7 @@ export class RequestMeter {
     if (nowMs - this.#expiredMs < EXPIRE_EVERY_MS) return;
     this.#expiredMs = nowMs;
     for (const [revision, { lastMs }] of this.#revisions) {
-      // They are in the order of their last periods.
+      // The revisions are in the order of their last periods, so all later ones are recent.
       if (periodOf(lastMs) > periodOf(nowMs - limits.seriesIdleMs)) break;
       if (nowMs - lastMs < limits.seriesIdleMs) continue;
       this.#revisions.delete(revision);

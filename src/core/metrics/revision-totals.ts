@@ -1,16 +1,18 @@
 /**
- * A data plane's totals by revision, for its `/metrics`. Prometheus counts only the growth between two samples of a series, so a revision
- * should have its series before its requests arrive.
+ * A data plane's totals of requests by revision, which it exports at `/metrics`. request-meter.ts updates
+ * them. Prometheus counts only the growth between two samples of a series, so a revision should have its
+ * series before its requests arrive.
  *
- *   RM1  at most `limits.revisionSeries` revisions have totals of their own. Those with recent requests come first, and share one set if
- *        there are too many;
- *   RM2  the remaining room goes to revisions that callers can reach, by the time of their last request or deployment;
- *   RM3  a revision that loses its totals keeps its count of errors.
+ *   RM1  At most `limits.revisionSeries` revisions have totals of their own. Those with recent requests come
+ *        first, and share one set if there are too many.
+ *   RM2  The remaining room goes to revisions that callers can reach, by the time of their last request or
+ *        deployment.
+ *   RM3  A revision that loses its totals keeps its count of errors.
  */
 import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 
-/** Upper bounds of the exported histogram, up to the longest `timeoutMs`. */
+/** The upper bounds of the exported histogram's buckets, up to the longest `timeoutMs`. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [
   1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000, 60_000, 120_000, 300_000,
   900_000, 3_600_000,
@@ -19,9 +21,9 @@ export const LATENCY_BOUNDS_MS: readonly number[] = [
 const ERROR_CLASS = 4;
 
 export class Totals {
-  /** Index 0 counts 1xx. */
+  /** The counts by class of status, with 1xx at index 0. */
   readonly byClass: Float64Array = new Float64Array(5);
-  /** Not cumulative. The last one has no upper bound. */
+  /** The counts by bucket, which are not cumulative. The last bucket has no upper bound. */
   readonly byLatency: Float64Array = new Float64Array(LATENCY_BOUNDS_MS.length + 1);
   sumMs = 0;
   abandoned = 0;
@@ -43,9 +45,9 @@ export class Totals {
 export class RevisionTotals {
   readonly shared: Totals = new Totals();
   readonly #recent = new Map<RevisionId, Totals>();
-  /** RM2. The first one loses its totals first. */
+  /** The totals of revisions without recent requests (RM2). The first one loses its totals first. */
   readonly #idle = new Map<RevisionId, Totals>();
-  /** RM3, for up to `limits.idleSeries` revisions that had errors. Oldest first. */
+  /** The errors of up to `limits.idleSeries` revisions that have lost their totals, oldest first (RM3). */
   readonly #errors = new Map<RevisionId, number>();
 
   /** The revisions with recent requests and totals of their own. */
@@ -57,24 +59,26 @@ export class RevisionTotals {
     return this.#idle;
   }
 
-  /** The next revision with a request may have to use the shared totals. */
+  /**
+   * Whether all room is taken, so that the next revision with a request may have to use the shared totals.
+   */
   get isFull(): boolean {
     return this.#recent.size + this.#idle.size >= limits.revisionSeries;
   }
 
-  /** Of a revision without totals of its own. */
+  /** Returns the count of errors of a revision without totals of its own. */
   errorsOf(revision: RevisionId): number {
     return this.#errors.get(revision) ?? 0;
   }
 
-  /** The revision has a request, and no totals among the recent ones. */
+  /** Returns the totals for a revision that has a request, and is not among the recent ones. */
   activate(revision: RevisionId): Totals {
     const totals = this.#takeIdle(revision);
     if (totals !== undefined) this.#recent.set(revision, totals);
     return totals ?? this.shared;
   }
 
-  /** The revision's last request is no longer recent. */
+  /** Call this when the revision's last request is no longer recent. */
   deactivate(revision: RevisionId): void {
     const totals = this.#recent.get(revision);
     this.#recent.delete(revision);
@@ -83,8 +87,8 @@ export class RevisionTotals {
 
   /**
    * Gives the remaining room to revisions without recent requests (RM2).
-   * @param reachable those that callers can reach, in the order in which they get free room
-   * @param deployed those of them whose functions have changed since the last call. They displace others
+   * @param reachable the revisions that callers can reach, in the order in which they get free room
+   * @param deployed those of them whose functions have changed since the last call, which displace others
    */
   prepare(reachable: ReadonlySet<RevisionId>, deployed: readonly RevisionId[]): void {
     for (const revision of this.#idle.keys()) if (!reachable.has(revision)) this.#drop(revision);
@@ -98,14 +102,17 @@ export class RevisionTotals {
       if (!this.#recent.has(revision) && !this.#idle.has(revision))
         this.#idle.set(revision, this.#create(revision));
     }
-    // Those that have only filled free room lose it first.
+    // The earlier entries move to the end, so that those which have only filled free room lose it first.
     for (const [revision, totals] of before) {
       this.#idle.delete(revision);
       this.#idle.set(revision, totals);
     }
   }
 
-  /** Removes the revision's totals from the idle ones, or makes room for new ones. Undefined: all room is in use. */
+  /**
+   * Removes the revision's totals from the idle ones, or makes room for new ones. Returns undefined if all
+   * room is in use.
+   */
   #takeIdle(revision: RevisionId): Totals | undefined {
     const kept = this.#idle.get(revision);
     if (this.#idle.delete(revision)) return kept;

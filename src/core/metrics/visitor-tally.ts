@@ -1,6 +1,10 @@
 /**
- * Counts the responses to one revision's visitors, and finds the visitors with the most redirects and 4xx statuses in bounded memory.
- * In a full table a newcomer replaces the lowest rank and inherits it, as in the Space-Saving algorithm, so a frequent one is never kept out.
+ * Counts the responses to one revision's visitors, which are browsers that a cookie keeps on it. It also
+ * finds the visitors with the most redirects and 4xx statuses, so that one of them cannot decide a canary
+ * (judgement.ts). Data planes and the leader both use it.
+ *
+ * Its memory is bounded. In a full table a newcomer replaces the entry with the lowest rank and inherits that
+ * rank, as in the Space-Saving algorithm, so a frequent visitor is never kept out.
  */
 import { limits } from '../../lib/limits.ts';
 import {
@@ -38,7 +42,7 @@ export class VisitorTally {
     this.#entries.set(row.id, { row: { id: row.id, ...plus(known?.row ?? NO_RESPONSES, row) }, rank });
   }
 
-  /** @returns the rank of the evicted entry */
+  /** Removes the entry with the lowest rank, and returns that rank. */
   #evict(): number {
     const lowest = [...this.#entries.values()].reduce((a, b) => (b.rank < a.rank ? b : a));
     this.#entries.delete(lowest.row.id);

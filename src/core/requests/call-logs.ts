@@ -1,20 +1,31 @@
 /**
- * Selects the log lines of one call. Some causes leave no line with a call id: a crash, the output of a module that loads, a timeout. The
- * request's record fills these gaps.
+ * Selects the log lines that match a query, above all those of one call. Workers filter their lines with it
+ * (log-search.ts). Some causes leave no line with a call id: a crash, the output of a module that loads, a
+ * timeout. So the API (logs.ts) takes windows of time from the request's record, in which a sandbox's other
+ * lines match too, and adds lines of its own.
  */
 import { belongsToCall, stemOf } from '../../lib/call-id.ts';
 import type { LogFilter, LogRecord, LogWindow } from '../model/query.ts';
 import type { RequestRecord } from './record.ts';
 
-/** Clocks of hosts differ, and a worker reads output a little after it was written. */
+/**
+ * Windows are widened by this, because the clocks of hosts differ, and a worker reads output a little after
+ * it was written.
+ */
 const SLACK_MS = 250;
-/** The output of a crash may be read after its connection was lost. */
+/**
+ * The window of a failure ends this much later, because the output of a crash may be read after its
+ * connection was lost.
+ */
 const LAST_OUTPUT_MS = 1_000;
 /** A cold start below this needs no explanation. */
 const SLOW_START_MS = 500;
-/** A program may print its `X-Call-Id` itself. A shorter id would also occur by chance. */
+/**
+ * A call id of this length also matches in a line's text, because a program may print its `X-Call-Id` itself.
+ * A shorter one would also occur by chance.
+ */
 const MIN_QUOTED_CHARS = 8;
-/** A terminal's colours, cursor movements and links. dashboard/src/lib/log-text.ts hides the same. */
+/** Matches a terminal's colours, cursor movements and links. dashboard/src/lib/log-text.ts hides the same. */
 // oxlint-disable-next-line no-control-regex
 const ESCAPES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|\([0-~])/g;
 
@@ -22,7 +33,8 @@ const ESCAPES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b
 export const folded = (text: string): string => text.toLowerCase().replaceAll('ς', 'σ');
 
 /**
- * @param search as {@link folded} returns it
+ * Whether the search occurs in the line's text or call id.
+ * @param search the text as {@link folded} returns it
  * @param minIdChars a shorter search matches only a whole call id
  */
 export function matchesSearch(
@@ -34,7 +46,7 @@ export function matchesSearch(
   return search.length < minIdChars ? callId.toLowerCase() === search : callId.toLowerCase().includes(search);
 }
 
-/** @param from the sandbox that wrote the line */
+/** Whether a line of the sandbox `from` passes the filter. */
 export function matchesFilter(
   from: string,
   line: Pick<LogRecord, 'wallMs' | 'text' | 'callId' | 'revision'>,
@@ -63,14 +75,17 @@ export function overlapsFilter(
   return toMs >= sinceMs && (untilMs === 0 || fromMs <= untilMs);
 }
 
-/** `order-123` is not part of `order-1234`. @param next the character after it */
+/**
+ * Whether the text has the id as a whole word, so that `order-123` is not part of `order-1234`.
+ * @param next matches the character after the id
+ */
 function quotes(text: string, id: string, next = /^[^\w-]?$/): boolean {
   for (let at = text.indexOf(id); at !== -1; at = text.indexOf(id, at + 1))
     if (!/[\w-]/.test(text.charAt(at - 1)) && next.test(text.charAt(at + id.length))) return true;
   return false;
 }
 
-/** The times in which a sandbox's lines without a call id may explain the request. */
+/** Returns the times in which a sandbox's lines without a call id may explain the request. */
 export function windowsOf(record: RequestRecord): LogWindow[] {
   const windows: LogWindow[] = [];
   const startsSlowly = slowStartOf(record) !== undefined;
@@ -89,7 +104,7 @@ export function windowsOf(record: RequestRecord): LogWindow[] {
   return windows;
 }
 
-/** The platform's own lines about a request. */
+/** Returns the platform's own lines about a request, for a slow cold start and for a failure. */
 export function platformLinesOf(record: RequestRecord): { wallMs: number; text: string }[] {
   const { wallMs, durationMs, method, path, status, grpcStatus, reason, message, failed } = record;
   const lines = [];

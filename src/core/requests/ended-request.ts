@@ -1,12 +1,18 @@
-/** A request at its end. Records, logs, metrics and spans are all derived from this. Times are by the data plane's monotonic clock. */
+/**
+ * The description of a request at its end. A data plane builds it once, and derives the request's record, log
+ * line, metrics and spans from it. A revision with a concurrency limit has an owner, the data plane to which
+ * the others forward its requests. Times are by the data plane's monotonic clock.
+ */
 import type { FunctionName, RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { RoutedRevision } from '../model/function.ts';
 import type { ColdStart } from '../model/timing.ts';
 import type { RequestTrace } from './trace-context.ts';
 
 /**
- * `request`: a synchronous one. `submission`: it submits an asynchronous call. `status`: it reads or cancels one. `attempt`: one attempt of
- * an asynchronous call.
+ * - `request`: a synchronous request.
+ * - `submission`: a request that submits an asynchronous call.
+ * - `status`: a request that reads or cancels such a call.
+ * - `attempt`: one attempt of an asynchronous call.
  */
 export type RequestKind = 'request' | 'submission' | 'status' | 'attempt';
 
@@ -15,11 +21,14 @@ export const CLIENT_LEFT = 499;
 /** Of baton's own responses, only a rate limit's have this status. */
 export const RATE_LIMITED = 429;
 
-/** The stages of a request follow each other without gaps. `baton requests --help` explains their names. */
+/**
+ * One stage of a request. The stages follow each other without gaps, and `baton requests --help` explains
+ * their names.
+ */
 export interface Stage {
   readonly name: string;
   readonly durationMs: number;
-  /** Of a `function` stage. */
+  /** The sandbox of a `function` stage. */
   readonly sandbox?: string | undefined;
   /** Why this send failed. */
   readonly failure?: string | undefined;
@@ -39,11 +48,11 @@ export interface OwnerReport {
 /** One transmission to a sandbox, or to the data plane that owns the revision. */
 export interface Send {
   readonly sentMs: number;
-  /** Undefined: it was forwarded. */
+  /** The sandbox, or undefined if the request was forwarded to the owner. */
   readonly sandbox: SandboxId | undefined;
-  /** Undefined: the request has not waited for the whole start of a sandbox. */
+  /** This is undefined unless the request has waited for the whole start of a sandbox. */
   readonly coldStart: ColdStart | undefined;
-  /** Undefined unless the request is traced. */
+  /** This is undefined unless the request is traced. */
   readonly spanId: string | undefined;
   failure: { readonly why: string; readonly atMs: number } | undefined;
   report: OwnerReport | undefined;
@@ -51,11 +60,11 @@ export interface Send {
 
 /** A browser's request to a function whose traffic is split. */
 export interface EndedVisit {
-  /** The id in its cookie. */
+  /** The id in the browser's cookie. */
   readonly visitor: number | undefined;
   /** The revisions that lacked the file, before the one that responded. */
   readonly missedAt: readonly RevisionId[];
-  /** It asks for a file of one build, and no cookie names that build. */
+  /** Whether the request asks for a file of one build, and no cookie names that build. */
   readonly isOfUnknownBuild: boolean;
 }
 
@@ -63,35 +72,41 @@ export interface EndedRequest {
   readonly kind: RequestKind;
   readonly callId: string;
   readonly method: string;
-  /** For its spans only. */
+  /** The request's headers, which only its spans use. */
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly remoteAddress: string;
   readonly isEncrypted: boolean;
-  /** Path and query, as the caller sent them. */
+  /** The path and query, as the caller sent them. */
   readonly target: string;
-  /** Undefined: no function has the name or route. */
+  /** This is undefined if no function has the name or route. */
   readonly function: FunctionName | undefined;
-  /** Undefined: it was answered before a revision was chosen. */
+  /** This is undefined if the response came before a revision was chosen. */
   readonly revision: RoutedRevision | undefined;
   readonly visit?: EndedVisit | undefined;
-  /** 499: the caller left before the response. An error of the platform has its HTTP status here, also for a gRPC caller. */
+  /**
+   * The HTTP status, or 499 if the caller left before the response. An error of the platform has its HTTP
+   * status here, also for a gRPC caller.
+   */
   readonly status: number;
   readonly grpcStatus: number | undefined;
-  /** The platform's `X-Baton-Error`, `client-left`, `interrupted` or `broken-response`. Undefined: the response is the function's, and complete. */
+  /**
+   * The platform's `X-Baton-Error`, or `client-left`, `interrupted` or `broken-response`. It is undefined if
+   * the response is the function's, and complete.
+   */
   readonly reason: string | undefined;
-  /** Explains the reason, or names the class of the error that the handler threw. */
+  /** A text that explains the reason, or names the class of the error that the handler threw. */
   readonly message: string;
-  /** Of an accepted submission: the id of the asynchronous call. */
+  /** For an accepted submission, the id of the asynchronous call. */
   readonly acceptedId: string;
-  /** It waited for a sandbox to start or resume. */
+  /** Whether the request waited for a sandbox to start or resume. */
   readonly isCold: boolean;
   readonly sends: readonly Send[];
-  /** Undefined: tracing is off. */
+  /** This is undefined if tracing is off. */
   readonly trace: RequestTrace | undefined;
-  /** Of an attempt: when its call became due, by the wall clock. */
+  /** For an attempt, when its call became due, by the wall clock. */
   readonly dueMs: number | undefined;
   readonly arrivedMs: number;
-  /** Undefined: it never entered the queue of a revision. */
+  /** When the request entered the queue of a revision, if it did. */
   readonly queuedMs: number | undefined;
   /** When the response headers were sent, or the caller left without them. */
   readonly headMs: number;
@@ -104,7 +119,7 @@ const GRPC_FAULTS: ReadonlySet<number> = new Set([2, 4, 12, 13, 14, 15]);
 
 export const isGrpcFault = (status: number): boolean => GRPC_FAULTS.has(status);
 
-/** The function or the platform has failed, as opposed to a refusal or a caller that left. */
+/** Whether the function or the platform has failed, as opposed to a refusal or a caller that left. */
 export function isServerError({
   status,
   reason,

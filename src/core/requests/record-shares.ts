@@ -1,11 +1,15 @@
-/** The records of one class, in a queue for each function. Beyond the bound, the longest queue loses its oldest record. */
+/**
+ * The request records of one class, such as errors, for record-store.ts. Each function has its own queue,
+ * which is its share. Beyond the bound for all, the longest queue loses its oldest record, so a busy function
+ * does not evict the records of a quiet one.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { KeptRecord } from './record.ts';
 
 export interface Share {
-  /** Empty: the requests that led to no function. */
+  /** The function's name, or empty for the requests that led to no function. */
   readonly function: string;
-  /** Oldest first, and never empty. */
+  /** The records, oldest first. The list is never empty. */
   readonly records: KeptRecord[];
   /** No request that arrived at or after this time has lost its record. */
   completeSinceMs: number;
@@ -17,17 +21,20 @@ export class RecordShares {
   readonly #byLength = new Map<number, Set<Share>>();
   #longest = 0;
   #size = 0;
-  /** For functions without a share. One loses its last record only if no function has two. */
+  /**
+   * The `completeSinceMs` of functions without a share. One loses its last record only if no function has
+   * two.
+   */
   #completeSinceMs = 0;
 
-  /** @param name empty: of all functions */
+  /** Returns the share of this function, or all shares if the name is empty. */
   sharesOf(name: string): readonly Share[] {
     if (name === '') return [...this.#byFunction.values()];
     const share = this.#byFunction.get(name);
     return share === undefined ? [] : [share];
   }
 
-  /** As {@link Share.completeSinceMs}, for the functions that have lost all their records. */
+  /** The same as {@link Share.completeSinceMs}, for the functions that have lost all their records. */
   get completeSinceMs(): number {
     return this.#completeSinceMs;
   }
@@ -47,7 +54,7 @@ export class RecordShares {
     else this.#evictFrom(this.#byLength.get(this.#longest)?.values().next().value ?? share);
   }
 
-  /** @param share one of the longest */
+  /** Removes the oldest record of a share, which must be one of the longest. */
   #evictFrom(share: Share): void {
     this.#unlist(share);
     if (!this.#byLength.has(this.#longest)) this.#longest--;

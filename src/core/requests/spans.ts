@@ -1,4 +1,8 @@
-/** The spans of an ended request, from the same stages as its record. Attributes follow OpenTelemetry's conventions for HTTP. */
+/**
+ * Builds the tracing spans of an ended request, for request-log.ts in the data plane. There is one span for
+ * the request, and below it one for each of the stages that its record has too (stages.ts). Attributes follow
+ * OpenTelemetry's conventions for HTTP.
+ */
 import { isServerError, type EndedRequest, type Stage } from './ended-request.ts';
 import type { RequestRecord } from './record.ts';
 import { requestStages } from './stages.ts';
@@ -11,11 +15,11 @@ export interface Span {
   readonly traceState?: string | undefined;
   readonly name: string;
   readonly kind: 'server' | 'client' | 'consumer' | 'internal';
-  /** Wall-clock times. */
+  /** The start and the end are wall-clock times. */
   readonly startMs: number;
   readonly endMs: number;
   readonly attributes: Readonly<Record<string, string | number | boolean | undefined>>;
-  /** Undefined: it has succeeded. */
+  /** The error, or undefined if the span has succeeded. */
   readonly error: string | undefined;
 }
 
@@ -30,7 +34,10 @@ interface Ids {
   newSpanId(): string;
 }
 
-/** Callers choose the method, and the names of spans must be few. */
+/**
+ * The methods that may appear in a span's name. Callers choose the method, and the names of spans must be
+ * few.
+ */
 const METHODS: ReadonlySet<string> = new Set([
   'GET',
   'HEAD',

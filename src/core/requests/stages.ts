@@ -1,4 +1,9 @@
-/** Divides the time of a request into stages. */
+/**
+ * Divides the time of an ended request into stages, for its record and its spans. The stages are its
+ * admission, its waits in the queue or for a cold start, each send to a sandbox, and the response. A request
+ * that was forwarded to its revision's owner, another data plane, includes the stages that the owner has
+ * reported.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { ColdStart } from '../model/timing.ts';
 import { stagesOf, totalOf } from '../timing/cold-start.ts';
@@ -6,7 +11,7 @@ import type { EndedRequest, OwnerReport, Send, Stage } from './ended-request.ts'
 
 type Times = Pick<EndedRequest, 'arrivedMs' | 'queuedMs' | 'sends' | 'headMs' | 'endMs'>;
 
-/** Their durations add up to the time from the arrival to the end. */
+/** Returns the stages, whose durations add up to the time from the arrival to the end. */
 export function requestStages({ arrivedMs, queuedMs, sends, headMs, endMs }: Times): Stage[] {
   const stages: Stage[] = [{ name: 'admission', durationMs: (queuedMs ?? headMs) - arrivedMs }];
   let atMs = queuedMs ?? headMs;
@@ -20,14 +25,17 @@ export function requestStages({ arrivedMs, queuedMs, sends, headMs, endMs }: Tim
   return stages.length > limits.requestStages ? shortened(stages) : stages;
 }
 
-/** The first of very many sends become one stage. */
+/** Merges the first of very many sends into one stage. */
 function shortened(stages: Stage[]): Stage[] {
   const removed = stages.splice(1, stages.length - limits.requestStages + 1);
   const durationMs = removed.reduce((sum, stage) => sum + stage.durationMs, 0);
   return stages.toSpliced(1, 0, { name: 'retries', durationMs });
 }
 
-/** The stages of a cold start count from the first arrival in the queue, so after a retry only their last part belongs to this wait. */
+/**
+ * Returns the stages of one wait. Those of a cold start count from the first arrival in the queue, so after a
+ * retry only their last part belongs to this wait.
+ */
 function waitStages(waitMs: number, coldStart: ColdStart | undefined): Stage[] {
   if (coldStart === undefined) return [{ name: 'queue', durationMs: waitMs }];
   let earlierMs = totalOf(coldStart) / 1_000 - waitMs;
@@ -57,7 +65,7 @@ function sendStages({ sentMs, sandbox, spanId, failure, report }: Send, untilMs:
   return stages.map((stage, at) => (at === parent ? { spanId, ...stage } : stage));
 }
 
-/** The last sandbox that was tried, and the number of sends beyond the first, in both data planes. */
+/** Returns the last sandbox that was tried, and the number of sends beyond the first, in both data planes. */
 export function deliveryOf(sends: readonly Send[]): Pick<OwnerReport, 'sandbox' | 'retries'> {
   let sandbox = '';
   let retries = Math.max(0, sends.length - 1);

@@ -1,4 +1,7 @@
-/** W3C Trace Context (https://www.w3.org/TR/trace-context/#traceparent-header). */
+/**
+ * Parses and writes the header `traceparent` of W3C Trace Context
+ * (https://www.w3.org/TR/trace-context/#traceparent-header), by which a request continues its caller's trace.
+ */
 
 export interface TraceParent {
   readonly traceId: string;
@@ -8,7 +11,7 @@ export interface TraceParent {
 
 /** The span of a request in this data plane. */
 export interface RequestTrace extends TraceParent {
-  /** Undefined: the trace begins here. */
+  /** The caller's span, or undefined if the trace begins here. */
   readonly parentId: string | undefined;
   /** The caller's `tracestate`. */
   readonly state?: string | undefined;
@@ -16,7 +19,7 @@ export interface RequestTrace extends TraceParent {
 
 const TRACEPARENT = /^(?!ff)([\da-f]{2})-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(-.*)?$/;
 
-/** Undefined: invalid. A later version may append fields. */
+/** Returns undefined for an invalid header. A later version of the format may append fields. */
 export function parseTraceparent(text: string): TraceParent | undefined {
   const [, version, traceId, spanId, flags = '', rest] = TRACEPARENT.exec(text) ?? [];
   if (traceId === undefined || spanId === undefined || (version === '00' && rest !== undefined))
