@@ -1,4 +1,8 @@
-/** The headers that make a request asynchronous, and those that delay a call. */
+/**
+ * Parses the request headers that concern asynchronous calls, which are queued and run later. `X-Baton-Async`
+ * makes a request such a call, which reception.ts checks. `X-Baton-Delay` and `Idempotency-Key` are its
+ * options, which submissions.ts reads. The parsers of durations also serve for `?wait` and `Retry-After`.
+ */
 import type { CallerIdentity } from '../../core/model/access.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { limits } from '../../lib/limits.ts';
@@ -9,13 +13,19 @@ import { headerOf } from '../http/headers.ts';
 const ISO_DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)? ?(?:Z|[+-]\d\d:?\d\d))?$/i;
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d\d [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d GMT$/;
 
-/** Runs for every request. A value that is not understood counts, so that it is refused. */
+/**
+ * Whether the request has `X-Baton-Async`. A value that is not understood counts too, so that `wishesOf`
+ * rejects it.
+ */
 export function asksForAsync(headers: HeaderList): boolean {
   const value = headerOf(headers, 'x-baton-async');
   return value !== undefined && !/^(?:0|false)$/i.test(value);
 }
 
-/** With `async: false`, a caller from outside can only use an asynchronous route, and cannot delay the call. */
+/**
+ * Whether `async: false` forbids this call. A caller from outside can then only use an asynchronous route,
+ * and cannot delay the call.
+ */
 export function isAsyncDisabled(
   { settings }: RoutedFunction,
   headers: HeaderList,
@@ -26,12 +36,12 @@ export function isAsyncDisabled(
   return !isByRoute || headerOf(headers, 'x-baton-delay') !== undefined;
 }
 
-/** Seconds, or a time with units. */
+/** Parses a number of seconds, or a duration with units, into milliseconds. */
 export function durationOf(text: string): number | undefined {
   return /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1_000 : millisecondsOf(text);
 }
 
-/** A duration, or a date with a time zone. A date in the past gives 0. */
+/** Parses a duration, or a date with a time zone, into a delay. A date in the past gives 0. */
 export function delayOf(text: string, nowMs: number): number | undefined {
   if (!ISO_DATE.test(text) && !HTTP_DATE.test(text)) return durationOf(text);
   const atMs = Date.parse(text);
@@ -42,12 +52,13 @@ export function delayOf(text: string, nowMs: number): number | undefined {
   return Math.max(0, atMs - nowMs);
 }
 
+/** The options that a caller has set for its call. */
 export interface CallWishes {
   readonly delayMs: number;
   readonly idempotencyKey: string | undefined;
 }
 
-/** @returns the wishes, or why a header is invalid */
+/** Returns the call's options, or a message that explains why a header is invalid. */
 export function wishesOf(headers: HeaderList, nowMs: number): CallWishes | string {
   if (!/^(?:1|true)$/i.test(headerOf(headers, 'x-baton-async') ?? '1'))
     return 'X-Baton-Async: send 1 for an asynchronous call, or omit the header';

@@ -1,4 +1,10 @@
-/** A data plane's part in asynchronous calls: it accepts them, answers for them, and runs those that the leader assigns. */
+/**
+ * A data plane's part in asynchronous calls: requests that are stored in a queue and run later (ADR 37). This
+ * class creates the other parts of the folder, and is their one entry for reception.ts and parts.ts.
+ *
+ * A data plane accepts calls (submissions.ts), serves their status and result (statuses.ts), and runs those
+ * that the leader assigns to it (runner.ts). A cluster without a store for calls rejects them.
+ */
 import { CallRecords, noStore } from '../../calls/records.ts';
 import { uidOfCall, type CallOrders } from '../../core/model/call.ts';
 import type { Fault } from '../../core/model/condition.ts';
@@ -17,7 +23,7 @@ import { Statuses, type StatusRequest } from './statuses.ts';
 import { Submissions, type Submission } from './submissions.ts';
 import { Waits } from './waits.ts';
 
-/** Applies the function's access rules. It responds to a request that it refuses. */
+/** Applies the function's access rules. It responds itself to a request that it rejects. */
 export type Admit = (fn: RoutedFunction, onAdmitted: (request: InboundRequest) => void) => void;
 
 type Options = Omit<CallsContext, 'records' | 'random' | 'logger'> & {
@@ -35,7 +41,7 @@ interface Parts {
 export class Calls {
   readonly #options: Options;
   readonly #ports: DataPlanePorts;
-  /** Undefined: there is no store. */
+  /** The parts, which are undefined if there is no store. */
   readonly #parts: Parts | undefined;
   #subscription: BusSubscription | undefined;
 
@@ -66,7 +72,7 @@ export class Calls {
     );
   }
 
-  /** The first step of a stop: running calls finish, and no others start. */
+  /** Takes the first step of a stop: running calls finish, and no others start. */
   async finish(onWait: (running: number) => void): Promise<void> {
     await this.#parts?.runner.finish(this.#options.config.callGraceMs, onWait);
   }
@@ -77,7 +83,10 @@ export class Calls {
     await this.#parts?.runner.stop(graceMs);
   }
 
-  /** A store that has failed is asked again, so that the fault ends without a new call. */
+  /**
+   * Returns the store's failure, if any. The store is then asked again, so that the fault ends without a new
+   * call.
+   */
   faults(): Fault[] {
     const records = this.#parts?.records;
     if (records?.failure === undefined) return [];
@@ -90,14 +99,14 @@ export class Calls {
     this.#parts?.records.stop();
   }
 
-  /** The request has passed the function's access rules. */
+  /** Stores a request as a call. It must have passed the function's access rules. */
   submit(request: InboundRequest, callId: string, submission: Submission): void {
     const reply = new Reply(request, callId, this.#options.metrics);
     if (this.#parts === undefined) return reply.fail(noStore());
     void this.#parts.submissions.submit(reply, submission);
   }
 
-  /** A request to a call's `Location`. */
+  /** Serves a request to a call's `Location`, if `admit` lets it pass. */
   serve(request: InboundRequest, callId: string, asked: StatusRequest, admit: Admit): void {
     const { metrics, tables } = this.#options;
     const reply = new Reply(request, callId, metrics);
@@ -119,7 +128,8 @@ export class Calls {
     const { link, metrics } = this.#options;
     const order = compareFence(orders.fence, link.fence);
     if (order < 0) metrics.fenced.inc();
-    // A new leader repeats its roll call, and its beacon arrives before that.
+    // Orders with a higher fence can be dropped too. A new leader repeats its roll call, the request to list
+    // the calls that run here, and its beacon arrives before that.
     if (order !== 0) return;
     if (orders.output !== undefined) return runner.onOutput(orders.output);
     submissions.counted(orders.backlogs);

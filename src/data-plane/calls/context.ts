@@ -1,4 +1,8 @@
-/** The parts of a data plane that asynchronous calls use. */
+/**
+ * The pieces that the files of this folder share. `CallsContext` has the parts of a data plane that
+ * asynchronous calls use, and calls.ts creates it. `Reply` sends the one response to a request that submits a
+ * call or asks about one. Such a request waits for the store, so its caller may leave meanwhile.
+ */
 import type { CallRecords } from '../../calls/records.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { explain, isBatonError } from '../../lib/errors.ts';
@@ -22,7 +26,7 @@ export interface CallsContext extends InvocationContext {
   readonly logger: Logger;
 }
 
-/** A caller's request about a call. It gets one response. */
+/** A caller's request about a call. It gets at most one response, and is counted once. */
 export class Reply {
   readonly request: InboundRequest;
   readonly #callId: string;
@@ -35,12 +39,15 @@ export class Reply {
     this.#metrics = metrics;
   }
 
-  /** It was answered, or its caller has left. */
+  /** Whether the request has its response, or its caller has left. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** Call this once the request has passed the gate. */
+  /**
+   * Ends the request if its caller leaves or its body fails. Call this once the request has passed access
+   * control.
+   */
   watch(onLeft: () => void = () => undefined): void {
     this.request.onGone((how) => {
       if (how === 'left') this.#end('client-left');
@@ -76,7 +83,7 @@ export class Reply {
     if (this.#end(reason)) respondError(this.request, this.#callId, reason, message);
   }
 
-  /** For a failure of the store. */
+  /** Responds with the error for a failure of the store. */
   fail(error: unknown, advice = 'retry'): void {
     if (isBatonError(error, 'unsupported'))
       return this.refuse('unsupported', `${error.message}; ${error.hint}`);

@@ -1,39 +1,50 @@
 /**
- * Decides when a submission with an `Idempotency-Key` repeats an earlier one. A function may identify its users by any header, so:
+ * Decides when the submission of an asynchronous call with an `Idempotency-Key` repeats an earlier one, for
+ * submissions.ts. The `key` selects the stored call, and the `fingerprint` shows whether the request is the
+ * same. A function may identify its users by any header, so:
  *
- *   IK1  the gate's identity, the headers that usually name a user, and a routed host select the call: each user has their own keys;
- *   IK2  headers that change between the tries of one client, and name nobody, are ignored;
- *   IK3  any other difference is refused. It may be a user or a retry, so neither the earlier call nor a second run is safe.
+ *   IK1  The caller's identity, the headers that usually name a user, and a routed host select the call. So
+ *        each user has their own keys.
+ *   IK2  Headers that change between the tries of one client, and name nobody, are ignored.
+ *   IK3  Any other difference is rejected. It may mean another user or a retry, so neither the earlier call
+ *        nor a second run is safe.
  */
 import { createHash } from 'node:crypto';
 import type { CallRequest } from '../../core/model/call.ts';
 
+/** Returns a pattern for header names that contain one of these words. */
 const words = (list: string): RegExp => new RegExp(`(?:^|[-_])(?:${list})(?:$|[-_])`);
 
-/** IK2: standard headers, and those that baton or a proxy sets. */
+/** Matches standard headers, and those that baton or a proxy sets. They are ignored (IK2). */
 const TRANSPORT =
   /^(?:host|accept(?:-.*)?|user-agent|content-(?:type|language|encoding|md5|digest)|cache-control|pragma|priority|prefer|origin|referer|dnt|via|cdn-loop|baggage|b3|newrelic|idempotency-key|postman-token|x-scheme|x-client-ip|x-original-forwarded-for|sec-.*|x-requested-with|x-real-ip|true-client-ip|x-forwarded-(?:for|host|port|proto|prefix|scheme|server|ssl)|x-(?:baton|envoy|b3|datadog|stainless)-.*|cf-(?:ray|visitor|connecting-ip|ipcountry)|x-amz-cf-id|x-azure-ref)$/;
-/** Headers that change between the tries of one client and name nobody. They are ignored (IK2). */
+/** Matches headers that change between the tries of one client and name nobody. They are ignored (IK2). */
 const PER_TRY = words(
   '(?:request|correlation|invocation|delivery|span)-?id|trace[a-z0-9]*|retry|retries|attempts?|try|date|time|timestamp|timeout|deadline|nonce|delivery|request-start|sdk-request',
 );
-/** Headers that usually name a user. They select the call, so that each user has their own keys (IK1). */
+/**
+ * Matches headers that usually name a user. They select the call, so that each user has their own keys (IK1).
+ */
 const CREDENTIAL = words(
   'auth[a-z0-9]*|cookie|[a-z0-9]*key|[a-z0-9]*token|jwt|secret|password|session[a-z0-9]*|user[a-z0-9]*|email|principal|identity|tenant[a-z0-9]*|account[a-z0-9]*|customer[a-z0-9]*|org|organization|cert[a-z0-9]*',
 );
-/** baton's own cookies change with the sandbox or the revision. */
+/** Matches baton's own cookies, which are ignored because they change with the sandbox or the revision. */
 const AFFINITY_COOKIE = /^\s*baton-(?:affinity|revision)-/;
 
 export interface Submitter {
-  /** As the gate has established it. */
+  /** The caller's identity, as access control has established it. */
   readonly caller: string | undefined;
-  /** The host and prefix of a route or a trusted proxy. Undefined: the address of a data plane, which a retry may change. */
+  /**
+   * The host and prefix of a route or a trusted proxy. It is undefined for the address of a data plane, which
+   * a retry may change.
+   */
   readonly site: string | undefined;
 }
 
 export interface Idempotency {
-  /** The same parts give the same call. */
+  /** The parts from which the call's id is derived, so that the same parts give the same call. */
   readonly key: readonly string[];
+  /** A hash of the request, followed by one of its other headers if it has any. */
   readonly fingerprint: string;
 }
 
@@ -58,7 +69,10 @@ export function idempotencyOf(given: string, request: CallRequest, { caller, sit
   };
 }
 
-/** IK3. A stored call without other headers, as all of release 0.3, matches any: whoever omits them gets it anyway. */
+/**
+ * Whether a submission matches the stored call (IK3). A call that was stored without other headers, like all
+ * of release 0.3, matches any such headers, because a caller could get it anyway by omitting them.
+ */
 export function isRepeat(stored: string, fingerprint: string): boolean {
   return stored === fingerprint || fingerprint.startsWith(`${stored}.`);
 }

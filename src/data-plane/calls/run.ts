@@ -1,9 +1,15 @@
 /**
- * One assignment: read the call, wait for a slot, claim the call, send it, and write the outcome.
+ * Runs one asynchronous call that the leader has assigned to this data plane. runner.ts creates a `CallRun`
+ * for each assignment. It reads the call from the store, waits for a slot at a sandbox like any request,
+ * writes a claim, sends the request, and writes the outcome.
  *
- *   RU1  a request is sent only after its claim was written, and once per claim;
- *   RU2  the call is claimed only when it has a slot, so it stays `waiting` and uses no attempt until then. A call that is forwarded to
- *        another data plane is claimed before, and the claim is undone if it finds no slot there.
+ * The claim is a record which shows that this data plane runs the call. It is written by compare-and-set, so
+ * of two data planes with the same assignment only one sends the request (ADR 37).
+ *
+ *   RU1  A request is sent only after its claim was written, and once per claim.
+ *   RU2  The claim is written only when the call has a slot, so it stays `waiting` and uses no attempt until
+ *        then. A call that is forwarded to another data plane gets its claim before, and the claim is undone
+ *        if it finds no slot there.
  */
 import type { Patience } from '../../calls/records.ts';
 import {
@@ -38,17 +44,26 @@ import { StoredRequest } from './stored-request.ts';
 const QUEUE_MS = 30_000;
 /** A claim that takes longer frees its slot for synchronous requests, and queues again afterwards. */
 const SLOT_MS = 1_000;
+/** The interval at which a call is checked for its `maxAge` while its response does not end. */
 const AGE_CHECK_MS = 1_000;
-/** For a dead letter's last log lines; it is stored without them after this time. */
+/**
+ * The longest wait for the last log lines of a dead letter, a call that has failed for good. After it, the
+ * call is stored without them.
+ */
 const OUTPUT_MS = 1_000;
-/** Clocks of hosts differ. */
+/** The margin around an attempt's log lines, because the clocks of hosts differ. */
 const CLOCK_SLACK_MS = 250;
 const ENDLESS = 'the response did not end within async.maxAge';
 const OVERLONG =
   'the response passed 1 MiB, and did not end within a further timeout; raise timeout, or send less';
 const BROKEN = 'the connection to the sandbox was lost during the response';
 
-/** `written`: the store has the next record, or another writer's. `dropped`: nothing was written. `gone`: the call is not open. */
+/**
+ * The way in which a run has ended:
+ * - `written`: the store has the call's next record, or that of another writer.
+ * - `dropped`: the run has written no outcome.
+ * - `gone`: the call is not open.
+ */
 export type RunEnd = 'written' | 'dropped' | 'gone';
 
 interface Result {
@@ -60,7 +75,7 @@ const NO_CAPACITY: Result = { outcome: { kind: 'no-capacity' } };
 
 export class CallRun {
   readonly assigned: CallRef;
-  /** Set while it waits for the lines of its attempt. */
+  /** Receives the log lines of the attempt. It is set when the run asks for them. */
   onOutput: ((lines: readonly string[] | undefined) => void) | undefined;
   readonly #context: CallsContext;
   readonly #isPatient: Patience = () => this.#ending !== 'aborted';
@@ -79,18 +94,18 @@ export class CallRun {
     this.assigned = assigned;
   }
 
-  /** The latest record of the call that this run knows. */
+  /** The sequence number of the call's latest record that this run knows. */
   get seq(): number {
     return this.#claim?.seq ?? this.assigned.seq;
   }
 
-  /** Until its attempt reaches the function's timeout. */
+  /** The time until the attempt reaches the function's timeout. It is 0 before the claim has begun. */
   get leftMs(): number {
     if (this.#claim === undefined) return this.#isClaiming ? this.#timeoutMs : 0;
     return this.#claimedMs + this.#timeoutMs - this.#context.clock.wall();
   }
 
-  /** The call must not start. If it has, it continues. */
+  /** Keeps the call from starting. If it has started, it continues. */
   withdraw(): void {
     if (this.#claim === undefined && !this.#isClaiming) this.#end('withdrawn');
   }
@@ -100,12 +115,16 @@ export class CallRun {
     this.#end('interrupted');
   }
 
-  /** The call has ended or runs elsewhere. A claim in flight is left to the store's compare-and-set. */
+  /**
+   * Stops the run, because the call has ended or runs elsewhere. A claim in flight is left to the store's
+   * compare-and-set.
+   */
   abort(): void {
     if (!this.#isClaiming) this.#end('aborted');
   }
 
   /**
+   * Runs the call, and writes its outcome.
    * @param isUnattended whether there may be no leader to settle the call
    * @throws BatonError if the store fails for good
    */
@@ -138,27 +157,31 @@ export class CallRun {
       next.state === 'failed' && this.#context.link.heardLately ? await this.#output(head) : undefined;
     const isWritten = await records.retrying(async () => {
       const { kind } = await records.writeOutcome(next, { request, response, output }, this.#isPatient);
-      // Giving up would run the call again.
+      // The write is retried, because giving up would run the call again.
       if (kind === 'full') throw new BatonError('unavailable', 'the call store is full');
       return kind === 'written';
     }, this.#isPatient);
     if (outcome.kind === 'response')
       this.#context.metrics.callAttempts.inc(isOpen(next) ? 'retried' : next.state);
-    // Without a leader the record of the end may expire first, and the open one would run again.
-    // If a follow-up is due, the open record stays, because a new leader finds the call by it.
+    // The leader normally removes the call's open record. Without a leader, the record of the end may expire
+    // first, and the open one would run again. If a follow-up is due, the open record stays, because a new
+    // leader finds the call by it.
     if (isWritten && !isOpen(next) && next.next === '' && isUnattended())
       await records.removeLeftovers(next, this.#isPatient);
     return 'written';
   }
 
-  /** The last lines of the attempt that has just ended. Only the leader may ask the workers. */
+  /**
+   * Fetches the last log lines of the attempt that has just ended. They come through the leader, because only
+   * it may ask the workers.
+   */
   #output({ id, history }: CallHead): Promise<readonly string[] | undefined> {
     const { clock, link } = this.#context;
     const { startedMs = 0, durationMs = 0 } = history.at(-1) ?? {};
     const wantedOutput = {
       id,
       sandbox: deliveryOf(this.#observed?.sends ?? []).sandbox,
-      // Not as far back as the previous attempt.
+      // The period must not reach back to the previous attempt.
       fromMs: Math.max(this.#claimedMs - CLOCK_SLACK_MS, (startedMs + durationMs + this.#claimedMs) / 2),
       toMs: clock.wall() + CLOCK_SLACK_MS,
     };
@@ -177,7 +200,10 @@ export class CallRun {
     return asyncPolicy(this.#context.tables.specs.get(uidOfCall(this.assigned.id))?.settings?.async);
   }
 
-  /** By uid: a new function of the same name gets no call of a deleted one. */
+  /**
+   * Chooses the call's revision. The function is found by its uid, so a new function of the same name gets no
+   * call of a deleted one.
+   */
   #revisionOf({ id, name }: CallHead, { address }: CallRequest): RoutedRevision | undefined {
     const { specs, routes } = this.#context.tables;
     const fn = specs.get(uidOfCall(id));
@@ -185,7 +211,10 @@ export class CallRun {
     return address === name ? routes.choose(fn) : specs.findRevision(address)?.revision;
   }
 
-  /** @returns the revision, or why it will never exist; undefined: not known yet, or the leader is about to cancel the call */
+  /**
+   * Asks the leader about the call's address. Returns the revision, or the reason why it will never exist.
+   * Returns undefined if it is not known yet, or the leader is about to cancel the call.
+   */
   async #lookUp(head: CallHead, request: CallRequest): Promise<RoutedRevision | string | undefined> {
     const answer = await lookUp(this.#context, request.address);
     const isRemoved =
@@ -195,7 +224,10 @@ export class CallRun {
       : this.#revisionOf(head, request);
   }
 
-  /** By the newest routes: the call waits for a revision that is still starting. */
+  /**
+   * Returns a revision with traffic whose number is at least `since`. It reads the newest routes, so the call
+   * waits for a revision that is still starting.
+   */
   #servingSince(since: number): RoutedRevision | undefined {
     const fn = this.#context.tables.specs.get(uidOfCall(this.assigned.id));
     return fn?.routes.map(({ revision }) => revisionOf(fn, revision)).find(({ number }) => number >= since);
@@ -256,7 +288,10 @@ export class CallRun {
     this.#invocation.begin(Math.max(1, Math.min(QUEUE_MS, ageLeftMs)), false);
   }
 
-  /** `timeout` ends with the headers, and a response body has no limit of its own. */
+  /**
+   * Fails the attempt if its response is still open when the call exceeds `maxAge`. The function's `timeout`
+   * ends with the headers, and a response body has no limit of its own.
+   */
   #endWhenTooOld(head: CallHead, afterMs: number): void {
     const { clock } = this.#context;
     this.#drain = clock.after(afterMs, () => {
@@ -266,7 +301,10 @@ export class CallRun {
     });
   }
 
-  /** RU1. `resume` sends the request, or frees its slot if the invocation was left. */
+  /**
+   * Writes the claim, and then has the request sent (RU1). `resume` sends it, or frees its slot if the
+   * invocation was left.
+   */
   async #claimAndSend(
     head: CallHead,
     request: CallRequest,

@@ -1,4 +1,11 @@
-/** Carries out the leader's orders about asynchronous calls, and reports which calls this data plane holds. */
+/**
+ * Carries out the leader's orders about asynchronous calls, which calls.ts passes on. It starts a run
+ * (run.ts) for each assigned call, and ends runs that the leader takes back.
+ *
+ * It also sends this data plane's reports about calls. The leader regularly asks for all calls that run here,
+ * in a roll call, and assigns again those that are missing. Other reports name the assignments that this data
+ * plane has dropped, and the calls whose end its callers wait for.
+ */
 import type { AttemptOutput, CallId, CallOrders, CallRef, DroppedCall } from '../../core/model/call.ts';
 import { explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -8,7 +15,7 @@ import { throttledWarning, type Warning } from '../invocation/warnings.ts';
 import type { CallsContext } from './context.ts';
 import { CallRun, type RunEnd } from './run.ts';
 
-/** The end of a graceful stop is for writing the records of interrupted calls. */
+/** The last part of a stop's grace period, which is for writing the records of interrupted calls. */
 const LAST_WRITES_MS = 1_000;
 const FINISH_POLL_MS = 1_000;
 
@@ -17,7 +24,7 @@ export class Runner {
   readonly #onWritten: (id: CallId) => void;
   readonly #warn: Warning;
   readonly #runs = new Map<CallId, CallRun>();
-  /** A data plane that stops may do so with the whole cluster. */
+  /** Whether there may be no leader. A data plane that stops may do so with the whole cluster. */
   readonly #isUnattended = (): boolean => this.#isStopping || !this.#context.link.heardLately;
   #dropped: DroppedCall[] = [];
   #awaited: CallRef[] = [];
@@ -36,7 +43,7 @@ export class Runner {
     this.#isAsked = true;
     for (const id of aborted) {
       const run = this.#runs.get(id);
-      // The leader has not seen a later claim yet.
+      // A run whose claim is later than the records that the leader has seen is not aborted.
       if (run !== undefined && run.seq <= backlogs.seq) run.abort();
     }
     for (const call of assigned) this.#begin(call);
@@ -54,7 +61,10 @@ export class Runner {
     this.#runs.get(id)?.onOutput?.(lines);
   }
 
-  /** Starts no more calls, and waits for each running one until its timeout. @param onWait gets their number, once a second */
+  /**
+   * Starts no more calls, and waits for each running one until its timeout.
+   * @param onWait is called with their number, once a second
+   */
   async finish(limitMs: number, onWait: (running: number) => void): Promise<void> {
     const { clock, forwardedCalls } = this.#context;
     const endMs = clock.now() + limitMs;
@@ -63,7 +73,8 @@ export class Runner {
     for (const run of this.#runs.values()) run.withdraw();
     for (;;) {
       const own = [...this.#runs.values()].filter(({ leftMs }) => leftMs > 0).length;
-      // Not earlier, or one long call would hold up the calls of every revision that this data plane owns.
+      // Forwarded calls are rejected only once its own have ended. Otherwise one long call would hold up the
+      // calls of every revision that this data plane owns.
       forwardedCalls.isClosed = own === 0;
       const running = own + forwardedCalls.runningAt(clock.now());
       if (running === 0 || clock.now() >= endMs) return;
@@ -73,7 +84,10 @@ export class Runner {
     }
   }
 
-  /** After {@link finish}. The remaining calls may end within `graceMs`, or return to the queue. */
+  /**
+   * Takes the step after {@link finish}. The remaining calls may end within `graceMs`, or return to the
+   * queue.
+   */
   async stop(graceMs: number): Promise<void> {
     const { clock } = this.#context;
     if (this.#runs.size === 0) return;
@@ -111,7 +125,7 @@ export class Runner {
 
   #drop({ id, seq }: CallRef, isGone: boolean): void {
     this.#reportSoon();
-    // The leader finds the rest missing at its roll calls.
+    // The list is bounded. The leader finds the other calls missing at its roll calls.
     if (this.#dropped.length < limits.callsPerDataPlane / 2) this.#dropped.push({ id, seq, isGone });
   }
 
@@ -124,6 +138,7 @@ export class Runner {
     });
   }
 
+  /** Sends a report. A `round` other than 0 responds to that roll call, and lists all runs. */
   #report(round: number): void {
     const held = round === 0 ? [] : [...this.#runs.keys()];
     const report = {

@@ -1,4 +1,9 @@
-/** Serves a call's `Location`: its status, its result, and its cancellation. */
+/**
+ * Serves the URL that the submission of an asynchronous call returns in `Location`: the call's status, its
+ * result under `/result`, and its cancellation by DELETE. calls.ts passes it the requests. It reads and
+ * writes the store directly, so it needs no leader for a known function. With `?wait`, a request waits for
+ * the call's end (waits.ts).
+ */
 import type { StoredCall } from '../../calls/records.ts';
 import { statusOf } from '../../calls/status.ts';
 import { SharedBudget } from '../../core/calls/shared-budget.ts';
@@ -17,7 +22,7 @@ import { durationOf } from './call-headers.ts';
 import { lookUp, type CallsContext, type Reply } from './context.ts';
 import type { Waits } from './waits.ts';
 
-/** With a call id after it, this path is baton's on every host. */
+/** With a call id after it, this path belongs to baton on every host. */
 export const CALLS_PATH = '/.baton/calls/';
 
 const NO_STORE: readonly [string, string] = ['cache-control', 'no-store'];
@@ -47,8 +52,9 @@ export class Statuses {
   }
 
   /**
-   * For a call whose function is not in the table. A deleted function has no access rules, so only the status of its cancelled calls is shown.
-   * @returns the function if it does exist; otherwise the request was answered
+   * Looks up the function of a call when that is not in the table. A deleted function has no access rules, so
+   * only the status of its cancelled calls is shown.
+   * @returns the function if it does exist; otherwise this method has responded to the request
    */
   async findFunction(reply: Reply, { id, wantsResult }: StatusRequest): Promise<RoutedFunction | undefined> {
     const { records, tables, clock } = this.#context;
@@ -69,7 +75,7 @@ export class Statuses {
     return undefined;
   }
 
-  /** The request has passed the function's access rules. */
+  /** Serves a request that has passed the function's access rules. */
   async serve(reply: Reply, fn: RoutedFunction, { id, wantsResult, query }: StatusRequest): Promise<void> {
     const { method } = reply.request;
     reply.watch(() => this.#waits.wake(id));
@@ -118,6 +124,7 @@ export class Statuses {
   }
 }
 
+/** Responds with the function's stored response, or with the reason why there is none. */
 function replay(reply: Reply, { head, content: { response } }: StoredCall): void {
   if (isOpen(head))
     return reply.refuse('no-result', `the call is still ${head.state}; add ?wait=30s to wait for its end`);

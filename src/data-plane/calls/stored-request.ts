@@ -1,11 +1,15 @@
-/** A stored call in the shape of a caller's request, so that it takes the normal dispatch. It collects the response. */
+/**
+ * Gives a stored asynchronous call the shape of a caller's request, so that it is queued and sent like any
+ * other. run.ts creates it for each attempt. In place of a caller, it collects the response in memory, up to
+ * the size that can be stored.
+ */
 import type { CallRequest, CallResponse } from '../../core/model/call.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { sourceOf } from '../http/byte-source.ts';
 
-/** These describe one transfer of the response. */
+/** The response headers that are not stored, because they describe one transfer of the response. */
 const NOT_STORED: ReadonlySet<string> = new Set(['content-length', 'trailer', 'x-call-id']);
 
 export interface ResponseHandlers {
@@ -14,7 +18,7 @@ export interface ResponseHandlers {
   /** The body has passed the limit, and is discarded. */
   onOverflow(): void;
   onEnd(response: CallResponse, isTruncated: boolean): void;
-  /** The body broke off. */
+  /** The body has broken off. */
   onBroken(): void;
 }
 
@@ -39,7 +43,7 @@ export class StoredRequest implements InboundRequest {
     this.#handlers = handlers;
   }
 
-  /** Its run ends the invocation directly. */
+  /** Does nothing, because no caller can leave. The run ends its invocation directly. */
   onGone(): void {}
 
   respond(status: number, all: HeaderList, body: ByteSource | Uint8Array | undefined): void {

@@ -1,8 +1,11 @@
 /**
- * Accepts asynchronous calls.
+ * Accepts an asynchronous call, for calls.ts: it reads the request's body, checks the limits of the queue,
+ * writes the call's record to the store, and responds with 202. That needs no leader. A request that repeats
+ * an `Idempotency-Key` gets the earlier call instead (idempotency.ts).
  *
- *   SU1  a 202 is sent only after the store has acknowledged the call's record, or has returned a record with its id;
- *   SU2  a refusal says that the call may have been stored only if its record was sent to the store.
+ *   SU1  A 202 is sent only after the store has acknowledged the call's record, or has returned a record with
+ *        its id.
+ *   SU2  An error states that the call may have been stored only if its record was sent to the store.
  */
 import { isFull, STORE_FULL, type Patience } from '../../calls/records.ts';
 import { Admission } from '../../core/calls/admission.ts';
@@ -23,10 +26,16 @@ import type { CallsContext, Reply } from './context.ts';
 import { idempotencyOf, isRepeat, type Submitter } from './idempotency.ts';
 import { CALLS_PATH } from './statuses.ts';
 
-/** A leader with open calls sends its counts every second, so counts of this age mean that the last ones were lost. */
+/**
+ * The leader's counts of open calls are forgotten after this time. A leader with open calls sends them every
+ * second, so counts of this age mean that the last ones were lost.
+ */
 const COUNTS_VALID_MS = 30_000;
 const TOO_LARGE = `the body of an asynchronous call is limited to ${limits.callBodyBytes} bytes; store the data elsewhere and send its address`;
-/** The result is read by others than the submitter, and is stored without trailers. */
+/**
+ * The request headers that are not stored. The result is read by others than the submitter, and is stored
+ * without trailers.
+ */
 const NOT_STORED: ReadonlySet<string> = new Set(['accept-encoding', 'te', 'x-call-id']);
 
 export interface Submission {
@@ -35,7 +44,7 @@ export interface Submission {
   readonly target: string;
   /** The part of the path that a host route removed. */
   readonly prefix: string | undefined;
-  /** The identity that the gate has established. Idempotency keys of different callers never match. */
+  /** The identity that access control has established. Idempotency keys of different callers never match. */
   readonly caller: string | undefined;
 }
 
@@ -49,6 +58,7 @@ export class Submissions {
     this.#context = context;
   }
 
+  /** Takes the leader's latest counts of open calls, by which new calls are admitted. */
   counted(backlogs: Backlogs): void {
     this.#countedMs = this.#context.clock.now();
     this.#admission.counted(backlogs);
@@ -78,7 +88,9 @@ export class Submissions {
     }
   }
 
-  /** Undefined: it was refused, or its caller has left. */
+  /**
+   * Reads the body into memory. Resolves to undefined if the request was rejected, or its caller has left.
+   */
   #read(
     reply: Reply,
     source: ByteSource,
@@ -161,6 +173,7 @@ export class Submissions {
           reply.fail(error, 'the call may have been stored, so retry with an Idempotency-Key');
         },
       );
+    // The queue is full, but a repeat of an earlier call still gets that call.
     const earlier = key === undefined ? undefined : (await records.read(id, isPatient))?.head;
     if (earlier === undefined || hasFreedKey(earlier, nowMs)) return reply.refuse('backlog-full', refusal);
     this.#answer(reply, head, earlier);
@@ -180,7 +193,10 @@ export class Submissions {
     return this.#admission.refusal(applicant, recordBytesOf(request), streamBytes);
   }
 
-  /** @returns the stored call with this id; undefined: the store is full */
+  /**
+   * Writes the call's first record. Returns the call that is stored under its id, which may be an earlier
+   * one, or undefined if the store is full.
+   */
   async #write(
     reply: Reply,
     fn: RoutedFunction,
@@ -218,16 +234,19 @@ export class Submissions {
     if (!isRepeat(stored.fingerprint, wanted.fingerprint)) return reply.refuse('idempotency-key-reused');
     const { request } = reply;
     const { id, name } = stored;
-    // Only the prefix of a trusted proxy, since the target is the request's own.
+    // Passing the request's own target leaves only the prefix of a trusted proxy.
     const { prefix } = callerToTell(request, request.target, name, this.#context.isTrustedProxy);
     const replayed = stored.createdMs === wanted.createdMs ? [] : [['idempotent-replayed', 'true'] as const];
-    // A dead letter does not run again.
+    // A dead letter, a call that has failed for good, does not run again, so the response shows its state.
     const body = stored.state === 'failed' ? { id, state: stored.state } : { id };
     reply.json('accepted', 202, body, [['location', `${prefix}${CALLS_PATH}${id}`], ...replayed]);
   }
 }
 
-/** The function can still read the claims of a verified JWT, and the store holds no valid token. */
+/**
+ * Removes the signature of a verified JWT. The function can still read its payload, and the store contains no
+ * valid token.
+ */
 function removeSignature(header: [name: string, value: string]): void {
   if (header[0] === 'authorization') header[1] = header[1].slice(0, header[1].lastIndexOf('.') + 1);
 }

@@ -1,7 +1,8 @@
 /**
- * Holds the requests with `?wait` until their calls have ended (ADR 105). The leader follows all records, so it sends a notice of the end
- * to each data plane that has asked for one. A notice only causes a read of the store. It may be lost, and there may be no leader, so the
- * store is also polled.
+ * Makes a request with `?wait` wait until its asynchronous call has ended, for statuses.ts (ADR 105). The
+ * leader follows all records, so it sends a notice of the end to each data plane that has asked for one. A
+ * notice only causes a read of the store. It may be lost, and there may be no leader, so the store is also
+ * polled.
  */
 import type { StoredCall } from '../../calls/records.ts';
 import { isOpen, type CallId, type CallRef } from '../../core/model/call.ts';
@@ -11,9 +12,9 @@ import type { CallsContext, Reply } from './context.ts';
 const POLL_MS = { least: 100, most: 1_000 } as const;
 
 interface Waiter {
-  /** It was woken since its last read began, so that read may be outdated. */
+  /** Whether the waiter was woken since its last read began, so that this read may be outdated. */
   isWoken: boolean;
-  /** When the leader's last notice arrived. */
+  /** The time at which the leader's last notice arrived. */
   noticeMs: number;
   endPause: (() => void) | undefined;
 }
@@ -37,22 +38,23 @@ export class Waits {
     }
   }
 
-  /** The leader's notice has arrived. */
+  /** Handles the leader's notice that the call has ended. */
   onEnded(id: CallId): void {
     for (const waiter of this.#waiters.get(id) ?? []) waiter.noticeMs = this.#context.clock.now();
     this.wake(id);
   }
 
-  /** Waiting requests get the present status. */
+  /** Ends all waits, so that the requests get their call's present status. */
   stop(): void {
     this.#isStopping = true;
     for (const id of this.#waiters.keys()) this.wake(id);
   }
 
   /**
-   * A call that ends meanwhile is returned even if its result has already expired.
+   * Returns the call when it has ended, or after `waitMs`. A call that ends meanwhile is returned even if its
+   * result has already expired.
    * @param open the record that the request has just read
-   * @returns undefined: the call is gone, or the caller has left
+   * @returns undefined if the call is gone, or the caller has left
    */
   async untilEnded(reply: Reply, open: CallRef, waitMs: number): Promise<StoredCall | undefined> {
     const waiter: Waiter = { isWoken: false, noticeMs: Number.NEGATIVE_INFINITY, endPause: undefined };
