@@ -1,6 +1,8 @@
 /**
- * Checks a function's share of the queue without asking the leader: its last counts, plus the calls that were accepted here and that those
- * counts do not include yet. Calls that others accept at the same moment may exceed a limit.
+ * Decides whether a data plane accepts an asynchronous call (submissions.ts calls it). It checks the
+ * function's share of the queue (shares.ts) without asking the leader. It uses the leader's last counts, plus
+ * the calls that were accepted here and that those counts do not include yet. So calls that other data planes
+ * accept at the same moment may exceed a limit.
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -34,19 +36,23 @@ export class Admission {
   readonly #uncounted = new Uncounted();
 
   counted(backlogs: Backlogs): void {
-    // A lower number is of a stream that has replaced the one with these calls.
+    // A lower number is from a stream that has replaced the one with these calls, so all of them are
+    // released.
     const seq = backlogs.seq < this.#backlogs.seq ? Number.MAX_SAFE_INTEGER : backlogs.seq;
     this.#backlogs = backlogs;
     this.#crowded = new Map(backlogs.crowded.map((crowded) => [crowded.uid, crowded]));
     this.#uncounted.counted(seq);
   }
 
-  /** For counts that are out of date. */
+  /** Drops the counts, when they are out of date. */
   forget(): void {
     this.counted({ ...this.#backlogs, total: 0, bytes: 0, crowded: [], quotas: [] });
   }
 
-  /** @param bytes of the call's record @returns the reason, if the function has no room for it */
+  /**
+   * Returns the reason why the function has no room for a new call, or undefined if it has.
+   * @param bytes the size of the call's record
+   */
   refusal({ uid, name, maxBacklog }: Applicant, bytes: number, streamBytes: number): string | undefined {
     const backlogs = this.#backlogs;
     const recent = this.#uncounted.of(uid);

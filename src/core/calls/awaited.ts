@@ -1,6 +1,7 @@
 /**
- * The calls for whose end callers wait, with the data planes that hold those callers (ADR 105). An entry lasts only while its call is
- * open, so the open calls bound their number.
+ * The leader's list of the asynchronous calls for whose end callers wait, with the data planes that those
+ * callers are connected to (ADR 105). scheduler.ts notifies these data planes, called runners, when a call
+ * ends. An entry lasts only while its call is open, so the open calls bound their number.
  */
 import type { CallId, CallRef } from '../model/call.ts';
 import type { Runner } from './queue.ts';
@@ -8,7 +9,10 @@ import type { Runner } from './queue.ts';
 export class AwaitedCalls {
   readonly #isOpen: (id: CallId) => boolean;
   readonly #runners = new Map<CallId, Set<Runner>>();
-  /** Calls that the index lacks, each with a record that was open. They have ended, or the leader has not received them yet. */
+  /**
+   * The calls that the scheduler's index lacks, each with the number of a record that was open. They have
+   * ended, or the leader has not received them yet.
+   */
   readonly #unknown = new Map<CallId, number>();
 
   constructor(isOpen: (id: CallId) => boolean) {
@@ -20,7 +24,7 @@ export class AwaitedCalls {
     if (!this.#isOpen(id)) this.#unknown.set(id, seq);
   }
 
-  /** The index has all records up to here, so a call that it still lacks has ended. */
+  /** Call this when the index has all records up to here. A call that it still lacks has then ended. */
   followed(lastSeq: number): void {
     for (const [id, seq] of this.#unknown) {
       if (seq > lastSeq) continue;

@@ -1,4 +1,9 @@
-/** Chooses the counts of open calls that data planes need for their admission, and when they need them before the next roll call. */
+/**
+ * Chooses the counts of open asynchronous calls that the leader sends to data planes, which admit new calls
+ * by them (admission.ts). Only crowded functions are listed: those that use much of the queue, or are near
+ * their limit. The counts go out with each periodic roll call of scheduler.ts, and at once if a limit is
+ * near.
+ */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { Backlogs, CrowdedFunction } from '../model/call.ts';
 import { roomOf, type Occupancy } from './shares.ts';
@@ -6,9 +11,12 @@ import type { QueueUsage } from './usage.ts';
 
 /** Data planes receive the counts with every change once a function has room for fewer calls than this. */
 const NEAR_CALLS = 10_000;
-/** They also receive them each time that the records of open calls have added this part of their limit. */
+/** They also receive them each time that the records of open calls have grown by this part of their limit. */
 const BYTES_STEP = 1 / 64;
-/** A function with fewer calls, and less than a step of the free bytes, is not listed. */
+/**
+ * A function with fewer calls, and less than a step of the free bytes, is not listed unless it is near its
+ * limit.
+ */
 const MANY_CALLS = 1_000;
 const MAX_CROWDED = 2_000;
 
@@ -24,7 +32,7 @@ export class BacklogCounts {
     this.#occupancyOf = occupancyOf;
   }
 
-  /** The function's open calls or its settings have changed. */
+  /** Call this when the function's open calls or its settings have changed. */
   changed(uid: FunctionUid, addedBytes = 0): void {
     const occupancy = this.#occupancyOf(uid);
     const { own, total, limit } = occupancy;
@@ -44,7 +52,7 @@ export class BacklogCounts {
     return isUrgent;
   }
 
-  /** Functions that have no room for another call like their present ones. */
+  /** The functions that have no room for another call like their present ones. */
   get full(): FunctionUid[] {
     return [...this.#crowded].filter((uid) => placesOf(this.#occupancyOf(uid)) === 0);
   }
@@ -58,7 +66,7 @@ export class BacklogCounts {
   }
 }
 
-/** The room in calls alone, for calls of the function's present average size. */
+/** Returns the room as a number of calls, for calls of the function's present average size. */
 function placesOf(occupancy: Occupancy): number {
   const { calls, bytes } = roomOf(occupancy);
   const { own } = occupancy;

@@ -1,4 +1,7 @@
-/** A binary min-heap from which any item can be removed. An item's order must not change while it is in the heap. */
+/**
+ * A binary min-heap from which any item can be removed, for queues and timers. An item's order must not
+ * change while it is in the heap.
+ */
 export class Heap<T> {
   readonly #isBefore: (a: T, b: T) => boolean;
   readonly #items: T[] = [];
@@ -16,12 +19,12 @@ export class Heap<T> {
     return this.#items[0];
   }
 
-  /** In no particular order. */
+  /** All items, in no particular order. */
   get items(): readonly T[] {
     return this.#items;
   }
 
-  /** In order, and in a time that does not depend on the size of the heap. */
+  /** Returns the first items in order, in a time that does not depend on the size of the heap. */
   smallest(count: number): T[] {
     const items = this.#items;
     const next = new Heap<number>((a, b) => this.#isBefore(items[a] as T, items[b] as T));

@@ -1,7 +1,11 @@
-/** The stored records of one function's results, or of its dead letters, oldest first. */
+/**
+ * The leader's list of the stored records of one function's ended asynchronous calls: either its results, or
+ * its dead letters (calls that failed for good). usage.ts counts and evicts by it. Each record is known by
+ * its number in the store, `seq`, and the oldest comes first.
+ */
 import type { Use } from './shares.ts';
 
-/** Columns instead of objects: the garbage collector would trace a million of those. */
+/** The list has columns instead of objects, because the garbage collector would trace a million of those. */
 export class KeptRecords implements Use {
   bytes = 0;
   #seqs: number[] = [];
@@ -12,7 +16,7 @@ export class KeptRecords implements Use {
     return this.#seqs.length;
   }
 
-  /** In any order. A known record is ignored. */
+  /** Adds a record. Records may come in any order, and a known one is ignored. */
   add(seq: number, bytes: number, expiresMs: number): void {
     const at = this.countUntil(seq);
     if (this.#seqs[at - 1] === seq) return;
@@ -31,7 +35,7 @@ export class KeptRecords implements Use {
     this.#remove(0, this.countUntil(seq));
   }
 
-  /** The store removes records at their expiry, and does not report it. */
+  /** Drops the expired records. The store removes them itself, and does not report that. */
   expire(nowMs: number): void {
     if (this.#expiries.every((expiresMs) => expiresMs > nowMs)) return;
     const stays = (_: number, at: number): boolean => (this.#expiries[at] ?? 0) > nowMs;
@@ -41,7 +45,9 @@ export class KeptRecords implements Use {
     this.bytes = this.#sizes.reduce((sum, bytes) => sum + bytes, 0);
   }
 
-  /** @returns the last of the oldest records that must go for the rest to be within `most`; 0: none */
+  /**
+   * Returns the last of the oldest records that must go for the rest to be within `most`, or 0 if none must.
+   */
   lastAbove(most: Use): number {
     let at = 0;
     for (let { bytes } = this; at < this.calls && (this.calls - at > most.calls || bytes > most.bytes); at++)
@@ -49,7 +55,7 @@ export class KeptRecords implements Use {
     return this.#seqs[at - 1] ?? 0;
   }
 
-  /** The oldest records up to `seq`: as many as are within `most`, and at least one. */
+  /** Returns the oldest records up to `seq`: as many as are within `most`, and at least one. */
   oldest(seq: number, most: Use): number[] {
     const count = Math.min(this.countUntil(seq), most.calls);
     let at = 0;

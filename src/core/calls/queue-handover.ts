@@ -1,34 +1,38 @@
 /**
- * Decides whether the leader of the queue's stream should hand over. A NATS server holds the stream's locks while it syncs, and needs them
- * to report its health. So the time of that report shows both a slow disk and slow links.
+ * The queue of asynchronous calls is a JetStream stream, which one of the NATS servers leads. This file
+ * decides whether that server is so slow that it should hand over to another. baton's leader surveys the
+ * servers in rounds of health requests (store-leader.ts). A NATS server holds the stream's locks while it
+ * syncs, and needs them to report its health, so the time of that report shows both a slow disk and slow
+ * links.
  *
- *   QH1  servers are compared within one round, so a pause of the observer makes none of them late;
- *   QH2  a majority must be prompt. Otherwise the observer's own links may be the bad ones;
- *   QH3  the leader of a stream that stores many records may be later;
- *   QH4  it must be late at the beginning and at the end of the survey: a pause that is over is no sickness.
+ *   QH1  Servers are compared within one round, so a pause of the observer makes none of them late.
+ *   QH2  A majority must be prompt. Otherwise the observer's own links may be the bad ones.
+ *   QH3  The leader of a stream that stores many records may be later.
+ *   QH4  It must be late at the beginning and at the end of the survey, because a pause that is over is no
+ *        reason to hand over.
  */
 import { limits } from '../../lib/limits.ts';
 import { majorityOf } from '../raft/membership.ts';
 
-/** Behind the first response of its round. */
+/** A response is late if it comes this long after the first one of its round. */
 const LATE_MS = { usual: 100, busy: 500 } as const;
 const SICK_SHARE = 0.25;
 const MUCH_WORSE = 4;
 const BUSY_RECORDS_PER_SECOND = 100;
-/** After a request that has not moved the leadership. */
+/** The wait after a request that has not moved the leadership. */
 const RETRY_MS = 10_000;
 
 export interface HealthRound {
   /** The server through which the others were asked. */
   readonly through: string;
-  /** Response times by server, without those that are silent or report a failed write. */
+  /** The response time of each server, except those that are silent or report a failed write. */
   readonly responseMs: ReadonlyMap<string, number>;
 }
 
 export interface QueueSurvey {
   readonly leader: string;
   readonly followers: readonly string[];
-  /** Those that the leader has not heard lately. */
+  /** The followers from which the stream's leader has had no message lately. */
   readonly silent: readonly string[];
   readonly rounds: readonly HealthRound[];
   readonly recordsPerSecond: number;
@@ -74,7 +78,7 @@ export function queueHandover(survey: QueueSurvey): QueueHandover | undefined {
 export class QueueHandoverPace {
   #last = { from: '', atMs: Number.NEGATIVE_INFINITY };
 
-  /** @param leader the present one */
+  /** Whether a handover may be requested now, while this server leads. */
   allows(leader: string, nowMs: number): boolean {
     return nowMs - this.#last.atMs >= (leader === this.#last.from ? RETRY_MS : limits.handoverPauseMs);
   }

@@ -1,16 +1,22 @@
 /**
- * The next step that brings JetStream's servers, and the copies of the queue's stream, to the wanted servers. A new server joins by itself.
+ * Decides the next step that brings JetStream's servers, and the copies of the stream that stores
+ * asynchronous calls, to the wanted servers. adapters/jetstream/servers.ts carries it out. JetStream has a
+ * Raft group of its own, and the stream has another. A new server joins by itself. To evacuate a server is to
+ * move the stream's copy away from it.
  *
- *   QM1  a live server is removed only after the stream has left it. JetStream drops a copy only once the remaining ones have caught up.
- *        A dead one is removed at once if another server leads the stream: an evacuation would wait for its consumers for ever;
- *   QM2  a server is removed only if a majority of the remaining ones is up;
- *   QM3  the number of copies is lowered only when all are on wanted servers, because JetStream chooses which ones to drop;
- *   QM4  a group without a majority is forced only if exactly half of it is up, and the other half is unwanted. Every majority included a
- *        server of this half, so it has every acknowledged write;
- *   QM5  QM2 and QM4 do not hold for servers that the operator has given up. Writes that only those stored are lost.
+ *   QM1  A live server is removed only after the stream has left it. JetStream drops a copy only once the
+ *        remaining ones have caught up. A dead one is removed at once if another server leads the stream,
+ *        because an evacuation would wait for its consumers for ever.
+ *   QM2  A server is removed only if a majority of the remaining ones is up.
+ *   QM3  The number of copies is lowered only when all are on wanted servers, because JetStream chooses which
+ *        ones to drop.
+ *   QM4  A group without a majority is forced only if exactly half of it is up, and the other half is
+ *        unwanted. Every majority included a server of this half, so it has every acknowledged write.
+ *   QM5  QM2 and QM4 do not apply to servers that the operator has given up. Writes that only those stored
+ *        are lost.
  */
 
-/** Servers are named by `server_name`. */
+/** The present state of JetStream. Servers are named by `server_name`. */
 export interface QueueView {
   /** The servers that have just responded, with JetStream enabled. */
   readonly up: readonly string[];
@@ -18,16 +24,16 @@ export interface QueueView {
   readonly members: readonly string[];
   /** A majority of the members, unless it was lowered. */
   readonly quorum: number;
-  /** Undefined: there is none. A string: why its state is unknown. */
+  /** The stream, or undefined if there is none. A string is the reason why its state is unknown. */
   readonly stream: StreamView | string | undefined;
 }
 
 export interface StreamView {
   readonly leader: string | undefined;
-  /** As configured. */
+  /** The configured number of copies. */
   readonly copies: number;
   readonly holders: readonly string[];
-  /** While JetStream changes the holders; `to` is empty until it has chosen them. */
+  /** This is set while JetStream changes the holders. `to` is empty until it has chosen them. */
   readonly move: { readonly to: readonly string[]; readonly status: string } | undefined;
 }
 
@@ -45,7 +51,11 @@ const within = (all: readonly string[], some: readonly string[]): string[] =>
 const without = (all: readonly string[], some: readonly string[]): string[] =>
   all.filter((one) => !some.includes(one));
 
-/** @param givenUp servers that the operator has given up. They are removed even if no majority is up (QM5) */
+/**
+ * Returns the next step.
+ * @param givenUp the servers that the operator has given up, which are removed even if no majority is up
+ * (QM5)
+ */
 export function nextQueueStep(
   view: QueueView,
   wanted: readonly string[],
@@ -83,7 +93,10 @@ function waitNamingDown(reason: string, { members, up }: QueueView): QueueStep {
   return wait(down.length === 0 ? reason : `${reason}; down: ${down.join(', ')}`);
 }
 
-/** QM5. Undefined: the usual steps can continue. */
+/**
+ * Returns a step that removes a server which was given up (QM5), or undefined if the usual steps can
+ * continue.
+ */
 function forcedStep(
   { up, leader, members, quorum, stream }: QueueView,
   wanted: readonly string[],

@@ -1,4 +1,8 @@
-/** The scheduler's state: an open call, the calls of one function, and a data plane that runs calls. */
+/**
+ * The state of the leader's scheduler of asynchronous calls (scheduler.ts): an open call, the queue of one
+ * function, and a runner, which is a data plane that runs calls. In a roll call, the leader asks each runner
+ * which calls it has. Orders are the leader's next message to a runner.
+ */
 import type { DataPlaneId, FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { CallHead, CallId, CallRef } from '../model/call.ts';
@@ -6,24 +10,24 @@ import { Heap } from './heap.ts';
 
 export interface OpenCall {
   readonly head: CallHead;
-  /** The first of its records that this leader received. */
+  /** The number of the call's first record that this leader received. */
   readonly firstSeq: number;
   readonly queue: CallQueue;
-  /** The data plane that it is assigned to or runs on. Undefined: it is in `queue.waiting`. */
+  /** The data plane that the call is assigned to or runs on. Without one, it is in `queue.waiting`. */
   runner: Runner | undefined;
-  /** Answers to roll calls in a row that did not list it. */
+  /** The number of successive replies to roll calls that did not list the call. */
   misses: number;
 }
 
 export interface QueueFigures {
-  /** Includes delayed calls, and those that wait for a retry or for capacity. */
+  /** The waiting calls, including delayed ones and those that wait for a retry or for capacity. */
   readonly waiting: number;
   readonly running: number;
-  /** Since the oldest open call was first due; 0 if none is due. */
+  /** The time since the oldest open call was first due, or 0 if none is due. */
   readonly oldestAgeMs: number;
 }
 
-/** Exists only while its function has open calls. */
+/** The open calls of one function. It exists only while there are any. */
 export class CallQueue {
   readonly uid: FunctionUid;
   readonly name: FunctionName;
@@ -34,13 +38,13 @@ export class CallQueue {
   readonly byAge: Heap<OpenCall> = new Heap(
     (a, b) => (a.head.firstDueMs - b.head.firstDueMs || a.firstSeq - b.firstSeq) < 0,
   );
-  /** The calls that have a runner, and the size of their bodies. */
+  /** The calls that have a runner. `activeBytes` is the size of their bodies. */
   readonly active: Set<OpenCall> = new Set();
   activeBytes = 0;
   running = 0;
   /** Nothing is assigned before this time. */
   restsUntilMs = 0;
-  /** Its place among the scheduler's timers. */
+  /** The time by which the queue is ordered among the scheduler's timers. */
   wakeMs = 0;
   lastRunner: DataPlaneId | undefined;
 
@@ -50,8 +54,8 @@ export class CallQueue {
   }
 
   /**
-   * The waiting call to assign next. A call that found no capacity is due again after a pause. If calls run one at a time, it keeps its
-   * place meanwhile, so that only a call with an error is overtaken.
+   * Returns the waiting call to assign next. A call that found no capacity is due again after a pause. If
+   * calls run one at a time, it keeps its place meanwhile, so that only a call with an error is overtaken.
    */
   next(concurrency: number): OpenCall | undefined {
     const oldest = this.byAge.first;
@@ -65,7 +69,9 @@ export class CallQueue {
   }
 }
 
-/** Unanswered roll calls after which a data plane gets no calls, and loses those that it has not claimed. */
+/**
+ * After this many unanswered roll calls, a data plane gets no calls, and loses those that it has not begun.
+ */
 export const SILENT_ROUNDS = 3;
 
 export class Runner {
@@ -76,7 +82,7 @@ export class Runner {
   hasAnswered = false;
   isStopping = false;
   silentRounds = 0;
-  /** For its next orders. */
+  /** This field and the following ones collect its next orders. */
   assigned: CallRef[] = [];
   aborted: CallId[] = [];
   withdrawn: CallId[] = [];

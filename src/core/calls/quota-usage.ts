@@ -1,11 +1,15 @@
-/** The leader's count of the open calls of each prefix that has a quota. */
+/**
+ * The leader's count of the bytes that open asynchronous calls take under each quota. A quota limits all
+ * functions whose names begin with its prefix. scheduler.ts updates the counts, and sends those with a limit
+ * for the queue to the data planes.
+ */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { QueueQuota } from '../model/call.ts';
 import type { Quota } from '../model/quota.ts';
 import { reaches } from '../model/token.ts';
 import type { QueueUsage } from './usage.ts';
 
-/** Without a limit for the queue, `limit` is infinite. */
+/** One quota's count. `limit` is infinite if it does not limit the queue. */
 type Row = Omit<QueueQuota, 'bytes'> & { bytes: number };
 
 export class QuotaUsage {
@@ -30,7 +34,7 @@ export class QuotaUsage {
     return this.#rows.find((row) => row.prefix === prefix)?.bytes ?? 0;
   }
 
-  /** Undefined: no quota limits the queue. */
+  /** Returns the quotas that apply to the function, or undefined if no quota limits the queue. */
   of(uid: FunctionUid): readonly QueueQuota[] | undefined {
     return this.#limited.length === 0 ? undefined : (this.#accounts.get(uid)?.rows ?? this.#rowsOf(uid));
   }
@@ -46,7 +50,7 @@ export class QuotaUsage {
     for (const uid of this.#usage.accounts) this.changed(uid);
   }
 
-  /** The function's open calls have changed. */
+  /** Call this when the function's open calls have changed. */
   changed(uid: FunctionUid): void {
     if (this.#rows.length === 0) return;
     const { calls, bytes } = this.#usage.openOf(uid);

@@ -1,13 +1,17 @@
 /**
- * The leader's index of open calls, and its choice of which data plane runs which call when. The index is soft state that follows the
- * store's records. Times are wall-clock milliseconds, because due times are stored; silence is counted in roll calls instead.
+ * The leader's index of open asynchronous calls, and its choice of which data plane runs which call when.
+ * call-index.ts passes it the store's records and the data planes' reports, and sends its orders. The index
+ * is soft state, which each leader builds from those records. A data plane begins an assigned call by writing
+ * its next record. In a roll call, the leader asks each data plane which calls it has.
  *
- *   CS1  an assignment names a record, and a data plane claims only that record. So no assignment, even a repeated one or one of a deposed
- *        leader, starts a call that has changed since;
- *   CS2  a running call is assigned again only if its data plane answered two roll calls in a row without it, or none of LOST_ROUNDS, or
- *        if its host is lost. How long it has run does not matter;
- *   CS3  functions with due calls take turns, one call at a time;
- *   CS4  a function has at most `concurrency` calls assigned or running.
+ * Times are wall-clock milliseconds, because due times are stored. Silence is counted in roll calls instead.
+ *
+ *   CS1  An assignment names a record, and a data plane begins only from that record. So no assignment, even
+ *        a repeated one or one of a deposed leader, starts a call that has changed since.
+ *   CS2  A running call is assigned again only if its data plane answered two roll calls in a row without it,
+ *        or none of LOST_ROUNDS, or if its host is lost. How long it has run does not matter.
+ *   CS3  Functions with due calls take turns, one call at a time.
+ *   CS4  A function has at most `concurrency` calls assigned or running.
  */
 import type { DataPlaneId, FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -21,18 +25,27 @@ import { QuotaUsage } from './quota-usage.ts';
 import { openLimit, type Occupancy } from './shares.ts';
 import { accountOf, QueueUsage } from './usage.ts';
 
-/** CS2. Longer than a data plane needs to reach another NATS server. */
+/**
+ * A data plane loses its running calls after this many unanswered roll calls (CS2). That is longer than it
+ * needs to reach another NATS server.
+ */
 export const LOST_ROUNDS = 15;
-/** CS2. One answer may have overtaken the assignment, or the record of the call's end. */
+/**
+ * A call is taken back after this many answers without it (CS2). One answer may have overtaken the
+ * assignment, or the record of the call's end.
+ */
 const MISSES = 2;
-/** Pause for a function after a data plane dropped one of its calls. */
+/** The pause for a function after a data plane has dropped one of its calls. */
 const REST_MS = 250;
 
 export interface ScheduledFunction {
   readonly name: string;
   readonly concurrency: number;
   readonly maxBacklog: number | undefined;
-  /** Its sandboxes have a concurrency limit, so its calls wait for slots at one data plane: `owner`, once there is one. */
+  /**
+   * Whether its sandboxes have a concurrency limit. Its calls then wait for them at one data plane, which is
+   * `owner` once there is one.
+   */
   readonly isLimited: boolean;
   readonly owner: DataPlaneId | undefined;
 }
@@ -40,7 +53,7 @@ export interface ScheduledFunction {
 export interface SchedulerOptions {
   readonly maxTotal: number;
   readonly streamBytes: () => number;
-  /** Undefined: it was deleted. */
+  /** Returns the function, or undefined if it was deleted. */
   readonly functionOf: (uid: FunctionUid) => ScheduledFunction | undefined;
 }
 
@@ -53,7 +66,7 @@ export class CallScheduler {
   readonly #options: SchedulerOptions;
   readonly #calls = new Map<CallId, OpenCall>();
   readonly #queues = new Map<FunctionUid, CallQueue>();
-  /** Queues that may have a call to assign, in the order of their turns. */
+  /** The queues that may have a call to assign, in the order of their turns. */
   readonly #turns = new Set<CallQueue>();
   readonly #timers = new Heap<CallQueue>((a, b) => a.wakeMs < b.wakeMs);
   readonly #paused = new Set<FunctionUid>();
@@ -62,7 +75,10 @@ export class CallScheduler {
   readonly #awaited = new AwaitedCalls((id) => this.#calls.has(id));
   #seq = 0;
   #round = 0;
-  /** CS4: the calls that the previous leader assigned are known. */
+  /**
+   * Whether the calls that the previous leader assigned are known. Nothing is assigned before, or CS4 could
+   * be broken.
+   */
   #knowsRunners = false;
 
   constructor(options: SchedulerOptions) {
@@ -79,7 +95,7 @@ export class CallScheduler {
     return this.#queues;
   }
 
-  /** Calls are open, and data planes are live, but none answers the roll calls. */
+  /** Whether calls are open and data planes are live, but none answers the roll calls. */
   get isUnserved(): boolean {
     const live = [...this.#runners.values()].filter(({ isLive }) => isLive);
     return this.size > 0 && live.length > 0 && live.every(({ silentRounds }) => silentRounds > SILENT_ROUNDS);
@@ -104,7 +120,7 @@ export class CallScheduler {
     return this.#paused.has(uid);
   }
 
-  /** When {@link takeOrders} has work without further input. */
+  /** Returns when {@link takeOrders} has work without further input. */
   nextMs(): number {
     if (this.#turns.size > 0 && this.#knowsRunners && this.#leastLoaded() !== undefined) return 0;
     return this.#timers.first?.wakeMs ?? Number.POSITIVE_INFINITY;
@@ -112,13 +128,13 @@ export class CallScheduler {
 
   // ---- the store and the functions ----------------------------------------------------------------------------------
 
-  /** All records up to here were passed to {@link record}. */
+  /** Call this when all records up to this one were passed to {@link record}. */
   followed(seq: number): void {
     this.#seq = seq;
     this.#awaited.followed(seq);
   }
 
-  /** Ignores a record that is not newer than the known one. */
+  /** Applies a record from the store, unless it is not newer than the known one. */
   record(head: CallHead): void {
     const known = this.#calls.get(head.id);
     if (known !== undefined && known.head.seq >= head.seq) return;
@@ -146,7 +162,7 @@ export class CallScheduler {
     this.#checkOrphan(queue);
   }
 
-  /** The call is no longer open. */
+  /** Removes a call that is no longer open. */
   forget(id: CallId): void {
     const call = this.#calls.get(id);
     if (call === undefined) return;
@@ -170,7 +186,7 @@ export class CallScheduler {
       if (head.state === 'waiting') runner?.withdrawn.push(head.id);
   }
 
-  /** The function's settings changed, or it was deleted. */
+  /** Call this when the function's settings have changed, or it was deleted. */
   changed(uid: FunctionUid): void {
     const queue = this.#queues.get(uid);
     if (queue === undefined) return;
@@ -179,7 +195,7 @@ export class CallScheduler {
     this.#checkOrphan(queue);
   }
 
-  /** Functions that have open calls and no longer exist. */
+  /** Takes the functions that have open calls and no longer exist. */
   takeOrphans(): FunctionUid[] {
     const orphans = [...this.#orphans];
     this.#orphans.clear();
@@ -188,7 +204,7 @@ export class CallScheduler {
 
   // ---- data planes --------------------------------------------------------------------------------------------------
 
-  /** Call this about once a second, and only while the leader can reach the bus. */
+  /** Begins a roll call. Call this about once a second, and only while the leader can reach the bus. */
   rollCall(live: readonly DataPlaneId[], isLost: (id: DataPlaneId) => boolean = () => false): void {
     if (++this.#round > 2) this.#knowsRunners = true;
     // A function's share shrinks with the calls of others.
@@ -219,7 +235,8 @@ export class CallScheduler {
     if (report.round === 0) return;
     runner.silentRounds = 0;
     runner.hasAnswered = true;
-    // Answers that were delayed arrive together, and would count as several misses.
+    // Only an answer to the latest roll call counts. Delayed ones arrive together, and would count as several
+    // misses.
     if (report.round === this.#round) this.#reconcile(runner, new Set(report.held));
     this.#knowsRunners ||= [...this.#runners.values()].every(({ hasAnswered }) => hasAnswered);
   }
@@ -256,7 +273,7 @@ export class CallScheduler {
     return runners.map((runner) => {
       const { assigned, aborted, withdrawn, ended, round } = runner;
       Object.assign(runner, { assigned: [], aborted: [], withdrawn: [], ended: [], round: 0 });
-      // The next roll call repeats what does not fit the message.
+      // The next roll call repeats whatever does not fit the message.
       const most = limits.callsPerDataPlane;
       const stops = { aborted: aborted.slice(0, most), withdrawn: withdrawn.slice(0, most) };
       return [runner.id, { backlogs, assigned, round, ended: ended.slice(0, limits.callWaiters), ...stops }];
@@ -265,7 +282,10 @@ export class CallScheduler {
 
   // ---- internals ----------------------------------------------------------------------------------------------------
 
-  /** CS3: a queue that gets a call goes to the end of the set, where this loop meets it again. */
+  /**
+   * Assigns due calls. A queue that gets one goes to the end of the set, where this loop meets it again
+   * (CS3).
+   */
   #assign(nowMs: number): void {
     let left: number = limits.commandsPerTick;
     for (const queue of this.#turns) {
@@ -299,7 +319,7 @@ export class CallScheduler {
     return best;
   }
 
-  /** @param runner undefined: the call waits */
+  /** Gives the call to a runner, or makes it wait if that is undefined. */
   #place(call: OpenCall, runner: Runner | undefined): void {
     const { queue, head } = call;
     this.#lift(call);

@@ -1,16 +1,20 @@
-/** A data plane's budget for all functions. As in the queue (shares.ts), a function holds at most as much as stays free. */
+/**
+ * A budget that all functions share in one data plane, which bounds its work for submissions and status
+ * requests of asynchronous calls. As in the queue (shares.ts), a function takes at most as much as stays
+ * free, so one cannot use it up.
+ */
 import type { FunctionUid } from '../../lib/ids.ts';
 
 export class SharedBudget {
   #free: number;
   readonly #held = new Map<FunctionUid, number>();
 
-  /** @param mostPerFunction half of the whole budget */
+  /** @param mostPerFunction the most that one function can take, which is half of the whole budget */
   constructor(mostPerFunction: number) {
     this.#free = 2 * mostPerFunction;
   }
 
-  /** @returns false: the function is at its share, and nothing was taken */
+  /** Takes an amount for a function. If that would exceed its share, it takes nothing and returns false. */
   take(uid: FunctionUid, amount: number): boolean {
     if ((this.#held.get(uid) ?? 0) + amount > this.#free - amount) return false;
     this.#add(uid, amount);

@@ -1,19 +1,24 @@
 /**
- * Each function's share of the queue (docs/operate/repairs.md#a-full-queue).
+ * Divides the queue of asynchronous calls among the functions, so that one cannot fill it
+ * (docs/operate/repairs.md#a-full-queue). The leader and the data planes check new calls by these rules. A
+ * call is open until it has ended, and its record is then stored for a while as a result or a dead letter.
  *
- *   QS1  the open calls of a function take at most as much as stays free, in calls and in bytes. So one function gets half, and the next half
- *        of the rest. No room is reserved per function, and no accepted call is removed;
- *   QS2  ended calls have a limit of their own. Above it, the largest holders lose their oldest records;
- *   QS3  the open calls of a prefix stay within its quota, and one function takes at most nine times as much of it as stays free.
+ *   QS1  The open calls of a function take at most as much as stays free, in calls and in bytes. So one
+ *        function gets half, and the next half of the rest. No room is reserved per function, and no accepted
+ *        call is removed.
+ *   QS2  Ended calls have a limit of their own. Above it, the largest holders lose their oldest records
+ *        (usage.ts).
+ *   QS3  The open calls of a prefix stay within its quota, and one function takes at most nine times as much
+ *        of it as stays free.
  *
- * A call to `onSuccess` or `onFailure` counts for the function whose call caused it, until it ends. An evicted call returns 404, and its
- * `Idempotency-Key` is free again.
+ * A call to `onSuccess` or `onFailure` counts for the function whose call caused it, until it ends. An
+ * evicted call returns 404, and its `Idempotency-Key` is free again.
  */
 import { limits } from '../../lib/limits.ts';
 import { sizeText } from '../../lib/quantities.ts';
 import type { QueueQuota } from '../model/call.ts';
 
-/** Calls, and the size of their records. */
+/** A number of calls, and the size of their records. */
 export interface Use {
   readonly calls: number;
   readonly bytes: number;
@@ -27,14 +32,20 @@ export const plus = (a: Use, b: Use, times = 1): Use => ({
 });
 
 const MIB = 1_048_576;
-/** Parts of the stream. The rest holds the second record that a call has from its end until it is settled. */
+/**
+ * The parts of the stream for open and for ended calls. The rest is for the second record that a call has
+ * from its end until the leader has removed the earlier one.
+ */
 const OPEN_PART = limits.openCallsPercent / 100;
 const KEPT_PART = { least: limits.keptCallsPercent / 200, withOpen: limits.keptCallsPercent / 100 } as const;
 /** The last places of the cluster's backlog go to functions with fewer open calls than this. */
 const FEW_CALLS = 8;
 /** A function that sets `async.maxBacklog` may take this many times as many places as stay free. */
 const SET_BACKLOG_RATIO = 9;
-/** QS3. Higher than in QS1: the owner of a prefix can divide its quota with longer prefixes. */
+/**
+ * The ratio of QS3. It is higher than in QS1, because the owner of a prefix can divide its quota with longer
+ * prefixes.
+ */
 const QUOTA_RATIO = 9;
 /** The smallest stream that can be configured. */
 const LEAST_MIB = 64;
@@ -44,7 +55,10 @@ export const openLimit = (maxCalls: number, streamBytes: number): Use => ({
   bytes: streamBytes * OPEN_PART,
 });
 
-/** QS2. The number of records bounds the memory of NATS, which indexes each one. */
+/**
+ * Returns the limit for the records of ended calls (QS2). Their number bounds the memory of NATS, which
+ * indexes each one.
+ */
 export function keptLimit(streamBytes: number, openBytes: number): Use {
   const calls = Math.floor(Math.max(LEAST_MIB, streamBytes / MIB) * limits.keptCallsPerMebibyte);
   return {
@@ -53,7 +67,10 @@ export function keptLimit(streamBytes: number, openBytes: number): Use {
   };
 }
 
-/** QS2. @returns the highest amount per holder at which the sum is within the limit; infinite: it is already */
+/**
+ * Returns the highest amount per holder at which the sum is within the limit (QS2). It is infinite if the sum
+ * already is.
+ */
 export function fairLevel(amounts: readonly number[], limit: number): number {
   let left = limit;
   for (const [at, amount] of amounts.toSorted((a, b) => a - b).entries()) {
@@ -73,11 +90,11 @@ export interface Occupancy {
   readonly maxBacklog: number | undefined;
   /** An estimate of the function's calls that other data planes have just accepted. */
   readonly unseen?: Use;
-  /** Those that apply to the function. */
+  /** The quotas that apply to the function. */
   readonly quotas?: readonly QueueQuota[] | undefined;
 }
 
-/** QS1: how much the function may add. */
+/** Returns how much the function may add (QS1). */
 export function roomOf(occupancy: Occupancy): Use {
   const { own, total, limit, maxBacklog, unseen = NO_USE, quotas } = occupancy;
   const free = plus(limit, total, -1);
@@ -92,7 +109,10 @@ export function roomOf(occupancy: Occupancy): Use {
   };
 }
 
-/** The bytes that a function may still add under its prefix's quota, of which a part always stays free for the others (QS3). */
+/**
+ * Returns the bytes that a function may still add under its prefix's quota, of which a part always stays free
+ * for the others (QS3).
+ */
 function roomIn({ limit, bytes }: QueueQuota, { own, unseen = NO_USE }: Occupancy): number {
   return (QUOTA_RATIO * (limit - bytes) - own.bytes) / (QUOTA_RATIO + 1) - unseen.bytes;
 }
@@ -101,7 +121,10 @@ function roomIn({ limit, bytes }: QueueQuota, { own, unseen = NO_USE }: Occupanc
 export const exceedsQuota = ({ limit }: QueueQuota, bytes: number): boolean =>
   bytes > (QUOTA_RATIO * limit) / (QUOTA_RATIO + 1);
 
-/** @param bytes of the new call's record @returns the reason, if the function has no room for it */
+/**
+ * Returns the reason why the function has no room for a new call, or undefined if it has.
+ * @param bytes the size of the call's record
+ */
 export function refusalOf(name: string, occupancy: Occupancy, bytes: number): string | undefined {
   const room = roomOf(occupancy);
   if (room.calls > 0 && room.bytes >= bytes) return undefined;

@@ -1,4 +1,9 @@
-/** The next record of a call. Each result is written by compare-and-set against the record that it was derived from. */
+/**
+ * The state machine of an asynchronous call: each function returns the call's next record. A call is
+ * `waiting`, then `running` on a data plane, and then waits for a retry or ends. One that fails for good is a
+ * dead letter. Data planes and the leader write each result by compare-and-set against the record that it was
+ * derived from, so of two competing writers only one succeeds.
+ */
 import type { DataPlaneId, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { shortened } from '../../lib/text.ts';
@@ -6,12 +11,15 @@ import type { AsyncPolicy, CallHead, CallId, CallState } from '../model/call.ts'
 
 /** A back-off is lengthened by up to this share, so that calls that failed together do not return together. */
 const JITTER = 0.25;
-/** Pause for a claimed call that found no capacity. */
+/** The pause for a call that a data plane has begun, and that found no capacity. */
 const CAPACITY_PAUSE_MS = 1_000;
 const MAX_POSTPONED_MS = 60_000;
 const ERROR_CHARS = 300;
 const LEAST_STORED_MS = 600_000;
-/** These ask for the request to be sent elsewhere. 303 refers to the result of one that was processed (RFC 9110, section 15.4). */
+/**
+ * These statuses ask for the request to be sent elsewhere, and count as failures. 303 refers to the result of
+ * a request that was processed (RFC 9110, section 15.4).
+ */
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 307, 308]);
 
 export interface NewCall {
@@ -24,7 +32,7 @@ export interface NewCall {
 }
 
 export type AttemptOutcome =
-  /** From the function, or the data plane's own for a crash or a timeout. */
+  /** The function's response, or the data plane's own for a crash or a timeout. */
   | {
       readonly kind: 'response';
       readonly status: number;
@@ -35,7 +43,7 @@ export type AttemptOutcome =
     }
   /** No sandbox saw the request. */
   | { readonly kind: 'no-capacity' }
-  /** Its data plane is stopping. */
+  /** The data plane that ran the attempt is stopping. */
   | { readonly kind: 'interrupted' };
 
 export function submitted(
@@ -68,18 +76,23 @@ export function submitted(
   };
 }
 
-/** A running call is assigned again only after the loss of its attempt. */
+/**
+ * Counts the loss of an attempt, if the call is running. Such a call is assigned again only after that loss.
+ */
 function afterLoss(head: CallHead): CallHead {
   if (head.state !== 'running') return head;
   return { ...head, losses: head.losses + 1, error: `data plane ${head.holder} was lost during the attempt` };
 }
 
-/** Also takes over a running call whose data plane the leader has given up. */
+/**
+ * Begins an attempt on this data plane. It also takes over a running call whose data plane the leader has
+ * given up.
+ */
 export function claimed(head: CallHead, holder: DataPlaneId): CallHead {
   return { ...afterLoss(head), state: 'running', holder, attempts: head.attempts + 1 };
 }
 
-/** Adds the running attempt to the history, before {@link afterAttempt}. */
+/** Adds the running attempt to the history. Call this before {@link afterAttempt}. */
 export function withAttempt(
   head: CallHead,
   outcome: AttemptOutcome,
@@ -110,7 +123,8 @@ export function afterAttempt(
   if (status < 400 && !isRedirect)
     return ended({ ...head, status, isTruncated, error: '' }, 'succeeded', policy, nowMs);
   const failures = head.failures + 1;
-  // Tokens that may not read the result see the error, and a query may hold a credential.
+  // The query is left out, because it may contain a credential, and tokens that may not read the result see
+  // the error.
   const [target = 'another address'] = outcome.location?.split(/[?#]/) ?? [];
   const detail = isRedirect ? `, a redirect to ${target}, which is not followed` : '';
   const error = shortened(outcome.error ?? `the function responded with ${status}${detail}`, ERROR_CHARS);
@@ -127,7 +141,10 @@ export function afterAttempt(
   return { ...waiting, status, failures, error, dueMs };
 }
 
-/** For a trigger's call whose code has no traffic. The pause grows with the call's age, and uses no attempt. */
+/**
+ * Postpones a trigger's call whose code has no traffic. The pause grows with the call's age, and uses no
+ * attempt.
+ */
 export function postponed(head: CallHead, since: number, nowMs: number): CallHead {
   const pauseMs = Math.min(Math.max(CAPACITY_PAUSE_MS, nowMs - head.firstDueMs), MAX_POSTPONED_MS);
   const error = `its trigger came with revision ${since}, and neither that nor a later one has traffic`;
@@ -138,7 +155,7 @@ export function isTooOld({ firstDueMs }: CallHead, { maxAgeMs }: AsyncPolicy, at
   return atMs > firstDueMs + maxAgeMs;
 }
 
-/** Why an assigned call gets no further attempt; undefined: it gets one. */
+/** Returns why an assigned call gets no further attempt, or undefined if it gets one. */
 export function abandonReason(head: CallHead, policy: AsyncPolicy, nowMs: number): string | undefined {
   const { losses, error } = afterLoss(head);
   if (losses >= limits.lostCallAttempts) return `${losses} attempts were lost with their data plane`;
@@ -150,24 +167,26 @@ function tooOldToRetry(error: string): string {
   return error.endsWith('async.maxAge') ? error : `${error}; a retry would exceed async.maxAge`;
 }
 
-/** A dead letter without another attempt. */
+/** Makes the call a dead letter without another attempt. */
 export function abandoned(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
   return ended({ ...head, error }, 'failed', policy, nowMs);
 }
 
-/** A dead letter without a request, for a message that is too large to store. */
+/** Makes a dead letter without a request, for a message that is too large to store. */
 export function tooLarge(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
   return { ...ended({ ...head, status: 413, error }, 'failed', policy, nowMs), leftovers: [] };
 }
 
-/** No other call has a status without an attempt. */
+/** Whether the call is such a dead letter. No other call has a status without an attempt. */
 export const isTooLarge = ({ status, attempts }: CallHead): boolean => status === 413 && attempts === 0;
 
 export function cancelled(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
   return ended({ ...head, error }, 'cancelled', policy, nowMs);
 }
 
-/** A dead letter gets all its attempts and its whole age again. The numbers of its attempts continue. */
+/**
+ * Opens a dead letter again, with all its attempts and its whole age. The numbers of its attempts continue.
+ */
 export function retried(head: CallHead, nowMs: number): CallHead {
   const open = { firstDueMs: nowMs, dueMs: nowMs, failures: 0, endedMs: 0, keptUntilMs: 0, next: '' };
   return { ...head, ...open, state: 'waiting', losses: 0, isTruncated: false, leftovers: [head.seq] };
@@ -187,11 +206,14 @@ function ended(head: CallHead, state: CallState, policy: AsyncPolicy, nowMs: num
   };
 }
 
-/** How long the store keeps the record of an end, unless it is evicted. A repeated submit with the call's id finds it meanwhile. */
+/**
+ * Returns how long the store keeps the record of an end, unless it is evicted. A repeated submit with the
+ * call's id finds it meanwhile.
+ */
 export const storedForMs = ({ keptUntilMs, endedMs }: CallHead): number =>
   Math.max(LEAST_STORED_MS, keptUntilMs - endedMs);
 
-/** The store may keep an ended call longer than it is shown. */
+/** Whether an ended call is no longer shown. The store may keep it longer. */
 export const isExpired = ({ keptUntilMs }: CallHead, nowMs: number): boolean =>
   keptUntilMs > 0 && keptUntilMs <= nowMs;
 

@@ -1,13 +1,17 @@
-/** Counts calls from their admission until the leader's index has them, so that concurrent submits do not exceed a limit. */
+/**
+ * Counts asynchronous calls from their admission until the leader's index of open calls has them. The index
+ * follows the store with a delay, so concurrent submissions would otherwise exceed a limit. Data planes use
+ * this (admission.ts), and so does the leader for the calls that it makes.
+ */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { CallRequest, QueueQuota } from '../model/call.ts';
 import { reaches } from '../model/token.ts';
 import { NO_USE, plus, type Use } from './shares.ts';
 
-/** The key and the header of a record. */
+/** The assumed size of a record's key and header. */
 const RECORD_OVERHEAD_BYTES = 400;
 
-/** An estimate of the size of a new call's record. */
+/** Estimates the size of a new call's record. */
 export function recordBytesOf({ target, headers, body }: Omit<CallRequest, 'address'>): number {
   const headerBytes = headers.reduce((sum, [name, value]) => sum + name.length + value.length, 0);
   return RECORD_OVERHEAD_BYTES + target.length + headerBytes + body.length;
@@ -16,7 +20,7 @@ export function recordBytesOf({ target, headers, body }: Omit<CallRequest, 'addr
 export interface Admitted extends Use {
   readonly uid: FunctionUid;
   readonly name: string;
-  /** Its first record; infinite while that is being written. */
+  /** The number of the call's first record, which is infinite while that is being written. */
   seq: number;
 }
 
@@ -30,7 +34,7 @@ export class Uncounted {
     return this.#uses.get(uid) ?? NO_USE;
   }
 
-  /** The quota with these calls added to its use. */
+  /** Returns the quota with these calls added to its use. */
   addedTo(quota: QueueQuota): QueueQuota {
     let { bytes } = quota;
     for (const [uid, name] of this.#names) if (reaches(quota, name)) bytes += this.of(uid).bytes;
@@ -48,7 +52,7 @@ export class Uncounted {
     if (this.#calls.delete(call)) this.#add(call, -1);
   }
 
-  /** The index has all records up to `seq`. */
+  /** Call this when the leader's index has all records up to `seq`. */
   counted(seq: number): void {
     for (const call of this.#calls) if (call.seq <= seq) this.release(call);
   }

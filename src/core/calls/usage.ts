@@ -1,11 +1,19 @@
-/** The leader's count of each function's use of the queue. It is soft state that follows the store's records. */
+/**
+ * The leader's count of each function's use of the queue of asynchronous calls. It counts open calls, and the
+ * stored records of ended ones, which are results or dead letters (calls that failed for good). It also
+ * chooses the ended ones to evict when they exceed their limit (shares.ts). It is soft state that follows the
+ * store's records.
+ */
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { isOpen, uidOfCall, type CallHead } from '../model/call.ts';
 import { KeptRecords } from './kept-records.ts';
 import { fairLevel, NO_USE, plus, type Use } from './shares.ts';
 import { storedForMs } from './transitions.ts';
 
-/** Each is a holder of its own, so a flood of results evicts no dead letters. Results include canceled calls. */
+/**
+ * The kinds of ended calls. Each counts as a holder of its own, so a flood of results evicts no dead letters.
+ * Results include canceled calls.
+ */
 export const KEPT_KINDS = ['results', 'deadLetters'] as const;
 export type KeptKind = (typeof KEPT_KINDS)[number];
 
@@ -26,11 +34,14 @@ export interface Eviction {
   readonly untilSeq: number;
 }
 
-/** An outcome counts for the function that began its chain, so that a flood does not use up the share of a common `onFailure`. */
+/**
+ * Returns the function that an open call counts for. A call with an outcome counts for the function that
+ * began its chain, so that a flood does not use up the share of a common `onFailure`.
+ */
 export const accountOf = ({ id, origin }: CallHead): FunctionUid => origin ?? uidOfCall(id);
 
 export class QueueUsage {
-  /** Over all functions. */
+  /** The open calls of all functions together. The next field is the same for ended ones. */
   open: Use = NO_USE;
   kept: Use = NO_USE;
   readonly #open = new Map<FunctionUid, Use>();
@@ -54,7 +65,7 @@ export class QueueUsage {
     return this.#kept.get(uid)?.[kind];
   }
 
-  /** When the function's newest dead letter ended. 0: it has had none. */
+  /** Returns when the function's newest dead letter ended, or 0 if it has had none. */
   lastFailedMs(uid: FunctionUid): number {
     return this.#kept.get(uid)?.lastFailedMs ?? 0;
   }
@@ -64,7 +75,7 @@ export class QueueUsage {
     return { open: this.openOf(uid), results: kept('results'), deadLetters: kept('deadLetters') };
   }
 
-  /** @param times 1: this record of an open call is the current one; -1: it no longer is */
+  /** Counts a record of an open call. `times` is 1 if it is the current one, and -1 if it no longer is. */
   countOpen(head: CallHead, times: 1 | -1): void {
     const uid = accountOf(head);
     const call = { calls: 1, bytes: head.storedBytes ?? head.bytes };
@@ -74,7 +85,7 @@ export class QueueUsage {
     else this.#open.set(uid, own);
   }
 
-  /** Takes any record, in any order and any number of times. */
+  /** Counts the record of an ended call. It accepts any record, in any order and any number of times. */
   countKept(head: CallHead): void {
     const { id, name, seq, state, leftovers } = head;
     const uid = uidOfCall(id);
@@ -108,7 +119,10 @@ export class QueueUsage {
     return this.kept.calls > limit.calls || this.kept.bytes > limit.bytes;
   }
 
-  /** The records of ended calls to remove to get within their limit, of the largest holders first. */
+  /**
+   * Returns the records of ended calls to remove to get within their limit, those of the largest holders
+   * first.
+   */
   evictions(limit: Use): Eviction[] {
     if (!this.isOver(limit)) return [];
     const holders = [...this.#kept].flatMap(([uid, kept]) =>

@@ -1,11 +1,15 @@
-/** Counts the kept revisions that use each archive and each list of parts. */
+/**
+ * Counts the revisions that use each archive of code, so that replicas know which archives to keep. An
+ * artifact is one archive, or a list of several, its parts. function-table.ts updates the counts with each
+ * change of a function.
+ */
 import { assert } from '../../lib/assert.ts';
 import type { Digest } from '../../lib/ids.ts';
 import { partsOf, type SandboxSpec } from '../model/function.ts';
 
 export class ArtifactIndex {
   readonly #archives = new Map<Digest, number>();
-  /** The artifacts of several parts. */
+  /** The artifacts that have several parts. */
   readonly #lists = new Map<Digest, { readonly parts: readonly Digest[]; readonly uses: number }>();
 
   count(sandbox: SandboxSpec, change: 1 | -1): void {

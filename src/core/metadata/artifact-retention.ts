@@ -1,9 +1,16 @@
-/** Decides how long a replica keeps an artifact that no revision names (for control-plane/artifacts/sweeper.ts). Times are monotonic ms. */
+/**
+ * Tracks the artifacts on a replica's disk that no revision names (uses), so that sweeper.ts can decide when
+ * to delete them. Such an artifact may belong to a deployment in progress, or to revisions that are gone, and
+ * is then called retired. The file also decides when the disk is short. Times are monotonic milliseconds.
+ */
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { lacksInodes, type DiskSpace } from '../worker/cache-policy.ts';
 
-/** Twice the free space at which workers on the same disk drop their cache, so that dead artifacts go first. */
+/**
+ * A disk is short below this free space. It is twice that at which workers on the same disk drop their cache,
+ * so that dead artifacts go first.
+ */
 const SHORT_BYTES = 2 * 2 ** 30;
 
 export const isDiskShort = (space: DiskSpace): boolean => lacksBytes(space) || lacksInodes(space);
@@ -13,8 +20,10 @@ function lacksBytes({ freeBytes, totalBytes }: DiskSpace): boolean {
 }
 
 /**
- * Whether a function must give up old revisions: the disk is short, revisions are a main cause, and the function has a part in that.
- * @param namedBytes of the artifacts of all revisions @param ownBytes of those of this function
+ * Whether a function must give up old revisions: the disk is short, revisions are a main cause, and the
+ * function has a part in that.
+ * @param namedBytes the size of the artifacts of all revisions
+ * @param ownBytes the size of those of this function
  */
 export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: number): boolean {
   return lacksBytes(space) && namedBytes > space.totalBytes / 3 && ownBytes > space.totalBytes / 100;
@@ -22,7 +31,7 @@ export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: numbe
 
 /** The parts of deployments in progress, which must not be removed. A reservation ends when revisions name all its parts, or when its time is up. */
 export class PartReservations {
-  /** By their joined digests, oldest first. */
+  /** The reserved lists of parts, by their joined digests, oldest first. */
   readonly #lists = new Map<string, { readonly parts: readonly Digest[]; readonly untilMs: number }>();
   readonly #counts = new Map<Digest, number>();
 
@@ -57,12 +66,12 @@ export class PartReservations {
 export class ArtifactRetention {
   /** When each artifact was last stored, requested or named. */
   readonly #usedMs = new Map<Digest, number>();
-  /** Stored or requested, and not named since: a registration may be on its way. */
+  /** The artifacts that were stored or requested, and not named since. A deployment may be on its way. */
   readonly #awaited = new Set<Digest>();
   readonly #named = new Set<Digest>();
-  /** Their revisions are gone, and nobody has requested them since. */
+  /** The artifacts whose revisions are gone, and which nobody has requested since. */
   readonly #retired = new Set<Digest>();
-  /** No time before this counts. */
+  /** No time before this counts as idle. */
   #sinceMs: number;
 
   constructor(nowMs: number) {
@@ -80,17 +89,20 @@ export class ArtifactRetention {
     this.#retired.delete(digest);
   }
 
-  /** This replica cannot know which artifacts are named. */
+  /** Restarts all idle times. Call this while the replica cannot know which artifacts are named. */
   restart(nowMs: number): void {
     this.#sinceMs = nowMs;
   }
 
-  /** Cheap enough for short intervals, so that a revision is noticed even if it is gone before the next sweep. */
+  /**
+   * Finds the unnamed artifacts that a revision now names. This is cheap enough for short intervals, so that
+   * a revision is noticed even if it is gone before the next sweep.
+   */
   checkUnnamed(isNamed: (digest: Digest) => boolean): void {
     for (const digest of [...this.#awaited, ...this.#retired]) if (isNamed(digest)) this.onNamed(digest);
   }
 
-  /** The artifacts that a sweep must review. Some occur twice. */
+  /** Yields the artifacts that a sweep must review. Some occur twice. */
   *known(): Iterable<Digest> {
     yield* this.#named;
     yield* this.#usedMs.keys();
@@ -102,7 +114,7 @@ export class ArtifactRetention {
     this.#usedMs.set(digest, nowMs);
   }
 
-  /** It is not on the disk. One that is awaited may still be in transfer. */
+  /** Call this for an artifact that is not on the disk. One that is awaited may still be in transfer. */
   onAbsent(digest: Digest, nowMs: number): void {
     if (!this.#awaited.has(digest) || this.idleMs(digest, nowMs) > limits.unusedArtifactMs)
       this.forget(digest);

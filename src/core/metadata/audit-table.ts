@@ -1,6 +1,8 @@
 /**
- * The audit list. When it is full, the token with the most records loses its oldest one, so that no token can push out the records of
- * the others.
+ * The replicated audit list, which records who changed what through the API (table.ts describes the
+ * interface). Most records come with the command that they describe, so that both commit together. When the
+ * list is full, the API token with the most records loses its oldest one, so that no token can push out the
+ * records of the others.
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
@@ -14,17 +16,17 @@ interface Snapshot {
   readonly audit?: readonly AuditRecord[];
 }
 
-/** Records in one entry of a backup, which must fit a command. */
+/** The number of records in one entry of a backup, which must fit a command. */
 const ENTRY_RECORDS = 500;
 
 export class AuditTable implements ReplicatedTable<AddAudit, Snapshot> {
   readonly kinds = ['add-audit'] as const;
   readonly #records: AuditRecord[] = [];
-  /** By token. */
+  /** The number of each token's records. */
   readonly #counts = new Map<string, number>();
   #lanes: Lanes = [0, 0, 0, 0];
 
-  /** Oldest first. Later commands change this array. */
+  /** The records, oldest first. Later commands change this array. */
   get records(): readonly AuditRecord[] {
     return this.#records;
   }

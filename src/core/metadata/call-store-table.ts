@@ -1,4 +1,8 @@
-/** Which stream holds the cluster's asynchronous calls, so that its loss is noticed. Empty until the first call. */
+/**
+ * The replicated note of which NATS stream stores the cluster's asynchronous calls (table.ts describes the
+ * interface). The calls themselves are not in the Raft log, so a leader needs this note to notice that their
+ * stream was lost. The table is empty until the first call.
+ */
 import { hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
 import type { BackupEntry, CallStoreNote, NoteCallStore } from '../model/metadata.ts';
 import { canonical } from './canonical.ts';
@@ -37,7 +41,7 @@ export class CallStoreTable implements ReplicatedTable<NoteCallStore, Snapshot> 
     return this.#note === undefined ? [0, 0, 0, 0] : hashText(canonical(this.#note));
   }
 
-  /** A backup holds no calls, so a restored cluster expects no stream. */
+  /** A backup has no calls, so a restored cluster expects no stream. */
   backup(): Iterable<BackupEntry> {
     return [];
   }

@@ -1,4 +1,8 @@
-/** JSON with sorted keys: equal values give equal text, regardless of the order of their fields. */
+/**
+ * Canonical JSON, whose keys are sorted, so that equal values give equal text regardless of the order of
+ * their fields. Hashes of the replicated state and comparisons of specifications rest on it. It runs for
+ * every command, so it has two caches.
+ */
 export function canonical(value: unknown): string {
   if (typeof value === 'number' && Number.isFinite(value)) return `${value}`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
@@ -17,7 +21,10 @@ export function canonical(value: unknown): string {
   return `{${text}}`;
 }
 
-/** A cache: a spec is serialized with its command and again with its record, is most of both, and never changes. */
+/**
+ * The cached texts of specifications. One is serialized with its command and again with its record, is most
+ * of both, and never changes.
+ */
 const specs = new WeakMap<object, string>();
 
 export function canonicalSpec(spec: object): string {
@@ -32,7 +39,10 @@ interface Shape {
   readonly sorted: readonly string[];
 }
 
-/** By first key: the last shape that starts with it. Codecs produce few shapes, and sorting keys is most of the work. */
+/**
+ * For each first key, the last shape that starts with it. Codecs produce few shapes, and sorting keys is most
+ * of the work.
+ */
 const shapes = new Map<string, Shape>();
 const MAX_SHAPES = 256;
 

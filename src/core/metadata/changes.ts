@@ -1,11 +1,16 @@
 /**
- * Applies a deployment or a change of routes to a function's record. If nothing changes, the result is the same object.
+ * Computes a function's next record after a deployment or a change of routes. If nothing changes, the result
+ * is the same object. function-table.ts applies commands with it, and the leader uses it to see what a
+ * command would do. The main revision is the one with the most traffic. A canary is a revision that gets
+ * traffic in steps, beside its baseline.
  *
- * A deployment adds a revision, unless one with traffic or a tag already has the same specification. The latest revisions are kept, all
- * with traffic or a tag, those of the settled routes, and the one that a rollback returns to.
+ * A deployment adds a revision, unless one with traffic or a tag already has the same specification. Older
+ * revisions are pruned, except the latest ones, all with traffic or a tag, those of the settled routes
+ * (settled-routes.ts), and the one that a rollback returns to.
  *
- * Any change of traffic ends a running canary, except the leader's verdict. A deployment of a third revision first returns the traffic to
- * the baseline, so that an unproven revision becomes neither the next baseline nor the target of a rollback.
+ * Any change of traffic ends a running canary, except the leader's verdict. A deployment of a third revision
+ * first returns the traffic to the baseline, so that an unproven revision becomes neither the next baseline
+ * nor the target of a rollback.
  */
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import {
@@ -33,8 +38,9 @@ import { inheritSettled } from './settled-routes.ts';
 import { withLineage } from './trigger-lineage.ts';
 
 /**
+ * Returns the record after a deployment, and the number of the deployed revision.
  * @param index the command's Raft index
- * @param clusterVersion as recorded in the replicated state
+ * @param clusterVersion the version that the replicated state has recorded
  */
 export function deploy(
   current: FunctionRecord | undefined,
@@ -78,7 +84,7 @@ export function deploy(
   return { record: changed(current, record), revision: number };
 }
 
-/** @returns the routes and the canary after a deployment, and in `from` the record that they replace */
+/** Returns the routes and the canary after a deployment, and in `from` the record that they replace. */
 function trafficAfter(
   current: FunctionRecord | undefined,
   { id, number }: Revision,
@@ -111,7 +117,7 @@ function trafficAfter(
   return { from, canary, routes: withShare([{ revision: baseline.id, percent: 100 }], id, percent) };
 }
 
-/** The function's canary after a user has set the routes. */
+/** Returns the function's canary after a user has set the routes. */
 function canaryAfter(current: FunctionRecord, routes: readonly Route[], reason: string): Canary | undefined {
   const running = runningCanary(current);
   if (running === undefined)
@@ -121,7 +127,7 @@ function canaryAfter(current: FunctionRecord, routes: readonly Route[], reason: 
     : { ...running, state: 'canceled', reason };
 }
 
-/** Routes that give the canary this share, and its baseline the rest. */
+/** Returns routes that give the canary this share, and its baseline the rest. */
 function splitOf({ revisions }: FunctionRecord, canary: Canary, percent: number): readonly Route[] {
   const shares = new Map([
     [canary.revision, percent],
@@ -131,7 +137,7 @@ function splitOf({ revisions }: FunctionRecord, canary: Canary, percent: number)
   return inOrder(routes.filter((route) => route.percent > 0));
 }
 
-/** The function with the routes that a rollback of its running canary would leave. */
+/** Returns the function with the routes that a rollback of its running canary would leave. */
 export function atBaseline(record: FunctionRecord): FunctionRecord {
   const running = runningCanary(record);
   if (running === undefined) return record;
@@ -148,7 +154,10 @@ function judged(current: FunctionRecord, verdict: CanaryVerdict, index: number):
   return withPrevious(current, { ...current, ...change, routes }, { isReversible: true });
 }
 
-/** A revision in use with the same specification: the deployment adds no new one. */
+/**
+ * Returns a revision in use with the same specification, if there is one. The deployment then adds no new
+ * one.
+ */
 export function revisionInUse(
   record: FunctionRecord,
   { spec }: Pick<PutFunction, 'spec'>,
@@ -170,12 +179,15 @@ function newRevision(
   return { id, number, generation, createdMs, origin, spec, ...(author && { author }) };
 }
 
-/** The number that the next new revision gets. */
+/** Returns the number that the next new revision gets. */
 export function nextNumber(current: FunctionRecord | undefined): number {
   return (current?.revisions.at(-1)?.number ?? 0) + 1;
 }
 
-/** @returns the changed record; or the first requested number that no revision has; or 0 if there is no revision to go back to */
+/**
+ * Returns the record after a change of routes or tags. If that fails, it returns the first requested number
+ * that no revision has, or 0 if there is no revision to go back to.
+ */
 export function reroute(
   current: FunctionRecord,
   command: RouteFunction,
@@ -223,14 +235,20 @@ export function returnsToEarlier(current: FunctionRecord, command: PutFunction |
   return typeof next !== 'number' && current.previous.some((id) => id === next.routes[0]?.revision);
 }
 
-/** A rollback returns to the main revision if a later one has some traffic too, otherwise to the main revision before it. */
+/**
+ * Returns the target of a rollback. That is the main revision if a later one has some traffic too, and
+ * otherwise the main revision before it.
+ */
 function revisionBefore({ routes, revisions, previous }: FunctionRecord): RevisionId | undefined {
   const main = routes[0]?.revision;
   const latest = revisions.findLast(({ id }) => routes.some(({ revision }) => revision === id));
   return latest?.id === main ? previous.at(-1) : main;
 }
 
-/** After a rollback to an earlier main revision, those that came after it are no targets of another rollback. */
+/**
+ * Updates the list of earlier main revisions. After a rollback to one of them, those that came after it are
+ * no targets of another rollback.
+ */
 function withPrevious(
   current: FunctionRecord | undefined,
   next: FunctionRecord,
@@ -259,7 +277,10 @@ function withTag(tags: readonly Tag[], name: string, revision: RevisionId | unde
   return [...others, { name, revision }].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The other routes share the rest in their present proportions. Without other routes, the revision gets all traffic. */
+/**
+ * Gives a revision this share. The other routes divide the rest in their present proportions. Without other
+ * routes, the revision gets all traffic.
+ */
 function withShare(routes: readonly Route[], revision: RevisionId, percent: number): readonly Route[] {
   const others = routes.filter((route) => route.revision !== revision);
   if (others.length === 0 || percent === 100) return [{ revision, percent: 100 }];
@@ -269,7 +290,7 @@ function withShare(routes: readonly Route[], revision: RevisionId, percent: numb
     const exact = (route.percent * left) / total;
     return { revision: route.revision, percent: Math.floor(exact), missing: exact - Math.floor(exact) };
   });
-  // Largest remainder method: percentages lost by rounding down go to the routes that lost most.
+  // By the largest remainder method, percentages lost by rounding down go to the routes that lost most.
   let rest = left - shares.reduce((sum, share) => sum + share.percent, 0);
   for (const share of shares.toSorted((a, b) => b.missing - a.missing)) if (rest-- > 0) share.percent++;
   const next = shares.map(({ revision: id, percent: share }) => ({ revision: id, percent: share }));

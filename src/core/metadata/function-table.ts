@@ -1,4 +1,9 @@
-/** The functions of the replicated state, with their revisions, routes, tags and settings. */
+/**
+ * The replicated table of functions, with their revisions, routes, tags and settings (table.ts describes the
+ * interface). It checks each command against the limits, the quotas and the host routes of other functions.
+ * changes.ts computes the next record. The table also indexes the archives of code that revisions use, so
+ * that replicas know which to keep.
+ */
 import { assert } from '../../lib/assert.ts';
 import {
   functionUid,
@@ -36,13 +41,13 @@ type Command = FunctionCommand | PutFunctionOfFormat1 | RestoreRevision;
 interface Snapshot {
   readonly specIndex: number;
   readonly functions: readonly FunctionRecord[];
-  /** Functions of which a restore has brought only some revisions. */
+  /** The functions of which a restore has brought only some revisions. */
   readonly restoring: readonly FunctionRecord[];
-  /** Undefined: no command has proposed a revision id yet. */
+  /** The last revision id that was assigned. It is absent if no command has proposed one yet. */
   readonly lastId?: number;
 }
 
-/** One second of a leader's clock. */
+/** This step of revision ids is one second of a leader's clock. */
 const MAX_ID_STEP = 1_000_000;
 
 export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
@@ -59,7 +64,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   readonly #artifacts = new ArtifactIndex();
   readonly #restoring = new Map<FunctionName, FunctionRecord>();
   readonly #claims = new RouteClaims();
-  /** A cache for lists that are polled. */
+  /** The sorted list, cached for clients that poll it. */
   #sorted: readonly FunctionRecord[] | undefined = undefined;
   #specIndex = 0;
   #lanes: Lanes = [0, 0, 0, 0];
@@ -71,7 +76,10 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     this.#quotas = quotas;
   }
 
-  /** For the routes and quotas that a deployment is checked against. */
+  /**
+   * Sets the rule by which names belong to prefixes, for the routes and quotas that a deployment is checked
+   * against.
+   */
   usePrefixRule(rule: PrefixRule): void {
     this.#claims.prefixRule = rule;
     this.#quotas.usePrefixRule(rule);
@@ -82,12 +90,12 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return this.#digest;
   }
 
-  /** A command has proposed a revision id, so every replica can apply such commands. */
+  /** Whether a command has proposed a revision id, so that every replica can apply such commands. */
   get hasProposedIds(): boolean {
     return this.#lastId > 0;
   }
 
-  /** Index of the last command that changed a function or a key. */
+  /** The log index of the last command that changed a function or a caller's key. */
   get specIndex(): number {
     return this.#specIndex;
   }
@@ -109,12 +117,12 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return this.#claims.isClosed(host, prefix);
   }
 
-  /** In no particular order. */
+  /** Returns all functions, in no particular order. */
   records(): readonly FunctionRecord[] {
     return [...this.#byUid.values()];
   }
 
-  /** Sorted by name. */
+  /** Returns all functions, sorted by name. */
   list(): readonly FunctionRecord[] {
     return (this.#sorted ??= [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
   }
@@ -124,17 +132,22 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return this.#artifacts.names(digest);
   }
 
-  /** Not a copy, so an iteration sees later changes. */
+  /**
+   * Returns the archives that revisions use. The result is not a copy, so an iteration sees later changes.
+   */
   artifacts(): Iterable<Digest> {
     return this.#artifacts.archives();
   }
 
-  /** Undefined: no revision has this artifact, or it is one archive. */
+  /** Returns the parts of an artifact, or undefined if no revision has it or it is one archive. */
   listedParts(artifact: Digest): readonly Digest[] | undefined {
     return this.#artifacts.listOf(artifact);
   }
 
-  /** Why a token with this prefix cannot give a function the host routes in these settings. Undefined: it can. */
+  /**
+   * Returns why a token with this prefix cannot give a function the host routes in these settings, or
+   * undefined if it can.
+   */
   routeRefusal(
     name: FunctionName,
     settings: FunctionSettings | undefined,
@@ -146,7 +159,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return this.#claims.refusal({ name, has, wanted: settings.routes, prefix }, hostRoutes);
   }
 
-  /** Another table has changed something that data planes receive with the functions. */
+  /** Call this when another table has changed something that data planes receive with the functions. */
   advance(specIndex: number): void {
     this.#specIndex = specIndex;
   }
@@ -158,8 +171,9 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   }
 
   /**
-   * Ids rise, also within one millisecond. If the leader's clock is far behind, the step comes from the proposal, so that two copies of this
-   * state choose different ids.
+   * Returns the id for a new revision, from the one that the leader has proposed. Ids rise, also within one
+   * millisecond. If the leader's clock is far behind, the step comes from the proposal, so that two copies of
+   * this state choose different ids.
    */
   #assignId(proposed: RevisionId | undefined): RevisionId | undefined {
     if (proposed === undefined) return undefined;
@@ -178,7 +192,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
         (sandbox.defaults ?? sandbox.setKeys) === undefined
           ? asked.spec
           : { ...asked.spec, sandbox: { ...sandbox, defaults: undefined, setKeys: undefined } };
-      // It omits settings that are all at their defaults if the function has none.
+      // A leader omits settings that are all at their defaults if the function has none.
       const counted = withoutPublicRevisions(settings);
       return hashLane(canonical({ settings: withoutDefaults(counted), ...asked, spec }));
     }
@@ -186,7 +200,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
       return hashLane(canonical({ ...content, isReversible: undefined }));
     if (content.kind === 'restore-revision')
       return hashLane(canonical({ ...content, epoch: 0, id: undefined }));
-    // Computed as in format 1: some replicas have it from an old snapshot, others compute it from the log.
+    // This is computed as in format 1, because some replicas have the fingerprint from an old snapshot, and
+    // others compute it from the log.
     return hashLane(
       canonical(content.kind === 'put-function-1' ? { ...content, kind: 'put-function' } : content),
     );
@@ -358,7 +373,10 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   }
 }
 
-/** A cache: revisions are immutable, so each is hashed once and not again with each change of its function. */
+/**
+ * A cache of hashes. Revisions are immutable, so each is hashed once, and not again with each change of its
+ * function.
+ */
 const revisionHashes = new WeakMap<Revision, Lanes>();
 
 function hashOf({ revisions, ...rest }: FunctionRecord): Lanes {

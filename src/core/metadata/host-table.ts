@@ -1,6 +1,8 @@
 /**
- * Hosts, join tokens and the authority. The leader decides each edit (core/hosts) for one version of the table, and the table refuses an
- * edit for any other version.
+ * The replicated table of the hosts that `baton host` manages, with their join tokens and their certificate
+ * authority (table.ts describes the interface). The leader decides each edit (core/hosts) for one version of
+ * the table, and the table refuses an edit for any other version. So no decision takes effect on a state that
+ * it has not seen.
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
@@ -12,7 +14,7 @@ import type { Executed, ReplicatedTable } from './table.ts';
 interface Header {
   /** The number of edits. */
   readonly version: number;
-  /** That of the last edit for all hosts. */
+  /** The version of the last edit that changed the configuration of all hosts. */
   readonly sharedVersion: number;
   readonly lastNumber: number;
   readonly cluster?: HostsCluster | undefined;
@@ -20,7 +22,7 @@ interface Header {
 
 export interface HostsSnapshot extends Header {
   readonly rows: readonly Host[];
-  /** Oldest first. */
+  /** The removed hosts, oldest first. */
   readonly removed: readonly RemovedHost[];
   readonly tokens: readonly JoinToken[];
 }
@@ -37,7 +39,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
   readonly #rows = new Map<number, Host>();
   readonly #removed = new Map<number, RemovedHost>();
   readonly #tokens = new Map<string, JoinToken>();
-  /** The numbers of present and removed hosts. */
+  /** The numbers of present and removed hosts, by the hash of their agent's secret. */
   readonly #bySecret = new Map<string, number>();
   #lanes: Lanes = [0, 0, 0, 0];
 
@@ -53,7 +55,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return this.#header.lastNumber;
   }
 
-  /** Undefined before `InitHosts`. */
+  /** The settings for all hosts. They are undefined before `InitHosts`. */
   get cluster(): HostsCluster | undefined {
     return this.#header.cluster;
   }
@@ -62,7 +64,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return this.#rows.size;
   }
 
-  /** In the order of their joins. */
+  /** Returns the hosts, in the order of their joins. */
   list(): readonly Host[] {
     return [...this.#rows.values()];
   }
@@ -75,7 +77,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return this.#bySecret.get(secretHash);
   }
 
-  /** The latest ones, oldest first. */
+  /** Returns the hosts that were removed last, oldest first. */
   listRemoved(): readonly RemovedHost[] {
     return [...this.#removed.values()];
   }
@@ -84,7 +86,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return this.#removed.get(number);
   }
 
-  /** Oldest first. */
+  /** Returns the join tokens, oldest first. */
   listTokens(): readonly JoinToken[] {
     return [...this.#tokens.values()];
   }
@@ -135,7 +137,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return this.version === 0 ? this.#lanes : addLanes(this.#lanes, hashText(canonical(this.#header)));
   }
 
-  /** A backup is restored into a cluster that has hosts of its own. */
+  /** A backup has no hosts, because it is restored into a cluster that has its own. */
   backup(): Iterable<BackupEntry> {
     return [];
   }
@@ -165,7 +167,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     this.#set(this.#removed, oldest.number, undefined);
   }
 
-  /** @param row undefined: deletes it */
+  /** Sets a row, or deletes it if `row` is undefined, and updates the hash. */
   #set<Key, Row>(rows: Map<Key, Row>, key: Key, row: Row | undefined): void {
     const before = rows.get(key);
     if (before !== undefined) this.#lanes = subtractLanes(this.#lanes, hashText(canonical(before)));

@@ -1,4 +1,8 @@
-/** The ACME account, the certificates for callers, and the state of their orders. Private keys are ciphertext. */
+/**
+ * The replicated table of HTTPS for callers: the ACME account, the certificates, and the state of their
+ * orders (table.ts describes the interface). It only stores the edits that the leader decides (core/https).
+ * Private keys are ciphertext.
+ */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import { CertificateIndex } from '../https/certificate-index.ts';
@@ -12,7 +16,7 @@ interface Snapshot {
   readonly https?: readonly HttpsEdit[];
 }
 
-/** Orders or budgets in one edit of a snapshot or a backup. */
+/** The number of orders or budgets in one edit of a snapshot or a backup. */
 const PART_ROWS = 200;
 
 export type ReadonlyCertificates = Omit<CertificateIndex<Certificate>, 'add' | 'remove'>;
@@ -47,27 +51,30 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
     return this.#budgets;
   }
 
-  /** The cluster orders certificates, or has some. */
+  /** Whether the cluster orders certificates, or has some. */
   get isInUse(): boolean {
     return this.#account?.isEnabled === true || this.#certificates.size > 0;
   }
 
-  /** Empty while the cluster orders nothing. */
+  /**
+   * The account's thumbprint, with which data planes answer challenges. It is empty while the cluster orders
+   * nothing.
+   */
   get thumbprint(): string {
     return this.#account?.isEnabled === true ? this.#account.thumbprint : '';
   }
 
-  /** Covers all that data planes receive. 0: there is nothing. */
+  /** A hash of all that data planes receive, or 0 if there is nothing. */
   get digest(): number {
     return (this.#fingerprints + (this.thumbprint === '' ? 0 : hashLane(this.thumbprint))) >>> 0;
   }
 
-  /** The certificate that was ordered for the host. */
+  /** Returns the certificate that was ordered for the host. */
   orderedFor(host: string): Certificate | undefined {
     return this.#certificates.named(host).find(({ isUploaded }) => !isUploaded);
   }
 
-  /** The ids of the data keys that encrypt the account and the certificates. */
+  /** Returns the ids of the data keys that encrypt the account and the certificates. */
   dataKeyIds(): string[] {
     const all = [this.#account?.key, this.#account?.binding?.hmacKey];
     return [...all, ...this.#certificates.all().map(({ key }) => key)].flatMap((key) => key?.dataKey ?? []);
@@ -95,7 +102,7 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
 
   #setCertificate(fingerprint: string, next: Certificate | undefined): void {
     const before = this.#certificates.get(fingerprint);
-    // The fingerprint stands for the chain, which is most of a row.
+    // The hash leaves out the chain, which is most of a row, because the fingerprint stands for it.
     this.#replaced(before && { ...before, chain: '' }, next && { ...next, chain: '' });
     const change = Number(next !== undefined) - Number(before !== undefined);
     this.#fingerprints = (this.#fingerprints + change * hashLane(fingerprint)) >>> 0;
@@ -110,14 +117,17 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
     else rows.set(key, next);
   }
 
-  /** Updates the hash. @returns `next` */
+  /** Updates the hash for a replaced row, and returns `next`. */
   #replaced<Row>(before: Row | undefined, next: Row | undefined): Row | undefined {
     if (before !== undefined) this.#lanes = subtractLanes(this.#lanes, hashText(canonical(before)));
     if (next !== undefined) this.#lanes = addLanes(this.#lanes, hashText(canonical(next)));
     return next;
   }
 
-  /** Each attempt of a request has other ciphertext, and finds other rows to remove. */
+  /**
+   * The fingerprint omits most of the edit, because each attempt of a request has other ciphertext, and finds
+   * other rows to remove.
+   */
   fingerprint({ edit: { account, certificates = [] } }: EditHttps): number {
     return hashLane([account?.directory, ...certificates.map(({ fingerprint }) => fingerprint)].join());
   }
@@ -139,7 +149,7 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
     return this.#lanes;
   }
 
-  /** Without orders and waits: they are outdated by the time of a restore. */
+  /** A backup has no orders and no waits, because they are outdated by the time of a restore. */
   backup(): Iterable<BackupEntry> {
     return this.#lasting().map((edit) => ({ kind: 'edit-https', requestId: NO_REQUEST, edit }));
   }

@@ -1,8 +1,11 @@
 /**
- * The keys of callers in the replicated state. Within a function, names and hashes are unique.
+ * The replicated table of the keys with which callers reach functions that have `access: key` (table.ts
+ * describes the interface). It stores only the hash of each secret. Within a function, names and hashes are
+ * unique.
  *
- *   KT1  a key belongs to a function's uid, and is deleted with it;
- *   KT2  a change advances the spec index, because data planes receive keys in the same stream as functions.
+ *   KT1  A key belongs to a function's uid, and is deleted with it.
+ *   KT2  A change advances the spec index, the log index of the last change of functions, because data planes
+ *        receive keys in the same stream as functions.
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
@@ -17,7 +20,7 @@ import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 type Command = CreateKey | RevokeKey;
 
 interface Snapshot {
-  /** Undefined: none. */
+  /** This is absent if there are no keys. */
   readonly keys?: readonly CallerKey[];
 }
 
@@ -44,12 +47,12 @@ export class KeyTable implements ReplicatedTable<Command, Snapshot> {
     return this.#byName.get(`${uid} ${name}`);
   }
 
-  /** Sorted by name. */
+  /** Returns a function's keys, sorted by name. */
   of(uid: FunctionUid): readonly CallerKey[] {
     return this.#index.of(uid).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** In no particular order. */
+  /** Returns all keys, in no particular order. */
   all(): readonly CallerKey[] {
     return this.#index.all();
   }

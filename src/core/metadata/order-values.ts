@@ -1,4 +1,8 @@
-/** The values of a function that a command changes, and those that it chooses. order-table.ts compares them. */
+/**
+ * Finds the values of a function that a command changes, and those that it chooses. A value is a part such as
+ * its existence, its traffic or one setting. A command also chooses a value that it states without changing
+ * it. order-table.ts compares them, so that an earlier command cannot undo a later one.
+ */
 import { CAPABILITIES } from '../model/capabilities.ts';
 import type { FunctionRecord } from '../model/function.ts';
 import type { FunctionCommand } from '../model/metadata.ts';
@@ -7,12 +11,12 @@ import { asDeployed, SETTING_NAMES, settingsWithEffect, type SettingName } from 
 import { canonical } from './canonical.ts';
 import { deploy, reroute } from './changes.ts';
 
-/** Undefined: the function does not exist. */
+/** A function's record, or undefined if it does not exist. */
 type State = FunctionRecord | undefined;
 
 const ACCESS_RULES: ReadonlySet<ValueName> = new Set(settingsWithEffect('restricts-callers'));
 
-/** The values that differ between two states of a function. */
+/** Returns the values that differ between two states of a function. */
 export function changedValues(before: State, after: State): ValueName[] {
   const settings = SETTING_NAMES.filter((name) => settingText(before, name) !== settingText(after, name));
   if (before === undefined || after === undefined) return ['existence', 'traffic', ...settings];
@@ -20,13 +24,16 @@ export function changedValues(before: State, after: State): ValueName[] {
   return isSame ? settings : ['traffic', ...settings];
 }
 
-/** Omits the time of a preview's expiry, which differs in each deployment. */
+/**
+ * Returns a setting as text for a comparison. It omits the time of a preview's expiry, which differs in each
+ * deployment.
+ */
 function settingText(record: State, name: SettingName): string {
   const settings = asDeployed(record?.settings ?? {});
   return canonical(name === 'preview' ? settings.preview?.allowCalls : settings[name]);
 }
 
-/** The values that the command would change if it were applied now. */
+/** Returns the values that the command would change if it were applied now. */
 export function valuesToChange(current: State, command: FunctionCommand, { stated }: Order): ValueName[] {
   if (command.kind === 'delete-function') return current === undefined ? [] : [...VALUE_NAMES];
   if (current === undefined) return ['existence', 'traffic'];
@@ -40,7 +47,10 @@ export function valuesToChange(current: State, command: FunctionCommand, { state
   return changedValues(current, next).filter((value) => stated !== undefined || value !== 'preview');
 }
 
-/** The values that a command has chosen: those that it has changed or stated. An edit of access rules chooses only access rules. */
+/**
+ * Returns the values that a command has chosen: those that it has changed or stated. An edit of access rules
+ * chooses only access rules, and any secrets that it states.
+ */
 export function chosenValues(before: State, after: State, stated: readonly ValueName[]): ValueName[] {
   const changed = changedValues(before, after);
   const isAccessEdit = isOnlyAccess(changed) && before?.revisions.at(-1) === after?.revisions.at(-1);

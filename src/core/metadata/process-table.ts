@@ -1,4 +1,8 @@
-/** The names of workers and data planes, so that a leader can say whose logs and counts are missing although it has never heard them. */
+/**
+ * The replicated names of workers and data planes (table.ts describes the interface). With them a leader can
+ * report whose logs and counts are missing, although it has never had a message from those processes.
+ * known-processes.ts in the leader decides the rows.
+ */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import type { BackupEntry, KnownProcess, PutProcesses } from '../model/metadata.ts';
@@ -9,13 +13,13 @@ interface Snapshot {
   readonly processes?: readonly KnownProcess[];
 }
 
-/** A worker and a data plane may have the same id. */
+/** Returns a row's key, which includes the role, because a worker and a data plane may have the same id. */
 export const processKey = ({ id, isDataPlane }: Pick<KnownProcess, 'id' | 'isDataPlane'>): string =>
   isDataPlane ? `data-plane ${id}` : id;
 
 export class ProcessTable implements ReplicatedTable<PutProcesses, Snapshot> {
   readonly kinds = ['put-processes'] as const;
-  /** In the order of their last change. */
+  /** The rows, in the order of their last change. */
   readonly #rows = new Map<string, KnownProcess>();
   #lanes: Lanes = [0, 0, 0, 0];
 
@@ -49,7 +53,7 @@ export class ProcessTable implements ReplicatedTable<PutProcesses, Snapshot> {
     return this.#lanes;
   }
 
-  /** A backup holds neither logs nor counts. */
+  /** A backup has no rows, because it has neither logs nor counts. */
   backup(): Iterable<BackupEntry> {
     return [];
   }

@@ -1,4 +1,9 @@
-/** The quotas of the replicated state, and the part of each that its functions reserve. */
+/**
+ * The replicated table of quotas, which limit all functions whose names begin with a prefix (table.ts
+ * describes the interface). It also sums what those functions reserve: their number, and the sandboxes of
+ * their minimums and processes. function-table.ts refuses a change that would reserve more than a quota
+ * allows.
+ */
 import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import type { FunctionRecord, Revision } from '../model/function.ts';
@@ -23,7 +28,7 @@ interface Snapshot {
 
 interface Row {
   readonly quota: Quota;
-  /** Derived from the functions, so it is in no snapshot. */
+  /** This is derived from the functions, so it is in no snapshot. */
   readonly reserved: Reserved;
 }
 
@@ -57,14 +62,15 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
     return this.#rows.get(prefix)?.reserved ?? reservedBy(undefined);
   }
 
-  /** Sorted by prefix. */
+  /** Returns all quotas, sorted by prefix. */
   list(): readonly Quota[] {
     return this.#sorted().map(({ quota }) => quota);
   }
 
   /**
-   * A change that adds nothing passes, so the functions of a lowered quota can still be deployed. Undefined: the change fits.
-   * @param earlier count as applied
+   * Returns why the change of a function exceeds a quota, or undefined if it fits. A change that adds nothing
+   * passes, so the functions of a lowered quota can still be deployed.
+   * @param earlier other changes that count as applied
    */
   refusal(
     current: FunctionRecord | undefined,
@@ -97,7 +103,7 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
     return undefined;
   }
 
-  /** @param times 1: the function was added; -1: it was removed */
+  /** Updates the reservations. `times` is 1 for a record that was added, and -1 for one that was removed. */
   onFunction(record: FunctionRecord, times: 1 | -1): void {
     for (const row of this.#rows.values()) this.#reserve(row, record, times);
   }
@@ -152,7 +158,10 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
     this.#rows.set(quota.prefix, row);
   }
 
-  /** Every replica must find the same first refusal, whether it has its rows from the log or from a snapshot. */
+  /**
+   * Returns the rows by prefix. Every replica must find the same first refusal, whether it has its rows from
+   * the log or from a snapshot.
+   */
   #sorted(): Row[] {
     return [...this.#rows.values()].sort((a, b) => (a.quota.prefix < b.quota.prefix ? -1 : 1));
   }

@@ -1,6 +1,8 @@
 /**
- * Makes each run and each release command start at most once, and the release commands of a function run one at a time
- * (docs/internals/adr/0058-tasks.md). The outcome of a claim names the one sandbox that may begin for its request id.
+ * The replicated table that makes each run (`baton run`) and each release command of a deployment start at
+ * most once (docs/internals/adr/0058-tasks.md). The leader commits a `claim-task` before it lets a sandbox
+ * begin. A retry with the same request id gets the first outcome, which names the one sandbox that may begin.
+ * The rows are the open release commands, so that those of a function run one at a time.
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
@@ -18,7 +20,7 @@ export class ReleaseTable implements ReplicatedTable<Command, Snapshot> {
   readonly kinds = ['claim-task', 'end-release'] as const;
   readonly #rows = new Map<FunctionName, OpenRelease>();
 
-  /** The function's last release command, unless a leader has seen its end. */
+  /** Returns the function's last release command, unless a leader has seen its end. */
   of(name: FunctionName): OpenRelease | undefined {
     return this.#rows.get(name);
   }
@@ -60,7 +62,7 @@ export class ReleaseTable implements ReplicatedTable<Command, Snapshot> {
     return this.list().reduce<Lanes>((sum, row) => addLanes(sum, hashText(canonical(row))), [0, 0, 0, 0]);
   }
 
-  /** A restored cluster runs no release command. */
+  /** A backup has no rows, because a restored cluster runs no release command. */
   backup(): Iterable<BackupEntry> {
     return [];
   }

@@ -1,9 +1,12 @@
 /**
- * Remembers applied mutations, so that a retry with the same id takes effect once.
+ * Remembers the outcomes of recent commands by their request id, so that a retry with the same id takes
+ * effect once. metadata-state.ts consults it before it applies a command. An id's base is a commit index that
+ * the client read before its request, and a fingerprint is a hash of the command.
  *
- *   RQ1  the table holds at most `limits.requestIds` ids and evicts the one with the lowest index first;
- *   RQ2  an id whose base is at or below the highest evicted index is refused, because it may have been evicted;
- *   RQ3  a known id with another command is refused.
+ *   RQ1  The table has at most `limits.requestIds` ids, and evicts the one with the lowest index first.
+ *   RQ2  An unknown id whose base is at or below the highest evicted index is refused, because it may have
+ *        been evicted.
+ *   RQ3  A known id with another command is refused.
  */
 import { assert } from '../../lib/assert.ts';
 import type { MetadataOutcome, RequestId } from '../model/metadata.ts';
@@ -11,7 +14,7 @@ import type { MetadataOutcome, RequestId } from '../model/metadata.ts';
 export interface RememberedRequest {
   readonly id: RequestId;
   readonly index: number;
-  /** Of the command, for RQ3. */
+  /** The command's fingerprint, by which RQ3 is checked. */
   readonly fingerprint: number;
   readonly outcome: MetadataOutcome;
 }
@@ -26,7 +29,7 @@ const keyOf = (id: RequestId): string => `${id.base}-${id.nonce}`;
 
 export class RequestTable {
   readonly #capacity: number;
-  /** Insertion order is index order. */
+  /** The requests, in the order of their log indexes. */
   readonly #requests: Map<string, RememberedRequest>;
   #evictedIndex: number;
 

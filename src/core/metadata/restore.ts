@@ -1,6 +1,7 @@
 /**
- * Turns functions into the entries of a backup, and those into functions again. Each revision is a command of its own: a whole function may
- * not fit one, and each command assigns one id. The function exists only once its last revision has come.
+ * Turns functions into the entries of a backup, and those into functions again, for function-table.ts. Each
+ * revision is a command of its own, because a whole function may not fit one, and each command assigns one
+ * id. The function exists only once its last revision has come.
  */
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -14,7 +15,10 @@ export function* backupEntries(functions: readonly FunctionRecord[]): Generator<
   for (const record of functions) yield* entriesOf(record);
 }
 
-/** A running canary is not restored, so its revision must have no traffic. */
+/**
+ * Returns the entries of one function. A running canary is not restored, so its revision must have no
+ * traffic.
+ */
 function entriesOf(record: FunctionRecord): RestoreRevision[] {
   const { name, revisions } = record;
   return revisions.map(({ id: _id, ...revision }, position) => ({
@@ -53,7 +57,10 @@ function withoutAuthor(entry: RestoreRevision): RestoreRevision {
   return { ...entry, revision };
 }
 
-/** Whether a backup of this function would have the same entry. A backup may lack the authors, and lines may have finished since. */
+/**
+ * Whether a backup of this function would have the same entry. A backup may lack the authors, and Procfile
+ * lines may have finished since.
+ */
 export function hasEntry(record: FunctionRecord, entry: RestoreRevision): boolean {
   const own = entriesOf(record)[entry.position];
   const given = { ...entry, requestId: NO_REQUEST, epoch: 0, id: undefined };
@@ -63,8 +70,9 @@ export function hasEntry(record: FunctionRecord, entry: RestoreRevision): boolea
 }
 
 /**
- * @param partial what earlier commands have brought; position 0 begins anew
- * @returns the function with this revision, without routes until it is complete; undefined: the command does not fit the earlier ones
+ * Adds a restored revision to its function, which has no routes until it is complete.
+ * @param partial the function as earlier commands have left it; position 0 begins anew
+ * @returns undefined if the command does not fit the earlier ones
  */
 export function withRestored(
   partial: FunctionRecord | undefined,

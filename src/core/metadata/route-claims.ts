@@ -1,16 +1,18 @@
 /**
- * The host routes of all functions: an index over the function table, which decides whether a function may have a route.
+ * An index of the host routes of all functions, which lead a host name and a path prefix to a function.
+ * function-table.ts updates it, and asks it whether a deployment may have its routes.
  *
- *   RC1  a route belongs to one function;
- *   RC2  a token with a prefix adds no route to a host on which a function outside the prefix has one. A wildcard and the hosts that it
- *        covers count as one host, because either would take requests from the other.
+ *   RC1  A route belongs to one function.
+ *   RC2  An API token with a prefix adds no route to a host on which a function outside the prefix has one. A
+ *        wildcard and the hosts that it covers count as one host, because either would take requests from the
+ *        other.
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { patternOf, splitRoute, wildcardOf, type HostRoute } from '../model/host-route.ts';
 import type { RouteRefusal } from '../model/metadata.ts';
 import { prefixRuleAt, type PrefixRule } from '../model/token.ts';
 
-/** By host: the functions with routes there, and the number of these. */
+/** For each host, the functions with routes there, and the number of their routes. */
 class HostUsers {
   readonly #byHost = new Map<string, Map<FunctionName, number>>();
 
@@ -33,7 +35,7 @@ export class RouteClaims {
   prefixRule: PrefixRule = prefixRuleAt(0);
   readonly #owners = new Map<string, FunctionName>();
   readonly #users = new HostUsers();
-  /** By wildcard: its own users, and those of the hosts that it covers. */
+  /** For each wildcard, its own users and those of the hosts that it covers. */
   readonly #covered = new HostUsers();
 
   add(name: FunctionName, routes: readonly HostRoute[]): void {
@@ -56,7 +58,9 @@ export class RouteClaims {
     this.#covered.count(wildcardOf(host) ?? host, name, change);
   }
 
-  /** Whether a function may have `wanted` instead of the routes that it `has`. Undefined: it may. */
+  /**
+   * Returns why a function may not have `wanted` instead of the routes that it `has`, or undefined if it may.
+   */
   refusal({ name, has, wanted, prefix }: Claim, maxRoutes: number): RouteRefusal | undefined {
     const openHosts = new Set<string>();
     for (const route of wanted) {
@@ -87,6 +91,6 @@ interface Claim {
   readonly name: FunctionName;
   readonly has: readonly HostRoute[];
   readonly wanted: readonly HostRoute[];
-  /** Of the token that asks. */
+  /** The prefix of the token that asks. */
   readonly prefix: string;
 }

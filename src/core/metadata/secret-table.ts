@@ -1,4 +1,8 @@
-/** The secrets of the replicated state, by function name, and the data keys that encrypt them. The table holds only ciphertext. */
+/**
+ * The replicated table of secrets, and of the data keys that encrypt them (table.ts describes the interface).
+ * It has only ciphertext. Secrets are stored by the function's name, so they can exist before and after the
+ * function. Live secrets are in use, and staged ones wait for the next deployment.
+ */
 import type { FunctionName } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import type { BackupEntry, PutSecrets, RestoreSecrets, SecretCommand } from '../model/metadata.ts';
@@ -29,12 +33,12 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
   #lanes: Lanes = [0, 0, 0, 0];
   readonly #otherUses: () => readonly string[];
 
-  /** @param otherUses the ids of the data keys that other tables need */
+  /** @param otherUses returns the ids of the data keys that other tables need */
   constructor(otherUses: () => readonly string[] = () => []) {
     this.#otherUses = otherUses;
   }
 
-  /** Oldest first. The last one encrypts new values. */
+  /** The data keys, oldest first. The last one encrypts new values. */
   get dataKeys(): readonly DataKey[] {
     return this.#dataKeys;
   }
@@ -43,12 +47,12 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     return this.#byName.get(name) ?? { name, live: [], staged: undefined };
   }
 
-  /** Of the live secrets. */
+  /** Returns the number that identifies the function's live secrets. */
   stampOf(name: FunctionName): number {
     return stampOf(this.#byName.get(name)?.live ?? []);
   }
 
-  /** Sorted by name. */
+  /** Returns the secrets of all functions, sorted by name. */
   list(): readonly FunctionSecrets[] {
     return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -68,7 +72,10 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     return this.#replace({ name, live: current.staged, staged: undefined });
   }
 
-  /** Only for the function of a preview: other secrets outlast their function. */
+  /**
+   * Deletes a function's secrets. This is called only for the function of a preview, because other secrets
+   * outlast their function.
+   */
   onFunctionDeleted(name: FunctionName): void {
     this.#replace({ name, live: [], staged: undefined });
   }
@@ -110,7 +117,7 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     this.#lanes = addLanes(this.#lanes, hashText(canonical(secrets)));
   }
 
-  /** Each attempt of a request encrypts with other nonces, so ciphertext does not count. */
+  /** Each attempt of a request encrypts with other nonces, so ciphertext is no part of the fingerprint. */
   fingerprint(command: SecretCommand): number {
     if (command.kind === 'put-data-keys') return hashLane(command.kind);
     const { kind, name, stage } = command;

@@ -1,15 +1,22 @@
 /**
- * The routes of a function that last served. Data planes fall back on them while newer routes have no sandboxes
- * (docs/internals/adr/0025-a-function-is-routes-to-revisions.md).
+ * The settled routes of a function are the last ones that have served. Routes divide its traffic among
+ * revisions, and data planes fall back on the settled ones while newer ones have no sandboxes
+ * (docs/internals/adr/0025-a-function-is-routes-to-revisions.md). This file updates them in the function's
+ * record. The leader decides when routes have served (settler.ts).
  *
- *   GR1  their index only rises, and their revisions are not pruned;
- *   GR2  a function has them from its first change of routes after the cluster's version allows it. They begin as the replaced routes, at
- *        index 0: nobody has confirmed those, so only a data plane without routes of its own adopts them;
- *   GR3  after a wait for the data planes, routes settle if their sandboxes are published. At scale zero, that waits for the first request;
- *   GR4  the leader commits that before it replies to the change, and before it retires the replaced revisions;
- *   GR5  routes that a user chooses among existing revisions, as in a rollback, keep the fallback only until they settle or their command
- *        succeeds. In the second case they replace it at the same index, so data planes still hand over without a gap;
- *   GR6  a failed start of the newer routes is stored, so that no later leader stops a serving sandbox for them again.
+ *   GR1  Their index only rises, and their revisions are not pruned.
+ *   GR2  A function has them from its first change of routes after the cluster's version allows it. They
+ *        begin as the replaced routes, at index 0. Nobody has confirmed those, so only a data plane without
+ *        routes of its own adopts them.
+ *   GR3  After a wait for the data planes, routes settle if their sandboxes are published. At scale zero,
+ *        that waits for the first request.
+ *   GR4  The leader commits that before it replies to the change, and before it retires the replaced
+ *        revisions.
+ *   GR5  Routes that a user chooses among existing revisions, as in a rollback, keep the fallback only until
+ *        they settle or their command succeeds. In the second case they replace it at the same index, so data
+ *        planes still hand over without a gap.
+ *   GR6  A failed start of the newer routes is stored, so that no later leader stops a serving sandbox for
+ *        them again.
  */
 import { CAPABILITIES } from '../model/capabilities.ts';
 import {
@@ -22,15 +29,16 @@ import {
 import { canonical } from './canonical.ts';
 
 /**
- * `deployment`: the change adds a revision, or is the next step of a canary. `choice`: a user picks existing revisions. `rejection`: a
- * canary has failed, and must not serve as a fallback.
+ * - `deployment`: the change adds a revision, or is the next step of a canary.
+ * - `choice`: a user picks existing revisions.
+ * - `rejection`: a canary has failed, and must not serve as a fallback.
  */
 export type RouteCause = 'deployment' | 'choice' | 'rejection';
 
 export const areSameRoutes = (a: readonly Route[], b: readonly Route[]): boolean =>
   canonical(a) === canonical(b);
 
-/** GR2, GR5. Adds the settled routes to the record that replaces `current`. */
+/** Adds the settled routes to the record that replaces `current` (GR2, GR5). */
 export function inheritSettled(
   current: FunctionRecord | undefined,
   next: FunctionRecord,
@@ -62,7 +70,8 @@ export function inheritSettled(
 }
 
 /**
- * GR1. Later changes may have overtaken the command, even the deletion of the function.
+ * Applies the leader's command that these routes have served (GR1). Later changes may have overtaken it, even
+ * the deletion of the function.
  * @returns the record's next settled routes, or undefined if they stay
  */
 export function afterServing(record: FunctionRecord, served: SettledRoutes): SettledRoutes | undefined {
@@ -72,7 +81,11 @@ export function afterServing(record: FunctionRecord, served: SettledRoutes): Set
   return areSameRoutes(served.routes, record.routes) ? served : { ...record.settled, ...served };
 }
 
-/** GR5, GR6. @returns the record's next settled routes, or undefined if they stay */
+/**
+ * Applies the leader's command that the newer routes have failed (GR6), or that their command has succeeded
+ * (GR5).
+ * @returns the record's next settled routes, or undefined if they stay
+ */
 export function afterOutcome(record: FunctionRecord, outcome: RoutesOutcome): SettledRoutes | undefined {
   const { settled, routes } = record;
   if (settled === undefined || isSettled(record)) return undefined;

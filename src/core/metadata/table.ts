@@ -1,4 +1,9 @@
-/** The interface of a replicated table. tables.ts lists the tables. */
+/**
+ * The interface that each table of the replicated state implements, and the result of a command. tables.ts
+ * lists the tables. metadata-state.ts passes each committed command to the table of its kind, and builds
+ * snapshots, backups and the state hash from all of them. That hash is a sum of `Lanes`, four 32-bit numbers,
+ * so a table can update it row by row.
+ */
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { Lanes } from '../../lib/lanes.ts';
 import type { KeyChange } from '../model/access.ts';
@@ -19,14 +24,20 @@ export interface ReplicatedTable<Command extends Mutation, Snapshot extends obje
   readonly kinds: readonly Command['kind'][];
   /** Applies the command at a log index. Retries do not reach the table. */
   apply(command: Command, index: number, bounds: MetadataLimits, clusterVersion?: number): Executed;
-  /** 32 bits that distinguish a retry from another command with the same request id. Omits the id and the values that a leader adds. */
+  /**
+   * Returns 32 bits that distinguish a retry from another command with the same request id. They omit the id
+   * and the values that a leader adds.
+   */
   fingerprint(command: Command): number;
   snapshot(): Snapshot;
   /** Fills the empty table from a snapshot. */
   restore(snapshot: Snapshot): void;
-  /** Its share of the state hash. A new table returns zero while it is empty, so that replicas of two releases agree during an upgrade. */
+  /**
+   * Returns the table's share of the state hash. A new table returns zero while it is empty, so that replicas
+   * of two releases agree during an upgrade.
+   */
   hash(): Lanes;
-  /** The commands that recreate its present rows in another cluster. */
+  /** Returns the commands that recreate its present rows in another cluster. */
   backup(): Iterable<BackupEntry>;
 }
 
@@ -36,16 +47,16 @@ export const NO_REQUEST: RequestId = { base: 0, nonce: '' };
 export interface MetadataLimits {
   readonly functions: number;
   readonly requestIds: number;
-  /** Undefined: `limits.hostRoutes`. */
+  /** The default is `limits.hostRoutes`. */
   readonly hostRoutes?: number;
 }
 
-/** One function changed at `specIndex`. `record` undefined: it was deleted. */
+/** The change of one function at the log index `specIndex`. `record` is undefined if it was deleted. */
 export interface FunctionChange {
   readonly uid: FunctionUid;
   readonly specIndex: number;
   readonly record: FunctionRecord | undefined;
-  /** It comes from a backup, so it has run before. This is not stored. */
+  /** The function comes from a backup, so it has run before. This is not stored. */
   readonly isRestored?: true;
 }
 
@@ -57,7 +68,7 @@ export interface TokenChange {
 export interface SecretsChange {
   readonly name: FunctionName;
   readonly keys: readonly string[];
-  /** False: only the staged secrets have changed. */
+  /** This is false if only the staged secrets, which wait for the next deployment, have changed. */
   readonly isLive: boolean;
 }
 
@@ -65,12 +76,12 @@ export interface SecretsChange {
 export interface Executed {
   readonly outcome: MetadataOutcome;
   readonly change?: FunctionChange | undefined;
-  /** Only the settled routes or the finished lines of this function have changed. */
+  /** The function's record, if only its settled routes or its finished Procfile lines have changed. */
   readonly settledRecord?: FunctionRecord;
   readonly tokenChange?: TokenChange;
   readonly keyChange?: KeyChange;
   readonly secretsChange?: SecretsChange;
   readonly isHttpsChanged?: true;
-  /** `quota` undefined: it was deleted. */
+  /** The changed quota. `quota` is undefined if it was deleted. */
   readonly quotaChange?: { readonly prefix: string; readonly quota: Quota | undefined };
 }

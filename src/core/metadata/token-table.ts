@@ -1,4 +1,7 @@
-/** The API tokens of the replicated state. Names and hashes are unique. */
+/**
+ * The replicated table of API tokens (table.ts describes the interface). It stores only the hash of each
+ * secret, by which the API finds the token of a call. Names and hashes are unique.
+ */
 import type { Digest } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
@@ -27,7 +30,7 @@ export class TokenTable implements ReplicatedTable<Command, Snapshot> {
     return this.#byHash.get(hash);
   }
 
-  /** Sorted by name. */
+  /** Returns all tokens, sorted by name. */
   list(): readonly ApiToken[] {
     return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

@@ -1,20 +1,33 @@
-/** Relates the triggers of a deployment to the function's earlier triggers and code (ADR 38). */
+/**
+ * Relates the triggers of a deployment to the function's earlier triggers and code (ADR 38). changes.ts calls
+ * it. A trigger that comes with new code gets `since`, the number of the first revision that handles its
+ * calls, so that it does not call older code. A stream trigger keeps its position when its subject changes.
+ */
 import { percentOf, type FunctionRecord, type Revision } from '../model/function.ts';
 import { identityOf, isSchedule, positionOf, type Trigger } from '../model/trigger.ts';
 import { canonical } from './canonical.ts';
 
-/** Code that handles the calls of one trigger also handles those of another with the same text. */
+/**
+ * Returns a text for the purpose of a trigger. Code that handles the calls of one trigger also handles those
+ * of another with the same text.
+ */
 function purposeOf(trigger: Trigger): string {
   const [path] = (trigger.path ?? '/').split('?');
   return `${isSchedule(trigger) ? 'schedule' : identityOf(trigger)} ${path}`;
 }
 
-/** The list of set keys also changes with keys that no sandbox sees, such as `max`. */
+/**
+ * Returns a text that identifies a revision's code. It omits the list of set keys, which also changes with
+ * keys that no sandbox sees, such as `max`.
+ */
 function codeOf({ spec }: Revision): string {
   return canonical({ ...spec.sandbox, setKeys: undefined });
 }
 
-/** Adds `since` and `position`. @param revision of the deployment */
+/**
+ * Adds `since` and `position` to the triggers of a deployment.
+ * @param revision the deployed revision
+ */
 export function withLineage(
   current: FunctionRecord,
   triggers: readonly Trigger[],
@@ -37,7 +50,10 @@ export function withLineage(
   });
 }
 
-/** A stream trigger with a new subject takes over the position of a removed one on the same stream. */
+/**
+ * Returns the name of each trigger's position. A stream trigger with a new subject takes over the position of
+ * a removed one on the same stream.
+ */
 function positionsOf(
   earlier: readonly Trigger[],
   triggers: readonly Trigger[],

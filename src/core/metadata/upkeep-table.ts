@@ -1,4 +1,8 @@
-/** The receivers of alerts and the schedule of backups, with the progress of both. URLs and credentials are ciphertext. */
+/**
+ * The replicated table of upkeep: the receivers of alerts and the schedule of backups, with the progress of
+ * both, from which the next leader continues (table.ts describes the interface). A ledger is the state of one
+ * receiver's alerts. URLs and credentials are ciphertext.
+ */
 import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import type { BackupEntry, EditUpkeep } from '../model/metadata.ts';
@@ -26,7 +30,7 @@ export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
   #schedule: BackupSchedule | undefined;
   #progress: BackupProgress | undefined;
   #lastBackupMs: number | undefined;
-  /** Undefined: not computed since the last edit. */
+  /** The cached hash, or undefined if it has not been computed since the last edit. */
   #lanes: Lanes | undefined;
 
   get receivers(): ReadonlyMap<string, Receiver> {
@@ -49,7 +53,7 @@ export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
     return this.#lastBackupMs;
   }
 
-  /** The ids of the data keys that encrypt URLs and credentials. */
+  /** Returns the ids of the data keys that encrypt URLs and credentials. */
   dataKeyIds(): string[] {
     const urls = [...this.#receivers.values()].map(({ url }) => url);
     const all = [...urls, this.#schedule?.credentials, this.progress.running?.credentials];
@@ -82,7 +86,7 @@ export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
     this.#lanes = undefined;
   }
 
-  /** Each attempt of a request has other ciphertext and other times. */
+  /** The fingerprint omits ciphertext and times, which differ in each attempt of a request. */
   fingerprint({ edit: { receivers = [], removed, schedule } }: EditUpkeep): number {
     const added = receivers.map(({ name, origin, format, afterMs }) => [name, origin, format, afterMs]);
     const planned = schedule && [schedule.bucket, schedule.prefix, schedule.cron, schedule.keep];
@@ -112,7 +116,10 @@ export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
     return this.#lanes;
   }
 
-  /** Only the settings, and paused. A schedule is stored after its first backup, which must already contain it. */
+  /**
+   * A backup has only the settings, and has them paused. A schedule is stored after its first backup, which
+   * must already contain it, so that of a running upload comes first.
+   */
   backup(): Iterable<BackupEntry> {
     const schedule = this.progress.running ?? this.#schedule;
     const edits: UpkeepEdit[] = [...this.#receivers.values()].map((receiver) => ({

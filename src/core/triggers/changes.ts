@@ -1,8 +1,13 @@
-/** Effects of a function's triggers that its owner may not expect after a deployment or a change of traffic. */
+/**
+ * The warnings about effects on a function's triggers that its owner may not expect after a deployment or a
+ * change of traffic. A trigger waits while no revision that handles its calls has traffic. A stream trigger
+ * keeps its position in the stream when its keys change, and loses it when it is removed. The API adds these
+ * warnings to its replies.
+ */
 import { percentOf, type FunctionRecord } from '../model/function.ts';
 import { isSchedule, positionOf, triggerText, type Trigger } from '../model/trigger.ts';
 
-/** Why the trigger makes no calls. Undefined: a revision with traffic handles them. */
+/** Returns why the trigger makes no calls, or undefined if a revision with traffic handles them. */
 export function holdReason(record: FunctionRecord, { since }: Trigger): string | undefined {
   if (since === undefined) return undefined;
   if (record.revisions.some(({ id, number }) => number >= since && percentOf(record, id) > 0))
@@ -17,7 +22,10 @@ export function holdWarnings(record: FunctionRecord): string[] {
   });
 }
 
-/** @param waiting the function's waiting calls */
+/**
+ * Returns the warnings about added, changed and removed stream triggers.
+ * @param waiting the number of the function's waiting calls
+ */
 export function streamWarnings(
   before: readonly Trigger[],
   after: readonly Trigger[],

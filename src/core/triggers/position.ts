@@ -1,6 +1,9 @@
 /**
- * Where a stream trigger continues if its source has no consumer for it. The consumer holds the position, and the call store has a copy,
- * the cursor. A trigger never guesses: without a position that fits the stream, it waits for its owner's choice.
+ * Decides where a stream trigger continues if its source has no consumer for it. Such a trigger calls a
+ * function for each message of a JetStream stream on a NATS server, the source. Its consumer there has its
+ * position, and the store of asynchronous calls has a copy, the cursor. control-plane/triggers carries out
+ * the decision. A trigger never guesses: without a position that fits the stream, it waits for its owner's
+ * choice.
  *
  * - The stream is the same: the trigger continues after its position, or with the first message that is left. The event names dropped ones.
  * - The stream was created again, or is a work queue: it continues with the first message.
@@ -11,7 +14,7 @@
  * when baton reconnects, `baton status` and an event name it.
  */
 
-/** A number is the sequence number of the first message. */
+/** The place at which a trigger starts. A number is the sequence number of the first message. */
 export type StreamStart = 'first' | 'new' | number;
 
 export interface StreamPosition {
@@ -25,34 +28,38 @@ export type StreamCursor =
   /** No consumer has existed yet. */
   | { readonly kind: 'unstarted' }
   | ({ readonly kind: 'reached' } & StreamPosition)
-  /** Stored, because new messages would hide that the stream went back. */
+  /**
+   * The position does not fit the stream. That is stored, because new messages would hide that the stream
+   * went back.
+   */
   | { readonly kind: 'lost'; readonly why: string }
   | { readonly kind: 'chosen'; readonly from: StreamStart };
 
-/** Times are on the source's clock. */
+/** The state of a stream at its source. Times are on the source's clock. */
 export interface SourceStream {
   readonly createdMs: number;
   readonly firstSeq: number;
   readonly lastSeq: number;
-  /** Of its first message. Undefined: it is empty. */
+  /** The time of its first message, or undefined if it is empty. */
   readonly firstMs: number | undefined;
-  /** It deletes each acknowledged message, and so holds the position itself. */
+  /** A work queue deletes each acknowledged message, and so records the position itself. */
   readonly isWorkQueue: boolean;
-  /** Undefined: it may store any subject, as a mirror does. */
+  /** Its subjects, or undefined if it may store any, as a mirror does. */
   readonly subjects: readonly string[] | undefined;
 }
 
 export type Resumption =
-  /** `note` is for an event. */
+  /** `note` is the text for an event. */
   | { readonly kind: 'start'; readonly from: StreamStart; readonly note?: string }
-  /** `isFinal`: the cursor must not be used later either. */
+  /** With `isFinal`, the cursor must not be used later either. */
   | { readonly kind: 'wait'; readonly why: string; readonly isFinal: boolean };
 
 const GONE = 'its consumer is gone';
 
 /**
- * @param cursor undefined: the call store has none, although the trigger is not new
- * @param stream undefined: the source's user may not read the stream's state
+ * Decides where a trigger without a consumer starts, or why it waits.
+ * @param cursor undefined if the call store has none, although the trigger is not new
+ * @param stream undefined if the source's user may not read the stream's state
  */
 export function resumption(
   cursor: StreamCursor | undefined,

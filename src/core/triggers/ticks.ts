@@ -1,35 +1,45 @@
 /**
- * Decides the ticks of one schedule (ADR 38). Its state is a cursor in the call store, which leaders replace by compare-and-set.
+ * Decides the ticks of one schedule, the times at which it calls its function (ADR 38). The leader's
+ * schedule.ts carries out each step. The state is a cursor in the store of asynchronous calls, which leaders
+ * replace by compare-and-set. A tick that is more than `limits.tickGraceMs` late counts as missed. The cursor
+ * can move back, because a clock that was ahead must not silence the schedule.
  *
- *   TK1  a tick is decided once: the cursor passes it in the same write that chooses to enqueue or skip it;
- *   TK2  a tick that was chosen is enqueued before the cursor moves again, by this leader or a later one;
- *   TK3  the cursor moves back only over ticks that were never enqueued;
- *   TK4  as an exception to TK1 and TK3, a schedule that keeps its interval runs a tick again when the clock passes its time again.
+ *   TK1  A tick is decided once: the cursor passes it in the same write that chooses to enqueue or skip it.
+ *   TK2  A tick that was chosen is enqueued before the cursor moves again, by this leader or a later one.
+ *   TK3  The cursor moves back only over ticks that were never enqueued.
+ *   TK4  As an exception to TK1 and TK3, a schedule that keeps its interval runs a tick again when the clock
+ *        passes its time again.
  */
 import { limits } from '../../lib/limits.ts';
 import { MAX_SKEW_MS } from '../clock/cluster-time.ts';
 import type { Schedule, SchedulePolicy } from '../model/trigger.ts';
 
-/** A tick waits at most this long for a previous call that a failover has delayed. Below the grace, so that it is not missed by waiting. */
+/**
+ * A tick waits at most this long for a previous call that a failover has delayed. That is below the grace, so
+ * that it is not missed by waiting.
+ */
 const HOLD_MS = (limits.tickGraceMs * 2) / 3;
 const HOLD_POLL_MS = 50;
 /** A cursor that is less far ahead of the clock is waited for. */
 const REWIND_MS = 10_000;
-/** TK4. The clocks of two leaders may differ by this much, and a failover repeats no tick. */
+/**
+ * A tick runs again only if the clock is further behind the cursor than this (TK4). The clocks of two leaders
+ * may differ by as much, and a failover must repeat no tick.
+ */
 const REPEAT_MS = 2 * MAX_SKEW_MS;
 /** A cursor keeps this many of its latest gaps, and as many of its longest. */
 const KEPT_GAPS = 4;
 const MAX_DECIDED = 16;
 
-/** All times are wall-clock milliseconds. */
+/** The times of a schedule's ticks. All times are wall-clock milliseconds. */
 export interface Timetable {
-  /** The first tick after this time; Infinity: none. */
+  /** Returns the first tick after this time, or Infinity if there is none. */
   after(timeMs: number): number;
-  /** The last tick before this time; -Infinity: none. */
+  /** Returns the last tick before this time, or -Infinity if there is none. */
   before(timeMs: number): number;
 }
 
-/** Without its start, with its end. */
+/** A period that excludes its start, and includes its end. */
 type Span = readonly [fromMs: number, toMs: number];
 
 export interface Cursor {
@@ -40,13 +50,13 @@ export interface Cursor {
   /** With `missed: all`, the end of the last outage. Ticks up to here are not skipped for an overlap. */
   readonly catchUpMs?: number | undefined;
   /**
-   * Spans in which no tick was enqueued, in their order: before the schedule began, and where ticks were dropped as missed. A clock that jumped
-   * ahead looks like an outage, and may return there.
+   * The spans in which no tick was enqueued, in their order: before the schedule began, and where ticks were
+   * dropped as missed. A clock that jumped ahead looks like an outage, and may return there.
    */
   readonly gaps?: readonly Span[] | undefined;
   /** A further gap, in a cursor that an earlier release has stored. */
   readonly gap?: Span | undefined;
-  /** Spans that were decided before the cursor moved back. */
+  /** The spans that were decided before the cursor moved back. */
   readonly decided?: readonly Span[] | undefined;
   /** How often the cursor has moved back. It distinguishes the calls of a tick that runs again (TK4). */
   readonly rewinds?: number | undefined;
@@ -65,7 +75,10 @@ export type Step =
   | { readonly kind: 'wait'; readonly untilMs: number }
   /** Enqueue the tick's call, then store the cursor with its id. */
   | { readonly kind: 'enqueue'; readonly tickMs: number }
-  /** Store the cursor. `missedFromMs`: the first of the ticks that it drops after an outage. `skippedMs`: a tick that overlaps. */
+  /**
+   * Store the cursor. `missedFromMs` is the first of the ticks that it drops after an outage, and `skippedMs`
+   * is a tick that overlaps.
+   */
   | {
       readonly kind: 'move';
       readonly cursor: Cursor;
@@ -73,7 +86,10 @@ export type Step =
       readonly skippedMs?: number;
     };
 
-/** It has no fixed times of day. Daylight saving has the same rule. */
+/**
+ * Whether the schedule keeps an interval, instead of having fixed times of day. Daylight saving follows the
+ * same rule.
+ */
 export function isInterval(schedule: Schedule): boolean {
   if ('every' in schedule || schedule.cron === '@hourly') return true;
   return schedule.cron
@@ -82,7 +98,10 @@ export function isInterval(schedule: Schedule): boolean {
     .some((field) => /[*?/]/.test(field));
 }
 
-/** The end of the decided ticks that the clock is about to pass. Undefined: its next tick is undecided. */
+/**
+ * Returns the end of the decided ticks that the clock is about to pass, or undefined if its next tick is
+ * undecided.
+ */
 export function decidedUntil(cursor: Cursor, timetable: Timetable, nowMs: number): number | undefined {
   if (cursor.atMs > nowMs) return cursor.atMs;
   if (cursor.decided === undefined) return undefined;
@@ -90,7 +109,7 @@ export function decidedUntil(cursor: Cursor, timetable: Timetable, nowMs: number
   return cursor.decided.find(([fromMs, toMs]) => fromMs < tickMs && tickMs <= toMs)?.[1];
 }
 
-/** The first undecided tick after `afterMs`. */
+/** Returns the first undecided tick after `afterMs`. */
 export function nextTick(
   { atMs, decided = [] }: Cursor,
   timetable: Timetable,
@@ -111,7 +130,7 @@ export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Time
   // A new leader needs time for the ticks that its election has delayed.
   const judgedMs = nowMs - now.leadingSinceMs < limits.tickGraceMs ? now.leadingSinceMs : nowMs;
   let tickMs = nextTick(cursor, timetable);
-  // TK4. A decided tick runs again only on time, never as a missed one.
+  // A decided tick runs again only on time, never as a missed one (TK4).
   if (now.keepsInterval && cursor.decided !== undefined)
     tickMs = Math.min(tickMs, timetable.after(Math.max(cursor.atMs, judgedMs - limits.tickGraceMs)));
   if (tickMs > nowMs) return { kind: 'wait', untilMs: tickMs };
@@ -131,7 +150,7 @@ export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Time
   return { kind: 'move', cursor: { ...cursor, atMs: tickMs }, skippedMs: tickMs };
 }
 
-/** After an outage, the ticks up to this time get no call. */
+/** Returns the time up to which ticks get no call after an outage. */
 function lastDropped({ missed }: SchedulePolicy, timetable: Timetable, nowMs: number): number {
   if (missed === 'all') return nowMs - limits.missedTicksMs;
   return missed === 'none' ? nowMs - limits.tickGraceMs : timetable.before(nowMs + 1) - 1;
@@ -151,7 +170,10 @@ function dropUntil(cursor: Cursor, atMs: number): Cursor {
   return { ...cursor, atMs, gap: undefined, gaps: inOrder([...longest, ...all.slice(-KEPT_GAPS)]) };
 }
 
-/** TK3. Otherwise a clock that was a year ahead would silence the schedule for a year. */
+/**
+ * Moves the cursor back into a gap that lies ahead of the clock (TK3). Otherwise a clock that was a year
+ * ahead would silence the schedule for a year.
+ */
 function rewind(cursor: Cursor, nowMs: number): Cursor | undefined {
   const gaps = gapsOf(cursor);
   if (!gaps.some(([, toMs]) => toMs - nowMs >= REWIND_MS)) return undefined;
@@ -166,13 +188,19 @@ function rewind(cursor: Cursor, nowMs: number): Cursor | undefined {
   };
 }
 
-/** TK4. Otherwise the correction of a clock that was hours ahead for a long time would silence the schedule for those hours. */
+/**
+ * Moves the cursor back over decided ticks (TK4). Otherwise the correction of a clock that was hours ahead
+ * for a long time would silence the schedule for those hours.
+ */
 function rewindOverDecided({ atMs, chosen, gaps, decided = [] }: Cursor, nowMs: number): Cursor | undefined {
   if (atMs - nowMs <= REPEAT_MS) return undefined;
   return { atMs: nowMs, chosen, gaps, decided: bounded(inOrder([...decided, [nowMs, atMs]]), nowMs) };
 }
 
-/** Joins neighbours, which loses the ticks between them: first those that the cursor has passed, then the closest ones ahead of it. */
+/**
+ * Limits the number of spans by joining neighbours, which loses the ticks between them. It first joins those
+ * that the cursor has passed, and then the closest ones ahead of it.
+ */
 function bounded(spans: readonly Span[], atMs: number): readonly Span[] {
   if (spans.length <= MAX_DECIDED) return spans;
   const costs = spans.map(([, toMs], i) => {
