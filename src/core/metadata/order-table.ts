@@ -1,15 +1,20 @@
 /**
- * Keeps a command from undoing one that began later (docs/internals/adr/0090-the-latest-command-wins.md). A command begins with a log
- * entry, whose index is its place in the order. For each value of a function, the table stores the latest command that has chosen it.
- * The values of one command share a row.
+ * Keeps a command from undoing one that began later, as when a slow deployment ends after a newer one
+ * (docs/internals/adr/0090-the-latest-command-wins.md). A command begins with a log entry, whose index is its
+ * place in the order. A value is a part of a function that commands choose separately: its existence, its
+ * traffic, or a setting. For each value, the table stores the latest command that has chosen it. The values
+ * of one command share a row. metadata-state.ts consults the table for each change of a function.
  *
- *   OR1  a command chooses values only if it is applied, but then even if it changes nothing (order-values.ts);
- *   OR2  an earlier command is refused if it would change a value that a later one has chosen;
- *   OR3  rows outlive their function, until `limits.orderedDeletions` further functions or previews are deleted;
- *   OR4  a choice of traffic is tentative until its routes have served, and its canary has ended; without a web process, until it is
- *        replaced. A tentative row replaces no firm one. It does not count while its routes do not start, and is dropped if they are
- *        then replaced, or its canary is rolled back;
- *   OR5  the deletion of a preview chooses the existence of all functions that it may get.
+ *   OR1  A command chooses values only if it is applied, but then even if it changes nothing
+ *        (order-values.ts).
+ *   OR2  An earlier command is refused if it would change a value that a later one has chosen.
+ *   OR3  Rows outlive their function, until `limits.orderedDeletions` further functions or previews are
+ *        deleted.
+ *   OR4  A choice of traffic is tentative until its routes have served and its canary has ended, and then
+ *        firm. Without a web process, it is tentative until it is replaced. A tentative row replaces no firm
+ *        one. It does not count while its routes do not start, and is dropped if they are then replaced, or
+ *        if its canary is rolled back.
+ *   OR5  The deletion of a preview chooses the existence of all functions that it may get.
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
@@ -48,7 +53,7 @@ export interface Overtaker {
   readonly value: ValueName;
 }
 
-/** A function before and after a command. Undefined: it does not exist. */
+/** A function before and after a command. Each is undefined if it does not exist then. */
 interface Step {
   readonly before: FunctionRecord | undefined;
   readonly after: FunctionRecord | undefined;
@@ -61,9 +66,9 @@ export function changesFunction(command: Mutation): command is Changing {
 export class OrderTable implements ReplicatedTable<Command, Snapshot> {
   readonly kinds = ['begin-command', 'delete-preview'] as const;
   readonly #functions: Functions;
-  /** In the order of their last change. */
+  /** The rows of each function or pattern, in the order of their last change. */
   readonly #rows = new Map<string, Rows>();
-  /** Oldest first. */
+  /** The names whose rows are of deleted functions or previews, oldest first. */
   readonly #deleted = new Set<string>();
   #lanes: Lanes = [0, 0, 0, 0];
 
@@ -71,7 +76,7 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
     this.#functions = functions;
   }
 
-  /** The latest command that has chosen this value of the function, or any value. */
+  /** Returns the latest command that has chosen this value of the function, or any value. */
   of(name: FunctionName, value?: ValueName): LatestChoice | undefined {
     return this.#rowsOf(name)
       .filter((row) => value === undefined || holds(row, value))
@@ -80,16 +85,17 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
   }
 
   /**
-   * OR2. A firm choice comes before a tentative one.
+   * Returns the later command that forbids this one (OR2), or undefined if it may be applied. A firm choice
+   * comes before a tentative one.
    * @param further values that the command changes by other entries
-   * @returns undefined if the command may be applied
    */
   overtakerOf(command: Changing, order: Order, further: readonly ValueName[] = []): Overtaker | undefined {
     if (!order.isRefusable || command.kind === 'restore-revision') return undefined;
     const current = this.#functions.get(command.name);
     const later = this.#laterRows(command, order);
     if (later.length === 0) return undefined;
-    // Its client may read the function again, and then find its result in effect.
+    // A command whose `ifGeneration` fails is refused for that instead. Its client may read the function
+    // again, and then find its result in effect.
     if (command.ifGeneration !== undefined && command.ifGeneration !== (current?.generation ?? 0))
       return undefined;
     const conflicts = [...valuesToChange(current, command, order), ...further].flatMap((value) =>
@@ -98,7 +104,10 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
     return conflicts.find(({ row }) => !row.isTentative) ?? conflicts[0];
   }
 
-  /** An earlier deployment of a preview that is not overtaken keeps the expiry that a later one has chosen. */
+  /**
+   * Returns the command to apply. An earlier deployment of a preview that is not overtaken keeps the expiry
+   * that a later one has chosen.
+   */
   withLaterExpiry(command: Changing, order: Order): Changing {
     if (command.kind !== 'put-function' || !order.isRefusable || order.stated === undefined) return command;
     const preview = this.#functions.get(command.name)?.settings?.preview;
@@ -107,7 +116,7 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
     return isChosen ? { ...command, settings: { ...command.settings, preview } } : command;
   }
 
-  /** The rows that count against the command (OR4, OR5). */
+  /** Returns the rows that count against the command (OR4, OR5). */
   #laterRows(command: FunctionCommand, order: Order): Rows {
     const current = this.#functions.get(command.name);
     const preview = command.kind === 'put-function' ? command.settings?.preview : undefined;
@@ -119,8 +128,9 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
   }
 
   /**
-   * OR1, OR4.
-   * @param order undefined: the command is the leader's own, such as a canary's step or the expiry of a preview
+   * Updates the function's rows after a command (OR1, OR4).
+   * @param order undefined if the command is the leader's own, such as a canary's step or the expiry of a
+   * preview
    * @param before the function before the command
    */
   onExecuted(
@@ -177,7 +187,7 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
     return this.#lanes;
   }
 
-  /** Indexes mean nothing in another cluster's log. */
+  /** A backup has no rows, because indexes mean nothing in another cluster's log. */
   backup(): Iterable<BackupEntry> {
     return [];
   }
@@ -194,7 +204,7 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
     if (rows.length > 0) this.#rows.set(name, rows);
     if (rows[0]?.isDeleted !== true) return;
     this.#deleted.add(name);
-    // The rows of deleted functions are kept up to a limit (OR3).
+    // The rows of deleted functions stay up to a limit (OR3).
     const [oldest] = this.#deleted;
     if (oldest !== undefined && this.#deleted.size > limits.orderedDeletions) this.#set(oldest, []);
   }
@@ -204,7 +214,10 @@ const holds = ({ values }: LatestChoice, value: ValueName): boolean => values?.i
 
 const patternOf = (prefix: string, preview: string): string => `${prefix}*--${preview}`;
 
-/** A token deletes only the functions that its prefix reaches. */
+/**
+ * Returns the patterns of all deletions of a preview that cover this name. A token deletes only the functions
+ * that its prefix reaches.
+ */
 function patternsOf(name: FunctionName, preview: string): string[] {
   return Array.from({ length: name.length + 1 }, (_, length) => name.slice(0, length))
     .filter((prefix) => reaches({ prefix }, name))
@@ -232,7 +245,10 @@ function withdrawsCanary(rows: Rows, order: Order | undefined, { before, after }
   return rows.some(({ isTentative, choice }) => isTentative && choice.begunAt === order.choice.begunAt);
 }
 
-/** Tentative rows concern the present routes, so a command that replaces those decides them. */
+/**
+ * Returns the rows after a command that may have replaced the routes. Tentative rows concern the present
+ * routes, so such a command decides them.
+ */
 function afterReplacement(rows: Rows, order: Order, { before, after }: Step): Rows {
   if (!rows.some((row) => row.isTentative) || !changedValues(before, after).includes('traffic')) return rows;
   if (isUnstarted(before, order)) return rows.filter((row) => !row.isTentative);
@@ -241,7 +257,10 @@ function afterReplacement(rows: Rows, order: Order, { before, after }: Step): Ro
   return madeFirm(rows.flatMap((row) => (row.isTentative ? without(row, ['traffic']) : [row])));
 }
 
-/** The rows of an applied command. The settings that it has changed are in effect, whether or not its routes start. */
+/**
+ * Returns the rows of an applied command. The settings that it has changed are in effect, whether or not its
+ * routes start.
+ */
 function rowsFor(command: Changing, { stated }: Order, row: LatestChoice, { before, after }: Step): Rows {
   if (stated === undefined)
     return command.kind === 'restore-revision' || choosesAll(command, before, after) ? [row] : [];
@@ -262,7 +281,10 @@ function madeFirm(rows: Rows): Rows {
     );
 }
 
-/** Among the firm rows, and among the tentative ones, each value stays only with the command that began last. */
+/**
+ * Adds a row. Among the firm rows, and among the tentative ones, each value stays only with the command that
+ * began last.
+ */
 function withRow(rows: Rows, added: LatestChoice): Rows {
   const isPeer = (row: LatestChoice): boolean => row.isTentative === added.isTentative;
   const isLater = (row: LatestChoice): boolean => row.choice.begunAt > added.choice.begunAt;
@@ -274,9 +296,9 @@ function withRow(rows: Rows, added: LatestChoice): Rows {
 }
 
 /**
- * A row of 0.11 stays whole until it loses the traffic.
- * @param taken undefined: all values
- * @returns no row if no value is left
+ * Takes values from a row, and returns no row if none is left. A row of 0.11 stays whole until it loses the
+ * traffic.
+ * @param taken the values, or undefined for all
  */
 function without(row: LatestChoice, taken: readonly ValueName[] | undefined): Rows {
   if (taken === undefined) return [];
