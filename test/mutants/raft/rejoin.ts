@@ -83,9 +83,9 @@ export const rejoin: readonly Mutant[] = [
     edits: [
       {
         file: REJOIN,
-        find: '  replyTo(s, from, nonce);\n  // RJ5. The request is repeated.',
+        find: '  replyTo(s, from, nonce);',
         replace:
-          "  s.send(from, { kind: 'rejoin-reply', nonce, confirmedCommit: s.log.commit, knownIncarnationMs: 0 });\n  // RJ5. The request is repeated.",
+          "  s.send(from, { kind: 'rejoin-reply', nonce, confirmedCommit: s.log.commit, knownIncarnationMs: 0 });",
       },
     ],
     checks: ['golden', 'sim'],
