@@ -111,6 +111,43 @@ http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), http.serve
   await cluster.json('volume', 'remove', 'orders-db');
 });
 
+it.runIf(canIsolate)(
+  'with stopFirst, that refusal comes while the serving sandbox has its rows',
+  async () => {
+    folder.write({
+      'guests/main.py': `import http.server, os, sqlite3
+db = sqlite3.connect(os.environ['DB'], isolation_level=None)
+db.execute('create table if not exists t (x)')
+class Handler(http.server.BaseHTTPRequestHandler):
+  def do_GET(self):
+    row = db.execute('insert into t values (1)').lastrowid
+    self.send_response(200); self.end_headers(); self.wfile.write(b'%d' % row)
+http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), Handler).serve_forever()`,
+    });
+    const deploy = (...flags: string[]) =>
+      cluster.run('deploy', folder.at('guests'), ...flags, '--', 'python3', 'main.py');
+    const addRow = async (): Promise<string> =>
+      (await cluster.run('invoke', 'guests', '-X', 'GET')).stdout.trim();
+    await cluster.json('volume', 'add', 'guests', '--for', 'guests');
+    await deploy('--volume', 'guests:photos', '--env', 'DB=guests.db', '--no-trial');
+    expect(await addRow()).toBe('1');
+    await expect
+      .poll(() => cluster.json('describe', 'guests'), { timeout: 20_000 })
+      .toMatchObject({ discardedFiles: [{ path: 'guests.db' }] });
+    const refused = await deploy('--env', 'ROUND=2', '--release', 'echo migrated');
+    expect(refused.code).toBe(1);
+    expect(refused.stderr).toMatch(/first export its rows.*guests-db:guests\.db:file.*\/tmp.*--no-trial/s);
+    expect(refused.stdout + refused.stderr).not.toContain('migrated');
+    expect(await addRow()).toBe('2');
+    await cluster.json('volume', 'add', 'guests-db', '--for', 'guests');
+    expect(await deploy('--volume', 'guests-db:guests.db:file', '--plan')).toMatchObject({ code: 0 });
+    expect(await deploy('--env', 'DB=/tmp/guests.db', '--no-trial')).toMatchObject({ code: 0 });
+    expect(await deploy('--env', 'ROUND=3')).toMatchObject({ code: 0 });
+    await cluster.json('delete', 'guests');
+    for (const name of ['guests', 'guests-db']) await cluster.json('volume', 'remove', name);
+  },
+);
+
 it('a missing database that is mounted without :file gets a hint, which works', async () => {
   folder.write({
     'ledger.mjs': `import { writeFileSync } from 'node:fs';

@@ -2,9 +2,15 @@
  * Refuses a deployment whose trial or release command has written a SQLite database outside its volumes.
  * Each of its sandboxes would acknowledge rows, and discard them when it stops. The worker decides which
  * files are certain to be such databases (sandbox/process/written-files.ts).
+ *
+ * With `stopFirst`, the trial stops the serving sandbox, so its refusal would come too late for that sandbox's
+ * rows. There, the databases of the serving sandbox refuse the deployment before the trial.
  */
-import type { TrialPlan } from '../../core/leader/nodes.ts';
+import type { PutRequest } from '../../api/server/backend.ts';
+import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';
 import { isInUse, type FunctionRecord, type SandboxSpec } from '../../core/model/function.ts';
+import { excludeEachOther } from '../../core/model/one-instance.ts';
+import { settingsAfter } from '../../core/model/settings.ts';
 import {
   flagOf,
   isMountedAt,
@@ -15,23 +21,59 @@ import {
   type WrittenFile,
 } from '../../core/model/volume.ts';
 import { BatonError } from '../../lib/errors.ts';
+import type { Replica } from '../replica.ts';
+import { untilReconstructed } from '../tasks/claims.ts';
 
 export interface Writes {
-  readonly writer: 'trial' | 'release command';
+  readonly writer: 'trial' | 'release command' | 'serving sandbox';
   readonly files: readonly WrittenFile[];
+}
+
+/** A preview keeps no data in any case, and the trial of a revision in use only tests new secrets. */
+function isExempt(record: FunctionRecord | undefined, request: PutRequest): boolean {
+  if (settingsAfter(record?.settings, request)?.preview !== undefined) return true;
+  return record !== undefined && revisionInUse(record, request) !== undefined;
+}
+
+/**
+ * Refuses a deployment whose trial would stop a sandbox with a database that the new revision does not mount.
+ * @throws BatonError `trial-failed`
+ */
+export async function demandNoHeldDatabase(
+  replica: Pick<Replica, 'driver' | 'term'>,
+  request: PutRequest,
+): Promise<void> {
+  const { name, spec, trial } = request;
+  const record = replica.driver().state.get(name);
+  if (record === undefined || !trial || spec.routing.web === false || isExempt(record, request)) return;
+  const own = { number: nextNumber(record), spec };
+  const stopped = record.revisions.filter((one) => isInUse(record, one) && excludeEachOther(own, one));
+  if (stopped.length === 0) return;
+  const term = replica.term();
+  // A new leader does not know all sandboxes yet, and the trial would wait for them too.
+  if (!term.leader.isReconstructed) await untilReconstructed(term);
+  const files = stopped
+    .flatMap((revision) => term.leader.heldDatabases(revision))
+    .filter(({ path }) => !mountsOf(spec.sandbox).some((mount) => isMountedAt(path, mount)));
+  const refused = databaseRefusalOf(record, request, { writer: 'serving sandbox', files });
+  if (refused !== undefined) throw refused;
 }
 
 /** @param record undefined: the function is new */
 export function databaseRefusalOf(
   record: FunctionRecord | undefined,
-  { name, spec: { sandbox } }: TrialPlan,
+  request: PutRequest,
   { writer, files }: Writes,
 ): BatonError | undefined {
+  if (isExempt(record, request)) return undefined;
+  const { name } = request;
+  const { sandbox } = request.spec;
   // The files of a `:temporary` mount are in the overlay too, and are declared as disposable.
   const temporary = mountsOf(sandbox).filter(({ isTemporary }) => isTemporary);
-  const paths = files
-    .filter(({ path, isChanged }) => isChanged === true && !temporary.some((one) => isMountedAt(path, one)))
-    .map(({ path }) => path);
+  const lost = files.filter(
+    ({ path, isChanged }) => isChanged === true && !temporary.some((one) => isMountedAt(path, one)),
+  );
+  const paths = [...new Set(lost.map(({ path }) => path))];
   if (paths.length === 0) return undefined;
   const databases = paths.join(', ');
   const fault = `its ${writer} wrote the SQLite database ${databases} outside a volume, where all rows are lost when a sandbox stops`;
@@ -39,9 +81,12 @@ export function databaseRefusalOf(
   const used = serving.flatMap(({ spec }) => writableMounts(spec.sandbox));
   const hasRows = record !== undefined && paths.some((path) => !used.some((one) => isMountedAt(path, one)));
   const first = 'first export its rows through the application, because a new volume does not get them';
+  // The serving sandbox still has the file after the code has moved it.
+  const once =
+    writer === 'serving sandbox' ? ', and deploy once with --no-trial, which discards its rows' : '';
   return new BatonError('trial-failed', `${name}: ${hasRows ? `${first}: ` : ''}${fault}`, {
     fields: { databases },
-    hint: `nothing was deployed; to keep it, ${stepsToKeep(name, sandbox, paths, used)}; move a disposable database to /tmp`,
+    hint: `nothing was deployed; to keep it, ${stepsToKeep(name, sandbox, paths, used)}; move a disposable database to /tmp${once}`,
   });
 }
 

@@ -9,9 +9,10 @@
  */
 import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
-import { isInUse, type FunctionRecord, type SandboxSpec } from '../../model/function.ts';
+import { isInUse, type FunctionRecord, type Revision, type SandboxSpec } from '../../model/function.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
 import { isMountedAt, mountsOf, type WrittenFile } from '../../model/volume.ts';
+import { isEnding } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 
@@ -49,6 +50,15 @@ export function forgetDiscarded(s: LeaderState, name: FunctionName): void {
 
 const isMounted = (path: string, sandbox: SandboxSpec): boolean =>
   mountsOf(sandbox).some((mount) => isMountedAt(path, mount));
+
+/** Lists the databases outside a volume whose rows exist only in a running or paused sandbox of the revision. */
+export function heldDatabases(s: LeaderState, { id, spec }: Revision): WrittenFile[] {
+  const running = [...(s.revisions.peek(id)?.placed ?? [])].filter((placed) => !isEnding(placed));
+  const paused = [...s.sandboxes.paused.of(id).values()].filter((one) => !one.isEnding);
+  return [...running, ...paused]
+    .flatMap((one) => one.worker.view.sandboxes.get(one.id)?.written?.rows ?? [])
+    .filter(({ path, isChanged }) => isChanged === true && !isMounted(path, spec.sandbox));
+}
 
 /**
  * Lists the files that the function's two latest revisions, and those that callers can still reach, have
