@@ -11,21 +11,25 @@ const MAX_FILES = 4;
 const MAX_FILES_OF_DIRECTORY = 2;
 const MAX_PATH_CHARS = 200;
 const DISPOSABLE_NAME =
-  /cache[^.]*$|\bcache\.|^\.?te?mp$|^\.(?:npm|next|config|gunicorn|mozilla|\w+_history)$|^(?:node_modules|nssdb)$/i;
+  /cache[^.]*$|\bcache\.|^\.?te?mp$|^\.(?:npm|next|gunicorn|mozilla|\w+_history)$|^(?:node_modules|nssdb)$/i;
 /** Only the profiles of Chromium and Firefox have one of these, and caches (https://bford.info/cachedir/). */
 const MARKERS = ['Local State', 'SingletonLock', 'GPUCache', 'Code Cache', '.parentlock', 'CACHEDIR.TAG'];
 const DISPOSABLE_FILE = /.\.(?:pyc|pid|lock|log|tmp)$/;
 /** The runtime and entry scripts write these at each start of an image. */
 const OF_SYSTEM = new Set(['dev', 'etc', 'run', 'var/run', 'var/log']);
+/** Firefox keeps its profiles here, and Google's command line caches its tokens in SQLite. */
+const OF_TOOLS = /(?:^|\/)\.config\/(?:mozilla|gcloud)$/;
+/** Many tools write their settings here, so the log line about discarded files names only its databases. */
+const IN_SETTINGS = /(?:^|\/)\.config\//;
 const OF_DATABASE = /-(?:wal|shm|journal)$/;
 /**
- * The output of builds, logs, and `~/.local`. Only a database is data there: a compiled program may keep one
- * beside its code, and `~/.local/share` is the usual place for a program's data.
+ * The output of builds, logs, `~/.local` and `~/.config`. Only a database is data there: a compiled program
+ * may keep one beside its code, and many programs keep theirs in those two directories.
  */
-const ONLY_DATABASES = /(?:^|\/)(?:dist|build|staticfiles|logs?|\.output|\.local)(?:\/|$)/;
+const ONLY_DATABASES = /(?:^|\/)(?:dist|build|staticfiles|logs?|\.output|\.local|\.config)(?:\/|$)/;
 /** These are lost too, but are no data: the output of tools, the companions of other files, caches and drafts. */
 const NOT_DATA: readonly RegExp[] = [
-  /(?:^|\/)(?:site-packages|\.local\/(?:state|share\/pnpm)|\.(?:venv|nuxt|svelte-kit|pm2|yarn))(?:\/|$)/,
+  /(?:^|\/)(?:site-packages|\.local\/share\/pnpm|\.(?:venv|nuxt|svelte-kit|pm2|yarn))(?:\/|$)/,
   /\.(?:[cm]?js|html|css|map|py|conf|out|tsbuildinfo|log\.\d+)$|-lock\.\w+$/,
   OF_DATABASE,
   /(?:\.(?:temp|swp)|~)$/,
@@ -107,7 +111,9 @@ export class WrittenFiles {
   end(): void {
     this.#readSpace();
     for (const entry of entriesBelow(this.#upper)) {
-      if (entry.size === undefined || OF_DATABASE.test(entry.path) || this.#useOf(entry) === 'read') continue;
+      if (entry.size === undefined || OF_DATABASE.test(entry.path)) continue;
+      const use = this.#useOf(entry);
+      if (use === 'read' || (use !== 'written' && IN_SETTINGS.test(entry.path))) continue;
       if (this.discarded.push(entry.path) === MAX_FILES) break;
     }
     this.#hasEnded = true;
@@ -171,7 +177,7 @@ function* entriesBelow(upper: string): Generator<Entry> {
       for (const name of namesIn(parent)) {
         if (left-- === 0) return;
         const path = join(directory.path, name);
-        if (DISPOSABLE_NAME.test(name) || OF_SYSTEM.has(path)) continue;
+        if (DISPOSABLE_NAME.test(name) || OF_SYSTEM.has(path) || OF_TOOLS.test(path)) continue;
         const handle = join(parent, name);
         const stat = lstatSync(handle, { throwIfNoEntry: false });
         if (stat?.isDirectory() === true) enter(path, handle);

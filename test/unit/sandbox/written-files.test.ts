@@ -105,6 +105,22 @@ describe.runIf(process.platform === 'linux')('a SQLite database', () => {
     expect(changed()).toEqual(['.local/share/shop/shop.db']);
   });
 
+  it('counts among the home directory’s settings, but not in a tool’s own directory there', () => {
+    const { folder, run, files, changed } = overlay();
+    run('upper/.config/shop/shop.db', TABLE);
+    folder.write({ 'upper/.config/chromium/Local State': '{}', 'upper/.config/tool/settings.json': '{}' });
+    const ofTools = [
+      'chromium/Default/Cookies',
+      'mozilla/firefox/a/places.sqlite',
+      'gcloud/access_tokens.db',
+    ];
+    for (const path of [...ofTools.map((one) => `.config/${one}`), '.local/state/shop/shop.db'])
+      cpSync(folder.at('upper/.config/shop/shop.db'), folder.at(`upper/${path}`));
+    expect(changed()).toEqual(['.config/shop/shop.db', '.local/state/shop/shop.db']);
+    files.end();
+    expect(files.discarded).toEqual(changed());
+  });
+
   it('counts for a clone if its template has written it', () => {
     const { folder, run, files, changed } = overlay();
     run('upper/shop.db', TABLE);
