@@ -46,6 +46,13 @@ it('refuses pausing', () => {
   );
 });
 
+it.each([true, false])('names every key that a volume rules out, with stopFirst: %s', (stopFirst) => {
+  const hint = expect.stringContaining('--set clone- --set keepPaused-');
+  expect(() => parse({ volumes: ['a:data'], keepPausedMs: 1_000, clone: true, stopFirst })).toThrow(
+    expect.objectContaining({ hint }),
+  );
+});
+
 it('--volume changes only the volumes that it names', () => {
   const changes = changesOf({ volume: ['b:new', 'c-', 'd:d'] });
   expect(changedSettings({ volumes: ['a:a', 'b:b', 'c:c'] }, changes)).toEqual({
