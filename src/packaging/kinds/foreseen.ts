@@ -34,7 +34,10 @@ export async function foreseenIn(start: Start): Promise<Foreseen> {
   }
   const keys = { runtime: 'javascript', command: [] };
   if (start.kind === 'site') return { keys, implied: {} };
-  if (start.worker !== undefined) return { keys, implied: { schedules: start.worker.schedules } };
+  if (start.worker !== undefined) {
+    const { schedules, config } = start.worker;
+    return { keys, implied: { schedules, variables: config.variables } };
+  }
   const handler = start.lambda ?? (await moduleHandler(start.entry))?.name;
   return { keys, implied: { handler, isLambda: handler !== undefined } };
 }

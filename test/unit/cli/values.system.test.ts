@@ -233,4 +233,29 @@ describe('a project file’s value that is only a placeholder', () => {
     expect((await baton('apply -f baton.yaml')).err).not.toContain('warning');
     expect(variablesOf('shop')).toEqual({ KEY: '${KEY}' });
   });
+
+  it('is refused in --env-file, unless it is in single quotes or a later flag overrides it', async () => {
+    folder.write({ vars: 'KEY=${KEY}' });
+    for (const more of ['', ' --plan', ' --preview pr'])
+      expect(await refused(`deploy shop.mjs --env-file vars${more}`)).toContain(
+        'vars: KEY is only a placeholder',
+      );
+    await baton('deploy shop.mjs --env-file vars --env KEY=own');
+    folder.write({ vars: "KEY='${KEY}'" });
+    await baton('deploy shop.mjs --env-file vars');
+    expect(variablesOf('shop')).toEqual({ KEY: '${KEY}' });
+  });
+
+  it('is refused in a Worker’s vars, unless a variable or a secret overrides it', async () => {
+    folder.write({
+      'gate/wrangler.toml': 'name = "gate"\nmain = "main.js"\n[vars]\nKEY = "${KEY}"\nTEXT = "Hi ${name}"',
+      'gate/main.js': 'export default { fetch: () => new Response("") };',
+    });
+    for (const more of ['', ' --plan', ' --preview pr'])
+      expect(await refused(`deploy gate${more}`)).toMatch(/: KEY in wrangler’s file is only a.*--env KEY=/s);
+    await baton('deploy gate --env KEY=${KEY}');
+    await baton('deploy gate');
+    giveSecret('gate', 'KEY');
+    await baton('deploy gate --env KEY-');
+  });
 });

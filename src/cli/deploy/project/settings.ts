@@ -11,7 +11,8 @@ import { functionDocumentSchema } from '../../../api/resources/spec.ts';
 import { readTextFile } from '../../../config/text.ts';
 import { isProcessName } from '../../../lib/ids.ts';
 import { isMap } from '../../../lib/objects.ts';
-import { parseVariables } from '../../files/env-file.ts';
+import { parseAssignments } from '../../files/env-file.ts';
+import { isOnlyPlaceholder } from '../../warnings/placeholders.ts';
 import { usage } from '../../arguments/flags.ts';
 import { FORMAT_KEYS, SHORT_FORMS } from './format-keys.ts';
 import { processChange } from './process-keys.ts';
@@ -26,6 +27,8 @@ export interface Change {
   readonly value: unknown;
   /** It applies to all functions of a project, as a file of variables does. */
   readonly isShared?: true;
+  /** The file of `--env-file` in which the value is only a placeholder, and is not in single quotes. */
+  readonly placeholderIn?: string;
 }
 
 /** Keys that other flags and arguments set, with the way to do it. */
@@ -66,14 +69,14 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
     traffic: flags.traffic,
     tag: flags.tag,
   };
-  const files = (flags.envFile ?? []).map(readVariables);
+  const ofFiles = (flags.envFile ?? []).flatMap(fileChanges);
   return [
     ...(flags.set ?? []).flatMap(settingOf),
     ...(flags.scratch === undefined ? [] : settingOf(`scratch=${flags.scratch}`)),
     ...(flags.access === undefined ? [] : settingOf(`access=${flags.access}`)),
     ...processFlagChanges(flags),
     ...volumeChanges(flags.volume ?? []),
-    ...files.flatMap(variableChanges),
+    ...ofFiles,
     ...(flags.env ?? []).map((text): Change => {
       const [inner, value] = pairOf('--env', text);
       return { key: 'env', inner, value };
@@ -114,15 +117,22 @@ function volumeChanges(texts: readonly string[]): readonly Change[] {
   }));
 }
 
-function readVariables(file: string): Readonly<Record<string, string>> {
+function fileChanges(file: string): readonly Change[] {
   // Unless it is started with "--", Node reads the file before this program: a pipe is empty then (https://github.com/nodejs/node/issues/54232).
   if (existsSync(file) && !statSync(file).isFile())
     throw usage('--env-file', `${file} is not a regular file`, 'write the variables to a file');
-  return parseVariables(readTextFile(file), file);
+  return parseAssignments(readTextFile(file), file).map(({ name, value, isLiteral }) => ({
+    ...variableChange(name, value),
+    ...(!isLiteral && isOnlyPlaceholder(value) && { placeholderIn: file }),
+  }));
 }
 
 export function variableChanges(variables: Readonly<Record<string, string>>): readonly Change[] {
-  return Object.entries(variables).map(([inner, value]) => ({ key: 'env', inner, value, isShared: true }));
+  return Object.entries(variables).map(([name, value]) => variableChange(name, value));
+}
+
+function variableChange(inner: string, value: string): Change {
+  return { key: 'env', inner, value, isShared: true };
 }
 
 function settingOf(text: string): readonly Change[] {
