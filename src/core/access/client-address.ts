@@ -1,6 +1,7 @@
 /**
  * Finds the address of a request's client behind trusted proxies, and the network by which a rate limit
- * counts that client. Data planes and the API's HTTP server use it.
+ * counts that client. Data planes call it for their rate limits (rate-limits.ts), and for the address that
+ * they pass on (caller.ts).
  */
 
 const WITH_PORT = /^(?:\[([^\]]*)\]|([\d.]+))(?::\d+)?$/;

@@ -34,8 +34,8 @@ export interface Facts {
   readonly wallMs: number;
   readonly members: readonly MemberFacts[];
   /**
-   * What the queue of asynchronous calls waits for. It is undefined if the queue is on exactly the servers of
-   * `queueServersOf`.
+   * The reason why the queue of asynchronous calls is not on exactly the servers of `queueServersOf` yet, or
+   * undefined if it is.
    */
   readonly queueWaitsFor: string | undefined;
   /** Whether no other server than those has a part in the queue. */

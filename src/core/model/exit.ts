@@ -58,7 +58,7 @@ type Reported = { readonly reason: string; readonly exit?: Exit | undefined } | 
 
 export const exitOf = (reported: Reported): Exit => reported?.exit ?? exitInReason(reported?.reason ?? '');
 
-/** UPGRADE(0.11): its workers report only the reason. */
+/** UPGRADE(0.11): workers of that release report only the reason, so the exit is read from its text. */
 function exitInReason(reason: string): Exit {
   if (reason.startsWith(FULL_HOST.reason)) return FULL_HOST.exit;
   if (/^(it used .* memory|its worker was near its memory|SIGKILL, probably out of memory)/.test(reason))

@@ -22,7 +22,7 @@ export interface Choice {
   readonly kind: ChoiceKind;
   /** The name of its token. */
   readonly token: string;
-  /** The git commit of a deployment, as it is printed. Empty: it has none. */
+  /** The git commit of a deployment, as it is printed, or empty if it has none. */
   readonly commit: string;
   /** When its request reached the leader. */
   readonly wallMs: number;

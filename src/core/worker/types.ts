@@ -74,7 +74,7 @@ export type WorkerEffect =
       readonly cordoned: boolean;
       readonly draining: boolean;
     }
-  /** Send the report to the leader of `term`, after a delay when inventories are spread. */
+  /** Send the report to the leader of `term`. */
   | {
       readonly kind: 'report';
       readonly term: number;
