@@ -99,11 +99,11 @@ export class NearEndpoints {
 }
 
 /**
- * Whether `near` may replace the policy's choice. All endpoints of a revision are taken to have the same
- * number of slots, so with no more requests it has a free one too.
+ * Whether `near` may replace the policy's choice. It can be full although it has no more requests, because a
+ * throttle lowers the slots of one sandbox.
  */
 function isAsGood(near: EndpointState, picked: EndpointState): boolean {
-  if (near.inFlight > picked.inFlight || near.outcomes.isFailing) return false;
+  if (near.inFlight > picked.inFlight || near.inFlight >= near.slots || near.outcomes.isFailing) return false;
   const isNew = picked.sinceMs - near.sinceMs >= LATE_MS && picked.activeMs - picked.sinceMs < NEW_MS;
   return picked.outcomes.hasWorked || !isNew;
 }

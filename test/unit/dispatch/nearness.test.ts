@@ -10,12 +10,11 @@ const REVISION = revisionId(1);
 const ZONES = { own: 'east', beside: 'east', far: 'west' };
 const REQUESTS = 300;
 
-/** @param arrivals when the sandbox of each host arrived @returns the requests that each host got, one at a time */
-function shares(
+/** @param arrivals when the sandbox of each host arrived */
+function dispatcherWith(
   loadBalancing: RoutingSpec['loadBalancing'],
   arrivals: Readonly<Record<string, number>>,
-  failing = '',
-): Record<string, number> {
+): Dispatcher<number> {
   const self = { dataPlane: dataPlaneId('d1'), incarnation: NO_INCARNATION };
   const dispatcher = new Dispatcher<number>({
     ...DISPATCHER_DEFAULTS,
@@ -31,6 +30,16 @@ function shares(
   dispatcher.distances.learn(
     Object.entries(ZONES).map(([host, zone]) => ({ kind: 'worker', id: host, address: '', host, zone })),
   );
+  return dispatcher;
+}
+
+/** Returns the number of requests that each host got, sent one at a time. */
+function shares(
+  loadBalancing: RoutingSpec['loadBalancing'],
+  arrivals: Readonly<Record<string, number>>,
+  failing = '',
+): Record<string, number> {
+  const dispatcher = dispatcherWith(loadBalancing, arrivals);
   const counts: Record<string, number> = {};
   for (let n = 0; n < REQUESTS; n++) {
     const nowMs = 100_000 + n;
@@ -61,6 +70,16 @@ describe.each(['two-choices', 'least-loaded'] as const)('among idle sandboxes, %
   it('NX2: sends a late one requests until it has worked', () => {
     expect(shares(policy, { own: 0, far: 60_000 })['far']).toBe(8);
   });
+});
+
+it('does not prefer a near sandbox whose throttle leaves it no slot', () => {
+  const dispatcher = dispatcherWith('least-loaded', { own: 0, beside: 0, far: 0 });
+  const submit = (n: number) =>
+    dispatcher.submit(REVISION, n, { deadlineMs: 1_000, viaPeer: false, peerIsAhead: false }, 0).endpoint;
+  const own = submit(0);
+  expect(own?.endpoint.worker).toBe('own');
+  if (own !== undefined) dispatcher.health.throttle(own, true, 0);
+  expect([1, 2, 3, 4].map((n) => submit(n)?.endpoint.worker)).toEqual(['beside', 'far', 'beside', 'far']);
 });
 
 it('round robin ignores distances', () => {
