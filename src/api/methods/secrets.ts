@@ -206,7 +206,12 @@ export const rotateSecretsKey: Call<'rotateSecretsKey'> = {
 };
 
 async function change(
-  { requestId, stage, trial = true }: Pick<api.SetSecretsRequest, 'requestId' | 'stage' | 'trial'>,
+  {
+    requestId,
+    stage,
+    trial = true,
+    begunAt,
+  }: Pick<api.SetSecretsRequest, 'requestId' | 'stage' | 'trial' | 'begunAt'>,
   { name, inputs, remove }: Pick<SecretsRequest, 'name' | 'remove'> & { inputs: readonly api.SecretInput[] },
   context: CallContext,
 ): Promise<api.ChangeSecretsReply> {
@@ -217,7 +222,7 @@ async function change(
   // A staged change does not decide the form of a value that takes effect now.
   const before = stage ? [...nextSecrets(stored), ...stored.live] : [...stored.live, ...nextSecrets(stored)];
   const set = inputs.map((input) => valueOf(input, findSecret(before, input.key)));
-  const request = { name, set, remove, requestId: id, stage, trial };
+  const request = { name, set, remove, requestId: id, stage, trial, begunAt };
   const result = await backend.secrets.change(request, () => keysOfReplicas(context), by);
   const rows = rowsOf(result.secrets);
   return {

@@ -11,9 +11,9 @@
  *   OR3  Rows outlive their function, until `limits.orderedDeletions` further functions or previews are
  *        deleted.
  *   OR4  A choice of traffic is tentative until its routes have served and its canary has ended, and then
- *        firm. Without a web process, it is tentative until it is replaced. A tentative row replaces no firm
- *        one. It does not count while its routes do not start, and is dropped if they are then replaced, or
- *        if its canary is rolled back.
+ *        firm. A function's first choice, and one without a web process, are tentative until they are
+ *        replaced. A tentative row replaces no firm one. It does not count while its routes do not start, and
+ *        is dropped if they are then replaced, or if its canary is rolled back.
  *   OR5  The deletion of a preview chooses the existence of all functions that it may get.
  */
 import type { FunctionName } from '../../lib/ids.ts';
@@ -224,10 +224,11 @@ function patternsOf(name: FunctionName, preview: string): string[] {
     .map((prefix) => patternOf(prefix, preview));
 }
 
-/** Whether the function's choice of traffic may still fail. No entry records the start of a revision without a web process. */
+/** Whether the function's choice of traffic may still fail. No entry records the start of its first routes, or of a revision without a web process. */
 function isOpen(record: FunctionRecord | undefined): boolean {
   if (record === undefined) return false;
   return (
+    record.settled === undefined ||
     !isSettled(record) ||
     runningCanary(record) !== undefined ||
     mainRevision(record).spec.routing.web === false

@@ -47,6 +47,10 @@ export function endBackoff(node: RevisionNode): void {
   edit(node.failures).isLasting = false;
 }
 
+export function noteServing({ failures }: RevisionNode): void {
+  edit(failures).hasServed = true;
+}
+
 /** Lets the revision start once more at once. If that start fails too, the pauses continue to grow. */
 export function skipPause(s: LeaderState, { failures }: RevisionNode): void {
   edit(failures).backoffUntilMs = Math.min(failures.backoffUntilMs, s.nowMs);

@@ -20,6 +20,8 @@ export class StartFailures {
   readonly reason: string = '';
   /** Whether the last failure was an early exit of a ready sandbox. */
   readonly wasReady: boolean = false;
+  /** Whether this leader has seen a ready sandbox of the revision. */
+  readonly hasServed: boolean = false;
   /** The end of the pause before the next start. */
   readonly backoffUntilMs: number = 0;
 }

@@ -2229,7 +2229,11 @@ export interface SetSecretsRequest {
     | boolean
     | undefined;
   /** Instead of `secrets`. */
-  readonly copy?: SecretsCopy | undefined;
+  readonly copy?:
+    | SecretsCopy
+    | undefined;
+  /** From BeginCommand. The request is refused if its trial gives way to a later change of the same secret. */
+  readonly begunAt?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2248,6 +2252,7 @@ export interface DeleteSecretRequest {
   /** As in SetSecretsRequest. */
   readonly stage: boolean;
   readonly trial?: boolean | undefined;
+  readonly begunAt?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -21328,7 +21333,16 @@ export const SecretInput: MessageFns<SecretInput> = {
 };
 
 function createBaseSetSecretsRequest(): SetSecretsRequest {
-  return { name: "", requestId: "", secrets: [], stage: false, trial: undefined, copy: undefined, _unknownFields: {} };
+  return {
+    name: "",
+    requestId: "",
+    secrets: [],
+    stage: false,
+    trial: undefined,
+    copy: undefined,
+    begunAt: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const SetSecretsRequest: MessageFns<SetSecretsRequest> = {
@@ -21350,6 +21364,9 @@ export const SetSecretsRequest: MessageFns<SetSecretsRequest> = {
     }
     if (message.copy !== undefined) {
       SecretsCopy.encode(message.copy, writer.uint32(50).fork()).join();
+    }
+    if (message.begunAt !== undefined) {
+      writer.uint32(56).uint64(message.begunAt);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -21421,6 +21438,14 @@ export const SetSecretsRequest: MessageFns<SetSecretsRequest> = {
             }
 
             message.copy = SecretsCopy.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.begunAt = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -21518,7 +21543,7 @@ export const SecretsCopy: MessageFns<SecretsCopy> = {
 };
 
 function createBaseDeleteSecretRequest(): DeleteSecretRequest {
-  return { name: "", requestId: "", key: "", stage: false, trial: undefined, _unknownFields: {} };
+  return { name: "", requestId: "", key: "", stage: false, trial: undefined, begunAt: undefined, _unknownFields: {} };
 }
 
 export const DeleteSecretRequest: MessageFns<DeleteSecretRequest> = {
@@ -21537,6 +21562,9 @@ export const DeleteSecretRequest: MessageFns<DeleteSecretRequest> = {
     }
     if (message.trial !== undefined) {
       writer.uint32(40).bool(message.trial);
+    }
+    if (message.begunAt !== undefined) {
+      writer.uint32(48).uint64(message.begunAt);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -21600,6 +21628,14 @@ export const DeleteSecretRequest: MessageFns<DeleteSecretRequest> = {
             }
 
             message.trial = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.begunAt = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -1,0 +1,171 @@
+/**
+ * Keeps a command from waiting for the trial of an earlier one. A trial is in the way if it has the room that a start needs, or the
+ * function's only turn with `stopFirst`. It then stops, and its command repeats it after the later commands have ended.
+ * Deployments, changes of traffic or secrets, and restarts all take part.
+ */
+import type { RequestId } from '../../core/model/metadata.ts';
+import type { FunctionName } from '../../lib/ids.ts';
+import { holdsWithin } from '../../lib/waiting.ts';
+import type { Replica } from '../replica.ts';
+
+/** An earlier command waits this long for the results of later ones. Clients give up after a minute. */
+export const RESULT_POLLING = { everyMs: 50, timeoutMs: 45_000 } as const;
+/** The sandbox of a stopped trial has exited by then. */
+const EXIT_MS = 5_000;
+
+interface Arrival {
+  readonly name: FunctionName;
+  /** The attempts of one request do not give way to each other. */
+  readonly requestId?: RequestId;
+  /** The command's place in the order. Default: it begins on arrival. */
+  readonly begunAt?: number | undefined;
+}
+
+/** One request of a command, from its arrival to its reply. */
+export interface Turn extends Arrival {
+  readonly begunAt: number;
+  /** Orders the requests that have the same place. */
+  readonly number: number;
+  isCanceled: boolean;
+  /** Of its running trial. `isSole`: no other sandbox of the function can run beside it. */
+  trial: { readonly stop: AbortController; readonly isSole: boolean } | undefined;
+  /** Its last trial was stopped for a later command. */
+  hasGivenWay: boolean;
+  /** When it has last stopped a trial for its room. */
+  tookRoomMs: number;
+}
+
+export class Turns {
+  readonly #replica: Pick<Replica, 'driver' | 'term'>;
+  readonly #turns = new Map<FunctionName, Set<Turn>>();
+  #count = 0;
+
+  constructor(replica: Pick<Replica, 'driver' | 'term'>) {
+    this.#replica = replica;
+  }
+
+  async during<Result>(arrival: Arrival, work: (turn: Turn) => Promise<Result>): Promise<Result> {
+    const { name, begunAt = Number.POSITIVE_INFINITY } = arrival;
+    const turn: Turn = {
+      ...arrival,
+      begunAt: Math.min(begunAt, this.#replica.driver().state.appliedIndex + 1),
+      number: ++this.#count,
+      isCanceled: false,
+      trial: undefined,
+      hasGivenWay: false,
+      tookRoomMs: Number.NEGATIVE_INFINITY,
+    };
+    const turns = this.#turns.get(name) ?? new Set();
+    this.#turns.set(name, turns.add(turn));
+    try {
+      return await work(turn);
+    } finally {
+      turns.delete(turn);
+      if (turns.size === 0) this.#turns.delete(name);
+    }
+  }
+
+  /**
+   * Call this before a trial. One that has given way, or that would stop the function's sandboxes, waits for the later commands.
+   * @returns whether it has waited until their end, so that its plan may be outdated
+   */
+  async awaitLater(turn: Turn, isSole: boolean): Promise<boolean> {
+    const isFree = (): boolean => {
+      if (turn.isCanceled || !(isSole || turn.hasGivenWay)) return true;
+      if (this.#of(turn.name).some((other) => isEarlier(turn, other))) return false;
+      // A release command has no request while it runs.
+      return !(turn.hasGivenWay && this.#isReleasing(turn.name));
+    };
+    return !isFree() && holdsWithin(this.#replica.term().ports.clock, isFree, RESULT_POLLING);
+  }
+
+  #isReleasing(name: FunctionName): boolean {
+    const runs = this.#replica.term().leader.runs(name);
+    return runs.some(({ task, state }) => task.kind === 'release' && !['ended', 'unknown'].includes(state));
+  }
+
+  /**
+   * Runs a trial. If only one can run, those of earlier commands give way.
+   * @returns undefined if it was stopped
+   */
+  async trial<Result>(
+    turn: Turn,
+    isSole: boolean,
+    run: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const stop = new AbortController();
+    turn.trial = { stop, isSole };
+    turn.hasGivenWay = false;
+    const result = run(stop.signal);
+    for (const other of this.#tryingBefore(turn)) if (isSole || other.trial?.isSole) giveWay(other);
+    try {
+      return await result;
+    } catch (error) {
+      if (stop.signal.aborted) return undefined;
+      throw error;
+    } finally {
+      turn.trial = undefined;
+    }
+  }
+
+  /**
+   * For a trial or a release command that lacks room. The trials of earlier commands give way.
+   * @returns whether their room may still come
+   */
+  takeRoom(turn: Turn): boolean {
+    const nowMs = this.#replica.term().ports.clock.now();
+    for (const other of this.#tryingBefore(turn)) {
+      giveWay(other);
+      turn.tookRoomMs = nowMs;
+    }
+    return nowMs - turn.tookRoomMs < EXIT_MS;
+  }
+
+  /** For the wait after a change that needs new sandboxes. The trials of earlier commands give way whenever those cannot start. */
+  async whileStarting<Result>(turn: Turn, wait: () => Promise<Result>): Promise<Result> {
+    const { leader, ports, raft } = this.#replica.term();
+    const check = (): void => {
+      timer = ports.clock.after(RESULT_POLLING.everyMs, check);
+      const trying = this.#tryingBefore(turn);
+      const record = raft.state.get(turn.name);
+      if (trying.length > 0 && record !== undefined && leader.isStartBlocked(record)) trying.forEach(giveWay);
+    };
+    let timer = ports.clock.after(RESULT_POLLING.everyMs, check);
+    try {
+      return await wait();
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  hasEarlierTrial(turn: Turn): boolean {
+    return this.#tryingBefore(turn).length > 0;
+  }
+
+  /** Ends the waits and the trials of a request whose id is being spent. */
+  cancel(name: FunctionName, requestId: RequestId): void {
+    for (const turn of this.#of(name).filter((one) => isOf(one, requestId))) {
+      turn.isCanceled = true;
+      turn.trial?.stop.abort();
+    }
+  }
+
+  #tryingBefore(turn: Turn): readonly Turn[] {
+    return this.#of(turn.name).filter((other) => other.trial !== undefined && isEarlier(other, turn));
+  }
+
+  #of(name: FunctionName): readonly Turn[] {
+    return [...(this.#turns.get(name) ?? [])];
+  }
+}
+
+function giveWay(turn: Turn): void {
+  turn.hasGivenWay = true;
+  turn.trial?.stop.abort();
+}
+
+const isOf = ({ requestId: own }: Turn, requestId: RequestId | undefined): boolean =>
+  own !== undefined && own.base === requestId?.base && own.nonce === requestId.nonce;
+
+const isEarlier = (one: Turn, other: Turn): boolean =>
+  !isOf(one, other.requestId) && (one.begunAt - other.begunAt || one.number - other.number) < 0;

@@ -1,0 +1,76 @@
+/** Tests a change of secrets before it is stored: each revision with traffic or a tag starts once with the new values. */
+import { isInUse, mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
+import { excludeEachOther } from '../../core/model/one-instance.ts';
+import { stampOf, withSecretsStamp, type Secret } from '../../core/model/secret.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/waiting.ts';
+import { ROOM_POLL_MS, runTrial } from '../functions/preparation.ts';
+import type { Turn, Turns } from '../functions/turns.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import { SecretDelivery } from './delivery.ts';
+import { unsetKeys } from './rollout.ts';
+
+export interface SecretsTrial {
+  readonly leadership: Leadership;
+  readonly turns: Turns;
+  readonly turn: Turn;
+  readonly record: FunctionRecord;
+  readonly secrets: readonly Secret[];
+}
+
+/** @returns why a trial was skipped, or nothing. Undefined: it overlapped with another command, and must be planned again */
+export async function trySecrets(trial: SecretsTrial): Promise<string | undefined> {
+  const { leadership, turns, turn, record, secrets } = trial;
+  const main = mainRevision(record);
+  const isSole = main.spec.routing.stopFirst === true;
+  if (await turns.awaitLater(turn, isSole)) return undefined;
+  const runnable = record.revisions.filter(
+    (one) =>
+      one === main || (isInUse(record, one) && !one.spec.routing.stopFirst && !excludeEachOther(one, main)),
+  );
+  const { settled } = record;
+  const standIns = record.revisions.filter(({ id }) => settled?.hasFailed && percentOf(settled, id) > 0);
+  const tryAll = (signal: AbortSignal): Promise<string | undefined> =>
+    tryEach(trial, runnable, signal).catch((error: unknown) => {
+      // The chosen code does not start with the present secrets either, so the code that serves decides.
+      if (standIns.length === 0 || !isBatonError(error, 'trial-failed')) throw error;
+      return tryEach(trial, standIns, signal);
+    });
+  return leadership.service(SecretDelivery).whileTried(secrets, () => turns.trial(turn, isSole, tryAll));
+}
+
+async function tryEach(
+  { leadership, turns, turn, record: { uid, name }, secrets }: SecretsTrial,
+  revisions: FunctionRecord['revisions'],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  let skipped = '';
+  for (const { number, generation, spec } of revisions) {
+    signal.throwIfAborted();
+    // After a restore without secrets they are set one by one, and only the last one lets the function start.
+    const unset = unsetKeys(spec, secrets);
+    if (unset.length > 0) {
+      skipped ||= `revision ${number} also requires ${unset.join(', ')}`;
+      continue;
+    }
+    const plan = { uid, name, number, generation, spec: withSecretsStamp(spec, stampOf(secrets)) };
+    const tried = await runTrial(leadership, plan, signal).catch((error: unknown) =>
+      Promise.reject(withUnchangedHint(error, number)),
+    );
+    if (tried.sandbox !== undefined) leadership.endTrial(tried.sandbox);
+    if (tried.skipped !== '' && turns.takeRoom(turn)) {
+      await sleep(leadership.ports.clock, ROOM_POLL_MS);
+      return undefined;
+    }
+    skipped ||= tried.skipped;
+  }
+  return skipped;
+}
+
+function withUnchangedHint(error: unknown, revision: number): unknown {
+  if (!isBatonError(error, 'trial-failed')) return error;
+  return new BatonError(error.code, `revision ${revision} of ${error.message}`, {
+    fields: error.fields,
+    hint: 'the secrets were not changed; --stage keeps the change for the next deployment, and --no-trial skips this check',
+  });
+}
