@@ -106,11 +106,12 @@ async function remove(
       (await previewsOf(client)).find((row) => row.name === name)?.functions ?? [];
     const deleteSecrets = async (): Promise<number> =>
       deleteUndeployedSecrets(client, await secretsOf(client, name));
+    // The cluster does not know of a first build, so the deletion is recorded even if nothing is found.
+    await close(context, client, name);
     if (!ifExists && (await members()).length === 0 && (await deleteSecrets()) === 0)
       throw new BatonError('not-found', `no preview ${JSON.stringify(name)}`, {
-        hint: 'baton preview list shows the previews; --if-exists also covers one that has expired or is still building',
+        hint: 'if it is still building, it will not be deployed; baton preview list shows the previews, and --if-exists makes this no error',
       });
-    await close(context, client, name);
     const replies = await oneByOne(
       (await members()).map((member) => ({ member, where: '' })),
       'deleted',
