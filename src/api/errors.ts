@@ -1,11 +1,15 @@
-/** BatonError ↔ gRPC status ↔ HTTP status. Code, hint and fields are sent too, so that the client throws the same one. */
+/**
+ * Converts a BatonError to a gRPC or HTTP status for the API's servers, and a gRPC status back to a
+ * BatonError for its client. The error's code, hint and fields travel in a gRPC header, so that the client
+ * throws the same error as the replica. The file also creates a few errors that several callers share.
+ */
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { BatonError, isBatonError, type ErrorCode, type ErrorFields } from '../lib/errors.ts';
 
 const DETAIL_KEY = 'baton-error';
 /**
- * Message and detail travel in headers, of which clients accept 8 KiB by default (grpc/doc/PROTOCOL-HTTP2.md). The rest is for names and
- * other headers.
+ * The bytes that an error's message and detail may take together. Both travel in headers, of which clients
+ * accept 8 KiB by default (grpc/doc/PROTOCOL-HTTP2.md). The rest is for names and other headers.
  */
 const HEADER_BYTES = 7_168;
 const MESSAGE_CHARS = 1_000;
@@ -47,7 +51,10 @@ export interface ErrorBody {
   readonly hint: string | undefined;
 }
 
-/** An error that is not a BatonError is a bug. Its text is only logged, not sent. */
+/**
+ * Returns the parts of an error that a caller may see. An error that is not a BatonError is a bug, so its
+ * text is only logged, not sent.
+ */
 export function errorBody(error: unknown): ErrorBody {
   if (!isBatonError(error)) {
     return {
@@ -65,7 +72,7 @@ export const ERROR_CODES = Object.keys(CODES) as readonly ErrorCode[];
 
 export const httpStatusOf = (code: ErrorCode): number => CODES[code][1];
 
-/** Long texts and lists are shortened until the error fits. */
+/** Converts an error to a gRPC status. Long texts and lists are shortened until it fits into the headers. */
 export function toGrpc(error: unknown): Partial<StatusObject> {
   const body = errorBody(error);
   for (let most = HEADER_BYTES; ; most = Math.floor(most * 0.9)) {
@@ -73,7 +80,8 @@ export function toGrpc(error: unknown): Partial<StatusObject> {
       if (typeof value === 'string' && key !== 'code') return shortened(value, most);
       return Array.isArray(value) ? value.slice(0, Math.ceil(most / 10)) : value;
     });
-    // Only what a header or a URL decoder would not pass is escaped: an escape takes three bytes.
+    // An escape takes three bytes, so only characters that a header or a URL decoder would not pass are
+    // escaped.
     const detail = json.replaceAll(/[^ -~]+|[%+,]/g, encodeURIComponent);
     const details = shortened(body.message, Math.min(most, MESSAGE_CHARS));
     if (most > 0 && detail.length + encodeURI(details).length > HEADER_BYTES) continue;
@@ -83,13 +91,17 @@ export function toGrpc(error: unknown): Partial<StatusObject> {
   }
 }
 
-/** Keeps both ends: some languages print the cause first, others last. Half a surrogate pair is dropped, as it has no URL encoding. */
+/**
+ * Cuts out the middle of a long text. Both ends stay, because some languages print the cause first and others
+ * last. Half a surrogate pair is dropped, as it has no URL encoding.
+ */
 function shortened(text: string, most: number): string {
   const half = Math.floor(most / 2);
   const kept = text.length <= most ? text : `${text.slice(0, half)} […] ${text.slice(text.length - half)}`;
   return kept.replaceAll(/\p{Surrogate}/gu, '');
 }
 
+/** Rebuilds the error that the replica threw. A status without baton's detail comes from gRPC itself. */
 export function fromGrpc(error: ServiceError): BatonError {
   const detail = error.metadata?.get(DETAIL_KEY)[0];
   if (typeof detail === 'string') {
@@ -135,7 +147,10 @@ export function missingSecrets(
   );
 }
 
-/** On this code clients try another replica. */
+/**
+ * Returns the error of a replica that was removed. Its code is `disconnected`, on which clients try another
+ * replica.
+ */
 export function removedReplica(id: string): BatonError {
   return new BatonError('disconnected', `replica ${id} was removed from the cluster`, {
     hint: 'use the address of another replica',

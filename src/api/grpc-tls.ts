@@ -1,4 +1,8 @@
-/** TLS on both ends of gRPC. The library's own would close a connection without a reason, and keep its first certificate. */
+/**
+ * TLS on both ends of the gRPC API. The server puts its own TLS listener in front of grpc-js, whose TLS would
+ * close a connection without giving a reason, and would keep its first certificate after a renewal. The
+ * client and the forwarder use `tlsProblemAt` to find out whether TLS is why they cannot connect.
+ */
 import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
@@ -10,7 +14,7 @@ import { CERTIFICATE_HINT, SERVER_OPTIONS, type Identity } from '../tls/identity
 import { beginTls, explaining, isCertificateError, type ClientTls } from '../tls/trust.ts';
 import { toGrpc } from './errors.ts';
 
-/** How long a client that is refused has for hearing why. */
+/** The time that a client gets to read its refusal, or the authorities, before its socket is destroyed. */
 const REFUSED_MS = 5_000;
 const EXAMINE_MS = 1_000;
 const CERTS_HINT = 'pass --certs DIR or set BATON_CERTS; curl takes --cacert, --cert and --key';
@@ -20,10 +24,16 @@ const LOGIN_HINT =
 export const certificateRefused = (problem: string): BatonError =>
   new BatonError('unauthorized', problem, { hint: CERTS_HINT });
 
-/** A client that selects this protocol (RFC 7301) receives the replica's authorities, which are public, and nothing else. */
+/**
+ * A client that selects this ALPN protocol (RFC 7301) receives the replica's certificate authorities, which
+ * are public, and nothing else.
+ */
 export const AUTHORITY_PROTOCOL = 'baton-authority';
 
-/** Connections with an accepted certificate reach `grpc`. @param anonymous serves those without one; undefined: they are refused */
+/**
+ * Returns a TLS listener that passes connections with an accepted certificate to `grpc`.
+ * @param anonymous the server for connections without a certificate. If it is undefined, they are refused
+ */
 export function tlsInFrontOf(grpc: Grpc, anonymous: Grpc | undefined, identity: Identity): Server {
   const certified = grpc.createConnectionInjector(ServerCredentials.createInsecure());
   const others = anonymous?.createConnectionInjector(ServerCredentials.createInsecure());
@@ -45,7 +55,10 @@ function sendAuthorities(socket: TLSSocket, { authorities }: Identity): void {
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();
 }
 
-/** Answers "Trailers-Only" (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md#responses). */
+/**
+ * Fails each call on the connection with an error that names the problem. The response has the form
+ * "Trailers-Only" (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md#responses).
+ */
 function refuseCalls(socket: TLSSocket, problem: string): void {
   const { code, metadata } = toGrpc(certificateRefused(problem));
   const headers = {
@@ -58,14 +71,17 @@ function refuseCalls(socket: TLSSocket, problem: string): void {
   refusing.on('stream', (stream) => {
     const { session } = stream.on('error', () => undefined);
     if (!stream.closed && !stream.destroyed) stream.respond(headers, { endStream: true });
-    // The next handshake may succeed.
+    // Closing makes the client connect again, and its next handshake may succeed.
     session?.close();
   });
   refusing.emit('connection', socket);
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();
 }
 
-/** Tries a handshake with a replica that cannot be reached. @returns undefined: TLS is not the reason */
+/**
+ * Tries a handshake with a replica that cannot be reached, to find a problem with TLS.
+ * @returns the problem, or undefined if TLS is not the reason
+ */
 export async function tlsProblemAt(
   address: string,
   identity: ClientTls | undefined,

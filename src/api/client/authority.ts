@@ -1,4 +1,8 @@
-/** Fetches a cluster's certificate authority from a replica that is not trusted yet. Nothing is sent but the TLS handshake. */
+/**
+ * Fetches a cluster's certificate authority from a replica that is not trusted yet, for `baton login` and for
+ * a host that joins. The replica offers its authorities over a special TLS protocol (grpc-tls.ts). A second
+ * handshake then checks that the chosen one verifies the replica. Nothing is sent but the handshakes.
+ */
 import type { X509Certificate } from 'node:crypto';
 import { on, once } from 'node:events';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -21,8 +25,10 @@ export interface Authority {
 /**
  * Returns the authority that has this fingerprint, after a handshake in which it has verified the server.
  * @param server HOST:PORT of a gRPC listener
- * @param fingerprint undefined: any authority that verifies the server; a person must confirm it
- * @throws BatonError `unauthorized` for another authority or host name; `unavailable`; `unsupported` if the server has no TLS
+ * @param fingerprint if it is undefined, any authority that verifies the server is returned, and a person
+ * must confirm it
+ * @throws BatonError `unauthorized` for another authority or host name; `unavailable`; `unsupported` if the
+ * server has no TLS
  */
 export async function fetchAuthority(server: string, fingerprint: string | undefined): Promise<Authority> {
   const offered = await offeredBy(server).catch((cause: unknown) => {
@@ -49,6 +55,7 @@ export async function fetchAuthority(server: string, fingerprint: string | undef
   throw refusal;
 }
 
+/** Downloads the authorities that the server offers, without verifying the server. */
 async function offeredBy(server: string): Promise<X509Certificate[]> {
   const { host, port } = hostAndPort(server);
   const signal = AbortSignal.timeout(TIMEOUT_MS);
@@ -77,7 +84,10 @@ async function offeredBy(server: string): Promise<X509Certificate[]> {
   }
 }
 
-/** Data planes and workers serve HTTP/2 too, and their address is easily mistaken for the API's. */
+/**
+ * Whether the certificate is that of a data plane or worker. These serve HTTP/2 too, and their address is
+ * easily mistaken for the API's.
+ */
 function isOtherProcess(certificate: X509Certificate | undefined): boolean {
   const role = certificate && roleOf(certificate);
   return role === 'data-plane' || role === 'worker';

@@ -1,4 +1,7 @@
-/** The command line reads a bucket itself for a restore, with the leader's rules for its names. */
+/**
+ * Re-exports the rules for buckets of backups, for the command line. For a restore it reads a bucket itself,
+ * and must interpret the objects' names as the leader does.
+ */
 export {
   backupsAmong,
   chooseBackup,

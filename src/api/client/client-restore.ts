@@ -1,4 +1,11 @@
-/** Restores a backup through the API. Each step leaves alone what is there already, so a restore can be repeated. */
+/**
+ * Restores a backup file through the API, for `baton restore`. A backup consists of entries, which are
+ * encoded commands of the log, and of artifacts (backup-file.ts). The client uploads the artifacts and sends
+ * one entry per call.
+ *
+ * An entry whose object already exists is only compared with it, so an interrupted restore can be repeated.
+ * Such entries are sent first, so that a conflict is found before the first change.
+ */
 import { triggerText } from '../../core/model/trigger.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { renamedToken, type BackupContents } from '../resources/backup-file.ts';
@@ -7,23 +14,31 @@ import { checkRestore } from './restore-check.ts';
 
 export { readBackup, type BackupContents } from '../resources/backup-file.ts';
 
-/** Functions restored at the same time, so that their commands share writes to the log. */
+/** This many objects are restored at the same time, so that their commands share writes to the log. */
 const AT_ONCE = 8;
 const KEYS_AT_ONCE = 64;
-/** `baton host init` creates one of these tokens, so the backup and the new cluster both have it. */
+/**
+ * The names of the tokens that `baton host init` may create, so that both the backup and the new cluster can
+ * have one. The backup's token is then restored under another name.
+ */
 const INIT_TOKENS: ReadonlySet<string> = new Set(['operator', 'host-operator']);
 
 export interface Restored {
   /** The new names of tokens, by their names in the backup. */
   readonly renamed: ReadonlyMap<string, string>;
-  /** Settings that do not work with the cluster's configuration, and stream triggers that wait. */
+  /**
+   * One line for each setting that does not work with the cluster's configuration, and for each stream
+   * trigger that waits.
+   */
   readonly warnings: readonly string[];
 }
 
 /**
- * @param onProgress called with the numbers of functions done, of bytes uploaded and, at the end, of keys done
- * @throws BatonError `already-exists`, before anything is changed, if the cluster has what this backup did not bring; `not-found` if it
- *   lacks the key of the secrets
+ * Checks that the backup fits the cluster, and then restores all of it.
+ * @param onProgress is called with the numbers of functions done, of bytes uploaded and, at the end, of
+ * callers' keys done
+ * @throws BatonError `already-exists`, before anything is changed, if the cluster has an object that
+ * conflicts with the backup; `not-found` if it lacks the key of the secrets
  */
 export async function restoreBackup(
   client: Pick<ApiClient, 'call' | 'upload' | 'restore'>,
@@ -48,7 +63,7 @@ export async function restoreBackup(
   const uploads = new Map<string, Promise<unknown>>();
   const upload = async (digest: string): Promise<void> => {
     const artifact = artifacts.get(digest);
-    // The leader then refuses the entry, and names the digest.
+    // Without the artifact, the leader refuses the entry and names the digest.
     if (artifact === undefined) return;
     let counted = 0;
     const onSent = (sent: number): void => {
@@ -67,7 +82,7 @@ export async function restoreBackup(
     onProgress(++done, bytes);
   };
 
-  // First what is there by name: it is only compared.
+  // Objects whose names the cluster already has come first, because they are only compared.
   await inParallel([...old], restoreFunction);
   const oldQuotas = quotas.size === 0 ? [] : (await client.call('listQuotas', {})).rows;
   const restoreQuota = async (prefix: string): Promise<void> => {
@@ -82,14 +97,14 @@ export async function restoreBackup(
     };
     const present = new Set((await client.call('listSecrets', { name: '' })).rows.map(({ name }) => name));
     await inParallel([...present], restoreSecrets);
-    // The first change: without the right key, the restore ends here.
+    // This is the first change. If the cluster lacks the right key, the restore ends here.
     await client.restore(dataKeys.entry.subarray());
     await inParallel(
       [...secrets.keys()].filter((name) => !present.has(name)),
       restoreSecrets,
     );
     const { certificates, acme, receivers, schedules } = contents;
-    // Before the account and the routes, so that nothing is ordered again.
+    // Certificates come before the ACME account and the routes, so that none is ordered again.
     await inParallel(certificates, (entry) => client.restore(entry.subarray()), KEYS_AT_ONCE);
     for (const entry of [...acme, ...receivers, ...schedules]) await client.restore(entry.subarray());
   }
@@ -97,11 +112,11 @@ export async function restoreBackup(
     [...tokens].filter(([name]) => !clashing.has(name)),
     ([, entry]) => client.restore(entry.subarray()),
   );
-  // Before the functions, whose minimums start at once.
+  // Quotas come before the functions, which start their minimum of sandboxes at once.
   await inParallel([...quotas.keys()], restoreQuota);
   const renamed = new Map<string, string>();
   for (const [name, entry] of clashing) {
-    // The same for a repeated restore.
+    // The new name depends only on the backup, so a repeated restore chooses the same one.
     let other = `${name}-restored`;
     for (let count = 2; tokens.has(other); count++) other = `${name}-restored-${count}`;
     await client.restore(renamedToken(entry, other));
@@ -121,7 +136,10 @@ export async function restoreBackup(
   return { renamed, warnings: [...warnings, ...(await streamProblems(client, contents))] };
 }
 
-/** The restored stream triggers that do not read. Most wait for their position, which is not in a backup. */
+/**
+ * Returns a line for each restored stream trigger that does not read its stream. Most wait for their position
+ * in it, which is not in a backup.
+ */
 async function streamProblems(
   client: Pick<ApiClient, 'call'>,
   { streamTriggers }: BackupContents,
@@ -135,7 +153,11 @@ async function streamProblems(
   return lines;
 }
 
-/** @returns the entries of the tokens of `baton host init` that the cluster has with another secret @throws BatonError for any other token */
+/**
+ * Compares the backup's tokens with the cluster's tokens of the same names.
+ * @returns the entries of the tokens of `baton host init` that the cluster has with another secret
+ * @throws BatonError `already-exists` if any other token differs
+ */
 async function clashingTokens(
   client: Pick<ApiClient, 'restore'>,
   tokens: BackupContents['tokens'],
@@ -160,7 +182,10 @@ async function clashingTokens(
   return clashing;
 }
 
-/** After a failure nothing more is begun, and what was begun is waited for. */
+/**
+ * Runs `work` for several items at a time. After a failure it starts no more, waits for those that run, and
+ * throws the first error.
+ */
 async function inParallel<T>(
   items: readonly T[],
   work: (item: T) => Promise<unknown>,

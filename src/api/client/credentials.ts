@@ -1,4 +1,7 @@
-/** The texts that a host makes or checks before it calls the cluster. */
+/**
+ * Re-exports the functions that create and validate secrets, join tokens and addresses of hosts. The commands
+ * of `baton host` use them before they call the cluster.
+ */
 export { hostAddress } from '../resources/host-identity.ts';
 export { parseInitialHosts } from '../resources/initial-hosts.ts';
 export { newHostSecret, parseJoinToken, parseJoinTokenId } from '../resources/join-token.ts';

@@ -1,6 +1,8 @@
 /**
- * Gives gRPC only an address of a name that accepts connections. The library would try them all, and cannot cancel an attempt: one at a
- * silent address would keep a command alive for minutes after its work is done.
+ * A name resolver for grpc-js, which grpc-channel.ts uses for replicas that are given by a host name. It
+ * returns only one address of the name, which has accepted a connection. The library would try all addresses,
+ * and cannot cancel an attempt: one at a silent address would keep a command alive for minutes after its work
+ * is done.
  */
 import { isIP } from 'node:net';
 import { experimental, Metadata, status } from '@grpc/grpc-js';
@@ -11,13 +13,13 @@ import { workingAddress } from '../../tls/connect.ts';
 const SCHEME = 'baton';
 /** If all addresses are silent for this long, the name is looked up again. */
 const TRIAL_MS = 5_000;
-/** The library asks again after each failed connection. */
+/** The pause between two resolutions, because the library asks again after each failed connection. */
 const PAUSE_MS = 100;
 
 class WorkingAddressResolver implements experimental.Resolver {
   readonly #server: HostPort;
   readonly #listener: experimental.ResolverListener;
-  /** Of the resolution that is in progress. */
+  /** The controller that aborts the resolution in progress, if there is one. */
   #trial: AbortController | undefined;
   #notBeforeMs = 0;
 
@@ -66,7 +68,10 @@ class WorkingAddressResolver implements experimental.Resolver {
 
 experimental.registerResolver(SCHEME, WorkingAddressResolver);
 
-/** The library's name for the server at `host:port`. */
+/**
+ * Returns the target for grpc-js of the server at HOST:PORT. A host name gets this resolver's scheme, and an
+ * IP address needs none.
+ */
 export function grpcTarget(address: string): string {
   return isIP(hostAndPort(address).host) === 0 ? `${SCHEME}:${address}` : address;
 }

@@ -1,3 +1,6 @@
-/** The command line finds the problems in a status reply as the leader does for its alerts. */
+/**
+ * Re-exports the functions that find and describe the problems in a status reply. So the command line finds
+ * the same problems as the leader does for its alerts.
+ */
 export * from '../resources/health.ts';
 export * from '../resources/status-texts.ts';

@@ -1,4 +1,8 @@
-/** Turns the functions of a project into those of a preview (docs/functions/ci.md#previews). */
+/**
+ * Turns the function documents of a project into those of a preview, for `baton deploy --preview`. A preview
+ * is a temporary copy of the project beside production (docs/functions/ci.md#previews). Its functions have
+ * names and routes of their own, and no triggers. preview-hosts.ts replaces the host names in their texts.
+ */
 import { isTag, joinAddress } from '../../core/model/address.ts';
 import type { HostRoute } from '../../core/model/host-route.ts';
 import { calledName } from '../../core/model/preview.ts';
@@ -15,7 +19,10 @@ export type { Preview };
 
 type Document = Readonly<Record<string, unknown>>;
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Validates the name of a preview.
+ * @throws BatonError `invalid-argument`
+ */
 export function previewName(text: string): string {
   if (isTag(text)) return text;
   throw invalidField(
@@ -25,7 +32,10 @@ export function previewName(text: string): string {
   );
 }
 
-/** @throws BatonError `invalid-argument` if the name is too long */
+/**
+ * Returns the name of a function's copy in the preview, `NAME--PREVIEW`.
+ * @throws BatonError `invalid-argument` if that is too long
+ */
 export function nameInPreview(name: string, preview: string): FunctionName {
   const joined = joinAddress(name as FunctionName, preview);
   if (isLabel(joined)) return joined as FunctionName;
@@ -36,7 +46,11 @@ export function nameInPreview(name: string, preview: string): FunctionName {
   );
 }
 
-/** @param document it may lack the keys of its code. Invalid settings are left to the parser of the whole document */
+/**
+ * Returns the document of a function's copy in the preview. Invalid settings are left to the parser of the
+ * whole document.
+ * @param document may lack the keys of its code
+ */
 export function previewDocument(document: Document, preview: Preview): Document {
   const name = String(document['name']);
   const settings = {
@@ -58,7 +72,10 @@ export function previewDocument(document: Document, preview: Preview): Document 
   };
 }
 
-/** @param document as it was written. Invalid routes are left to the parser of the whole document */
+/**
+ * Returns the routes of a document as it was written. Invalid ones are left to the parser of the whole
+ * document.
+ */
 export function routesIn(document: Document): readonly HostRoute[] {
   return settingSchemas.routes.safeParse(document['routes']).data ?? [];
 }
@@ -80,7 +97,10 @@ export interface MovedDocument {
   readonly left: readonly { readonly key: string; readonly host: string }[];
 }
 
-/** @param document as it was written @param literal the keys that the user has set for the preview */
+/**
+ * Replaces production's hosts by the preview's in the texts of a document as it was written.
+ * @param literal the keys that the user has set for the preview, which stay as they are
+ */
 export function withMovedHosts(
   document: Document,
   hosts: PreviewHosts,

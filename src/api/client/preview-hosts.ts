@@ -1,8 +1,10 @@
 /**
- * Replaces production's hosts by those of a preview, in the texts of a function's keys (docs/reference/cli.md#baton-preview).
+ * Replaces production's hosts by those of a preview in texts, such as a function's variables, so that the
+ * preview calls its own functions (docs/reference/cli.md#baton-preview). preview-document.ts applies this to
+ * the keys of a document.
  *
- * A path that no route of the project serves stays. For an origin in `cors.origins` that would still lead to production, the preview's name
- * of that host is added.
+ * A URL stays as it is if no route of the project serves its path. For an origin in `cors.origins` that would
+ * still lead to production, the preview's name of that host is added.
  */
 import { domainToASCII } from 'node:url';
 import { joinAddress } from '../../core/model/address.ts';
@@ -15,23 +17,32 @@ export interface HostFacts {
   readonly functions: readonly string[];
   /** The routes of production that have a copy in the preview. */
   readonly routes: readonly HostRoute[];
-  /** The routes that the cluster has for production, at least those of {@link hostsIn} the texts. */
+  /**
+   * The routes that the cluster has for production, at least for the hosts that {@link hostsIn} finds in the
+   * texts.
+   */
   readonly deployed: readonly HostRoute[];
   readonly dataPlanes: readonly {
     readonly url: string;
     readonly internalUrl?: string | undefined;
     readonly domain?: string | undefined;
   }[];
-  /** Hosts that stay as they are written. */
+  /** The hosts that stay as they are written. */
   readonly kept: readonly string[];
 }
 
-/** A URL, or a host with a dot. `before` is the scheme, or the part of a mail address or user up to the `@`. */
+/**
+ * Matches a possible host in a text, with its port and path. `before` is the scheme, or the part of a mail
+ * address or user up to the `@`.
+ */
 const MENTION =
   /(?<![\p{L}\d_.*@-])(?<before>[a-z][a-z\d+.-]{0,30}:\/\/(?:[^\s/@,"']*@)?|[\w.+-]*@)?(?<host>(?:\*\.)?[\p{L}\d_-]+(?:\.[\p{L}\d_-]+)*)(?<port>:\d+)?(?<path>\/[\w./~%-]*)?/giu;
-/** The beginning of a URL in another's query, as in `?redirect_uri=`. */
+/** Matches the beginning of a URL that is encoded in another's query, as in `?redirect_uri=`. */
 const ENCODED_URL = /\bhttps?%3A%2F%2F(?:[\w.-]|%3A|%2F)+/gi;
-/** Others, such as `postgres://`, do not lead to a data plane. */
+/**
+ * Matches the schemes that can lead to a data plane, and a missing one. Others, such as `postgres://`,
+ * cannot.
+ */
 const WEB = /^(?:$|(?:https?|wss?|grpcs?):)/i;
 const BY_PATH = /^(\/(?:async-)?function\/)([^/]+)/;
 
@@ -46,7 +57,10 @@ interface Mention {
 export const inPreview = (pattern: string, preview: string): string =>
   pattern.replace(/^(\*\.)?/, `$1${preview}.`);
 
-/** Every host whose routes can matter for the texts in this value. Most of them are ordinary words. */
+/**
+ * Returns every host whose routes can matter for the texts in this value. Most of the results are ordinary
+ * words.
+ */
 export function hostsIn(value: unknown): string[] {
   if (typeof value === 'object') return Object.values(value ?? {}).flatMap(hostsIn);
   if (typeof value !== 'string') return [];
@@ -63,6 +77,7 @@ export class PreviewHosts {
     this.#kept = new Set(facts.kept.map(normalized));
   }
 
+  /** Returns the text with the preview's hosts and function names in place of production's. */
   moved(text: string): string {
     return text
       .replaceAll(MENTION, (all: string, ...rest: unknown[]) => this.#moved(rest.at(-1) as Mention) ?? all)
@@ -73,7 +88,10 @@ export class PreviewHosts {
       });
   }
 
-  /** A page of the preview has another origin, also if it is deployed later, or if a wildcard route serves it. */
+  /**
+   * Returns the CORS origins that replace this one. A page of the preview has another origin, also if it is
+   * deployed later, or if a wildcard route serves it.
+   */
   origins(origin: string): string[] {
     // A wildcard of CORS covers any number of labels.
     if (origin.includes('*')) return [origin];
@@ -86,7 +104,7 @@ export class PreviewHosts {
     return [origin, origin.replace(host, own)];
   }
 
-  /** The hosts in the text that lead to a route of production, and are not kept on purpose. */
+  /** Returns the hosts in the text that lead to a route of production, except those in `HostFacts.kept`. */
   ofProduction(text: string): string[] {
     const hosts = [...text.matchAll(MENTION)].flatMap(({ groups = {} }) =>
       WEB.test(groups['before'] ?? '') ? [normalized(groups['host'] ?? '')] : [],
@@ -102,7 +120,7 @@ export class PreviewHosts {
     return [...routes, ...deployed].filter((route) => splitRoute(route).host === host);
   }
 
-  /** Undefined: it stays. */
+  /** Returns the preview's form of one URL or host, or undefined if it stays as it is. */
   #moved({ before = '', host: written, port = '', path = '' }: Mention): string | undefined {
     const { preview, functions, routes, dataPlanes } = this.#facts;
     const host = normalized(written);
@@ -124,7 +142,7 @@ export class PreviewHosts {
 
 const normalized = (host: string): string => domainToASCII(host) || host.toLowerCase();
 
-/** A base URL leads to the routes below it too. */
+/** Whether either path contains the other. A base URL also leads to the routes below it. */
 function overlap(routePath: string, path: string): boolean {
   const [route, own] = [`${routePath}/`, `${path.replace(/\/$/, '')}/`];
   return own.startsWith(route) || route.startsWith(own);

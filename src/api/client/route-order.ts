@@ -1,4 +1,8 @@
-/** Orders the functions of a project so that one deployment can move a route from one of them to another. */
+/**
+ * Orders the functions of a project so that one `baton deploy` can move a host route from one of them to
+ * another. A route belongs to one function at a time, and functions are deployed one by one. So the function
+ * that gives it up, its giver, must come before its taker.
+ */
 import { patternOf } from '../../core/model/host-route.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { hostRoutes } from '../resources/host-routes.ts';
@@ -7,18 +11,18 @@ import type { ApiClient } from './client.ts';
 
 interface Item {
   readonly document: Readonly<Record<string, unknown>>;
-  /** Prefix that names the place in errors. */
+  /** The prefix that names the document's place in errors. */
   readonly where: string;
 }
 
-/** Invalid routes are reported when their document is parsed. */
+/** Returns no patterns for invalid routes, which are reported when their document is parsed. */
 const patternsOf = (routes: unknown): readonly string[] =>
   routes === undefined ? [] : (hostRoutes.safeParse(routes).data ?? []).map(patternOf);
 
 const nameOf = ({ document }: Item): string => String(document['name']);
 
 /**
- * A function that gives up a route comes before the one that takes it. Otherwise the order stays.
+ * Returns the items with each giver before its taker. Otherwise their order stays.
  * @throws BatonError `invalid-argument` if two of the functions list one route
  */
 export async function inRouteOrder<T extends Item>(
@@ -46,8 +50,9 @@ export async function inRouteOrder<T extends Item>(
 }
 
 /**
- * For a check of one function, which must not fail on a route that an earlier one would give up.
- * @param items in the order of {@link inRouteOrder}
+ * Removes from each document the routes that an earlier function of the list has now. A check deploys
+ * nothing, so it would otherwise fail on a route that the real deployment moves.
+ * @param items must be in the order of {@link inRouteOrder}
  */
 export async function withoutMovedRoutes<T extends Item>(
   client: Pick<ApiClient, 'call'>,
@@ -68,7 +73,7 @@ export async function withoutMovedRoutes<T extends Item>(
   return checked;
 }
 
-/** Function names by route. */
+/** Returns, for each route in the documents, the name of the function that lists it. */
 function takersOf(items: readonly Item[]): ReadonlyMap<string, string> {
   const takers = new Map<string, string>();
   for (const item of items)

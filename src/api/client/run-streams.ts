@@ -1,4 +1,8 @@
-/** Reads and writes a run or a release command. Each call can be repeated, so both continue across failovers. */
+/**
+ * Streams the output and input of a run, which is a one-off command in a sandbox, or of a release command.
+ * The command line uses it to follow such a command. The streams consist of single calls with a position or a
+ * sequence number. Each can be repeated, so both streams continue across failovers.
+ */
 import { systemClock } from '../../adapters/system/clock.ts';
 import { isTransient } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -18,7 +22,10 @@ const about = ({
   worker,
 }: Target): Pick<api.ReadRunRequest, 'name' | 'id' | 'worker'> => ({ name, id, worker });
 
-/** A worker ends an attached run after the same time. */
+/**
+ * Repeats a call after transient errors for up to `limits.runClientMs`, after which a worker ends an attached
+ * run without a client.
+ */
 function persistently<Reply>(call: () => Promise<Reply>, signal: AbortSignal | undefined): Promise<Reply> {
   const attempt = (): Promise<Attempt<Reply>> =>
     call().catch((error: unknown) => {
@@ -28,7 +35,10 @@ function persistently<Reply>(call: () => Promise<Reply>, signal: AbortSignal | u
   return until(systemClock, attempt, { everyMs: RETRY_MS, timeoutMs: limits.runClientMs, signal });
 }
 
-/** A follower that forwards a large stream halves its rate. The search is repeated, because the leader may change. */
+/**
+ * Returns a counter of bytes that makes the client look for the leader once a stream is large, because
+ * forwarding by a follower halves its rate. The search is repeated, because the leader may change.
+ */
 function leaderSearch(client: ApiClient): (bytes: number) => void {
   let leftBytes: number = limits.runOutputBytes;
   return (bytes) => {
@@ -40,7 +50,7 @@ function leaderSearch(client: ApiClient): (bytes: number) => void {
 }
 
 /**
- * Passes the output on, and asks for more only when `show` has taken it.
+ * Passes the output to `show` until the command ends, and asks for more only when `show` has taken it.
  * @throws BatonError `not-found` if the outcome is unknown; a transient one after a minute without a leader
  */
 export async function readToEnd(
@@ -59,7 +69,10 @@ export async function readToEnd(
   }
 }
 
-/** A pager may take no output for minutes. The worker must not take that for the loss of its client. */
+/**
+ * Waits for `shown`, and repeats the last read meanwhile. A pager may take no output for minutes, and the
+ * worker must not take that for the loss of its client.
+ */
 async function whileAlive(
   client: ApiClient,
   request: api.ReadRunRequest,

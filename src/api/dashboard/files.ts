@@ -1,4 +1,7 @@
-/** Serves the dashboard's built files, for replicas and for `baton dashboard`. They hold no data, so they need no token. */
+/**
+ * Serves the built files of the dashboard, the cluster's web page, for a replica's HTTP server and for `baton
+ * dashboard` (proxy.ts). They contain no data of the cluster, so they need no token.
+ */
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { extname, join } from 'node:path';
@@ -13,23 +16,29 @@ const TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
 };
-/** The grammar of a policy has no IPv6 addresses (https://www.w3.org/TR/CSP3/#grammardef-host-source). */
+/**
+ * Matches the origins that a content security policy can name. Its grammar has no IPv6 addresses
+ * (https://www.w3.org/TR/CSP3/#grammardef-host-source).
+ */
 const POLICY_SOURCE = /^https?:\/\/[\w.-]+:\d+$/;
 
 export interface PageSettings {
-  /** Origins that the page calls when its own does not respond. */
+  /** The origins that the page calls when its own does not respond. */
   readonly replicas: readonly string[];
-  /** The server adds the cluster's credentials, so the page asks for no token. */
+  /** Whether the server adds the cluster's credentials, so that the page asks for no token. */
   readonly isProxy: boolean;
 }
 
-/** `/` counts only for browsers. */
+/** Whether the request is for the dashboard. One for `/` is only if it accepts HTML, as a browser's does. */
 export function isDashboardRequest({ method, headers }: IncomingMessage, path: string): boolean {
   if (method !== 'GET' && method !== 'HEAD') return false;
   return path === '/' ? (headers.accept ?? '').includes('text/html') : `${path}/`.startsWith(DASHBOARD_PATH);
 }
 
-/** Every path that is not an asset is a view, and gets the page. @throws BatonError `not-found` */
+/**
+ * Sends an asset or the page. Every path that is not an asset names a view of the page.
+ * @throws BatonError `not-found`
+ */
 export async function sendDashboard(
   response: ServerResponse,
   path: string,
@@ -48,7 +57,7 @@ export async function sendDashboard(
   const replicas = settings.replicas.filter((origin) => POLICY_SOURCE.test(origin));
   response.writeHead(200, {
     'content-type': TYPES[extname(file)],
-    // The name of an asset contains its hash.
+    // The name of an asset contains its hash, so it can be cached for good.
     'cache-control': asset === undefined ? 'no-store' : 'max-age=31536000, immutable',
     'content-security-policy': policyOf(replicas),
     'cross-origin-opener-policy': 'same-origin',

@@ -22,7 +22,7 @@ import { isDashboardRequest, sendDashboard } from './files.ts';
 
 const HOST = '127.0.0.1';
 const HINT = 'open the whole address that baton dashboard printed';
-/** A browser stores the secret, so it allows only reads and the page's own actions. */
+/** The calls that the page may make besides reads. A browser stores the secret, so it allows no others. */
 const ACTIONS: ReadonlySet<Method> = new Set([
   'rollbackFunction',
   'invokeFunction',
@@ -32,12 +32,16 @@ const ACTIONS: ReadonlySet<Method> = new Set([
 ]);
 
 export interface DashboardProxy {
-  /** With the secret. */
+  /** The address of the page, including the secret. */
   readonly url: string;
   readonly close: () => void;
 }
 
-/** @param port 0: any free one @throws BatonError `io` if the port is taken */
+/**
+ * Listens on loopback, with a new secret.
+ * @param port 0 selects any free port
+ * @throws BatonError `io` if the port is taken
+ */
 export async function startDashboardProxy(client: ApiClient, port: number): Promise<DashboardProxy> {
   const secret = randomBytes(24).toString('hex');
   const server = createServer({ maxHeaderSize: limits.requestHeaderBytes }, (request, response) => {

@@ -1,4 +1,7 @@
-/** API calls for the receivers of alerts (docs/operate/monitoring.md#alerts). */
+/**
+ * The API calls for the receivers of alerts, which are URLs to which the leader sends the cluster's problems
+ * (docs/operate/monitoring.md#alerts). Each export is the record of one call (see call.ts).
+ */
 import { z } from 'zod';
 import { ALERT_FORMATS } from '../../core/model/upkeep.ts';
 import { parseReceiver, receiverName } from '../resources/receiver.ts';

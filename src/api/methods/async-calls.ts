@@ -1,4 +1,9 @@
-/** API calls for asynchronous calls. Callers submit these to a data plane, not to the API. */
+/**
+ * The API calls that list, cancel, retry, purge and pause asynchronous calls. Those are invocations of
+ * functions that are queued and run later, and callers submit them to a data plane, not to the API. A call is
+ * open until it has ended, and a dead letter is one that has failed for good. Each export is the record of
+ * one API call (see call.ts).
+ */
 import { isCallId, RESULT_NOT_KEPT, type CallContent, type CallHead } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { hasRole, reaches } from '../../core/model/token.ts';
@@ -14,9 +19,9 @@ import type { Call, CallContext } from './call.ts';
 import { flag, text, wholeNumber } from './http-input.ts';
 
 const DEFAULT_ROWS = 50;
-/** The queue may be electing a leader. */
+/** The timeout of most of these calls. It is long, because the queue may be electing its own leader. */
 const timeoutMs = 30_000;
-/** NATS reads every block that it purges. */
+/** A purge gets more time, because NATS reads every block that it purges. */
 const PURGE_TIMEOUT_MS = 120_000;
 
 export const listCalls: Call<'listCalls'> = {
@@ -201,6 +206,7 @@ async function functionOf(given: string, { backend, by }: CallContext): Promise<
   return record;
 }
 
+/** Reads a call by its id or alias. One of a function outside the token's prefix is reported as not found. */
 async function callOf(
   given: string,
   { aliases, backend, by }: CallContext,

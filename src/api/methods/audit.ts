@@ -1,4 +1,8 @@
-/** The API call that reads the audit list. ../server/audited.ts writes it. */
+/**
+ * The record (see call.ts) of the API call that reads the audit list, which has a row for each change that
+ * was made through the API. audited.ts writes the rows. A token with a prefix sees only the rows of its
+ * functions.
+ */
 import type { AuditRecord } from '../../core/model/audit.ts';
 import { reaches } from '../../core/model/token.ts';
 import { limits } from '../../lib/limits.ts';

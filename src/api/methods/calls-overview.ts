@@ -1,4 +1,7 @@
-/** The API call for the backlogs and next ticks of all functions. It reads only the leader's memory. */
+/**
+ * The record (see call.ts) of the API call that summarizes asynchronous work: the functions with the most
+ * waiting and running calls, and the triggers that fire next. It reads only the leader's memory.
+ */
 import { reaches } from '../../core/model/token.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';

@@ -1,4 +1,10 @@
-/** API calls for the cluster as a whole: status, replicas, leadership and data planes. */
+/**
+ * The API calls for the cluster as a whole: its status, its replicas and data planes, and the transfer of
+ * leadership. Each export is the record of one call (see call.ts).
+ *
+ * The status matters most when something is broken. So without a leader, the replica that received the call
+ * responds with the state of the replicas alone.
+ */
 import { z } from 'zod';
 import { releaseOfVersion } from '../../core/model/capabilities.ts';
 import { earliest } from '../../core/model/process-info.ts';
@@ -26,6 +32,7 @@ import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody } from './http-input.ts';
 import { volumeStatus } from '../resources/volumes.ts';
 
+/** The time for which the status waits for a replica that does not respond to Raft. */
 const SILENT_REPLICA_MS = 100;
 const MAX_FAILURES = 200;
 const RETRY_MS = 20;
@@ -131,6 +138,10 @@ export const getStatus: Call<'getStatus'> = {
   },
 };
 
+/**
+ * Returns all problems that `baton status` would find in this status, for callers that do not derive them
+ * themselves.
+ */
 async function allProblemsOf(
   status: api.ClusterStatus,
   { call, clock, secret }: CallContext,
@@ -155,7 +166,9 @@ function upkeepOf({ backend }: CallContext): Pick<api.ClusterStatus, 'backups' |
   return { backups: backend.schedule().state(), pausedReceivers };
 }
 
-/** Undefined: the cluster neither has nor orders certificates. */
+/**
+ * Returns the problems of HTTPS for callers, or undefined if the cluster neither has nor orders certificates.
+ */
 function httpsProblems({ backend, by }: CallContext): api.Problem[] | undefined {
   const { https } = backend;
   if (!https.table().isInUse) return undefined;
@@ -171,6 +184,7 @@ export const getReplica: Call<'getReplica'> = {
   handle: (_request, context) => thisReplica(context),
 };
 
+/** Returns the gRPC addresses of the replicas, with the public ones first. */
 function serversOf(
   members: readonly { readonly id: string; readonly grpc: string }[],
   publicAddresses: ReadonlyMap<string, string>,
@@ -182,7 +196,10 @@ function serversOf(
   return [...new Set([...outside, ...members.map(({ grpc }) => grpc)])];
 }
 
-/** The leader responds if there is one, since a follower may not know the latest members. */
+/**
+ * Returns the data with which a client connects. The leader responds if there is one, since a follower may
+ * not know the latest members.
+ */
 export const getCluster: Call<'getCluster'> = {
   role: 'view',
   http: [],
@@ -228,7 +245,10 @@ export const transferLeadership: Call<'transferLeadership'> = {
   },
 };
 
-/** Events are read from the new leader. A transfer to itself changes nothing there, and adds the event with the token's name. */
+/**
+ * Records the transfer in the events of the new leader, from which events are read. A transfer to itself
+ * changes nothing there, and adds the event with the token's name.
+ */
 async function recordAtSuccessor({
   backend,
   clock,
@@ -241,7 +261,8 @@ async function recordAtSuccessor({
   const isDone = (): Promise<boolean> =>
     callReplica(leader.member, 'transferLeadership', { to: leader.member.id }, secret).then(
       () => true,
-      // It rejects calls until its first entry is applied. Other failures do not undo the transfer.
+      // The new leader rejects calls until its first entry is applied. Other failures do not undo the
+      // transfer.
       (error: unknown) => !isBatonError(error, 'not-leader'),
     );
   await holdsWithin(clock, isDone, { everyMs: RETRY_MS, timeoutMs: options.peerTimeoutMs });
@@ -286,8 +307,9 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
 }
 
 /**
- * A learner's own log may lack its addition or its promotion, so this replica's membership decides.
- * @param isSilent it does not respond to Raft, and the caller must not wait for it
+ * Asks a replica for its state. This replica's membership decides whether it votes, because a learner's own
+ * log may lack its addition or its promotion.
+ * @param isSilent whether it does not respond to Raft, so that the status waits only briefly for it
  */
 async function replicaAt(member: MemberView, context: CallContext, isSilent: boolean): Promise<api.Replica> {
   const report = reportOf(member, context);

@@ -1,4 +1,7 @@
-/** Functions as one caller may see them, and a page of their list. */
+/**
+ * Builds the API's messages for functions, as one caller may see them, for the handlers in functions.ts. A
+ * token sees only the functions within its prefix, and a `view` token does not see the values of variables.
+ */
 import type { DataPlaneRow } from '../../core/leader/types.ts';
 import { mainRevision, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
 import { hasRole, reaches, type ApiToken } from '../../core/model/token.ts';
@@ -11,7 +14,10 @@ import { bytesOf, isPageFull, wantsPages } from '../resources/pages.ts';
 import { withoutLogs } from '../resources/runs.ts';
 import type { CallContext } from './call.ts';
 
-/** It pauses between slices of rows. Otherwise the leader would read no heartbeat, and its lease would end. */
+/**
+ * Returns one page of the list of functions. It pauses between slices of rows, because the leader would
+ * otherwise read no heartbeat, and its lease would end.
+ */
 export async function functionPage(
   request: api.ListFunctionsRequest,
   context: CallContext,
@@ -50,7 +56,7 @@ function briefOf(view: api.FunctionMessage): api.FunctionMessage {
   return { ...view, spec: view.spec && { ...view.spec, env: {} }, urls: view.urls.slice(0, 1) };
 }
 
-/** A function without a web process has no URL. */
+/** Returns the data planes that give the function its URLs. A function without a web process has none. */
 export function servingPlanes(
   { routing }: FunctionSpec,
   dataPlanes: readonly DataPlaneRow[],
@@ -72,7 +78,10 @@ export function viewOf(
   };
 }
 
-/** Variables hold passwords. Who may deploy could read them anyway, and needs them to change one setting. */
+/**
+ * Hides the values of variables from a `view` token, because they may be passwords. A token that may deploy
+ * could read them anyway, and needs them to change one setting.
+ */
 function shownTo(by: ApiToken, view: api.FunctionMessage): api.FunctionMessage {
   if (hasRole(by, 'deploy') || view.spec === undefined) return view;
   const env = Object.fromEntries(Object.keys(view.spec.env).map((name) => [name, '(hidden)']));

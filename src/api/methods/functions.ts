@@ -1,4 +1,8 @@
-/** API calls for functions, their revisions and their traffic. */
+/**
+ * The API calls that list, deploy and delete functions, and that move their traffic between revisions. Each
+ * export is the record of one call (see call.ts). The handlers validate the request and build the reply, and
+ * the backend makes the change. put-request.ts parses a deployment.
+ */
 import { z } from 'zod';
 import { keptSettings } from '../../core/model/settings.ts';
 import type { ApiToken } from '../../core/model/token.ts';
@@ -347,6 +351,7 @@ function namedDocument(body: unknown, name: string): unknown {
   return { ...body, name };
 }
 
+/** Converts a function's document from its protobuf form to the keys that users write, for JSON responses. */
 function withWrittenSpec(row: api.FunctionMessage): unknown {
   return { ...row, spec: row.spec && documentFromWire(row.spec) };
 }
@@ -368,6 +373,7 @@ function unmountOf({ unmount }: Pick<api.RouteFunctionRequest, 'unmount'>): read
   throw invalidField('unmount', 'has an invalid name', 'list names of volumes, such as uploads');
 }
 
+/** Converts percentages by revision number to routes. Without any, the present routes stay. */
 function routesOf(traffic: Readonly<Record<number, number>>): RouteRequest['routes'] {
   const routes = Object.entries(traffic).map(([number, percent]) => ({ number: Number(number), percent }));
   if (routes.length === 0) return 'keep';

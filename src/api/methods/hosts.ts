@@ -1,4 +1,10 @@
-/** API calls for the hosts that `baton host` manages. */
+/**
+ * The API calls for the hosts that `baton host` manages. Each export is the record of one call (see call.ts),
+ * and none has an HTTP route.
+ *
+ * Operators make some of the calls with an API token. Hosts make those with `checksOwnCredential`: a new host
+ * presents a join token, and a member presents its host secret or the receipt of its removal.
+ */
 import { ROOT } from '../../core/model/token.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -12,7 +18,10 @@ import type { Call } from './call.ts';
 
 const DEFAULT_TOKEN_MS = 3_600_000;
 const ACTIONS: readonly HostAction[] = ['prepare-restart', 'end-restart', 'leave'];
-/** The ports at which the hosts of a cluster call each other. A join token lets nobody probe others. */
+/**
+ * The ports at which the hosts of a cluster call each other. The holder of a join token may have only these
+ * probed.
+ */
 const PROBED_PORTS = [4222, 6222, 7100, 7200, 7300, 8081];
 
 export const initHosts: Call<'initHosts'> = {
@@ -144,7 +153,7 @@ export const changeHost: Call<'changeHost'> = {
   role: 'view',
   checksOwnCredential: true,
   isRepeated: true,
-  // A restart changes nothing lasting, and an upgrade must be able to go back after it.
+  // A restart gets no row. It changes nothing lasting, and an upgrade must be able to go back after it.
   audit: ({ action, dataPlanes }, progress) => {
     if (action === 'set-data-planes')
       return { token: '(host)', action, detail: `${dataPlanes} on ${progress?.address}` };

@@ -1,25 +1,35 @@
-/** Query parameters and JSON bodies of HTTP routes. Every error names the field and the fix. */
+/**
+ * The building blocks with which a call's record (call.ts) declares the query parameters and the JSON body of
+ * an HTTP route. Each has a parser, and a schema for the OpenAPI document. Every error names the field and
+ * the fix.
+ */
 import { z } from 'zod';
 import { boundMessage } from '../../lib/bounds.ts';
 import { invalidField, invalidInput } from '../resources/invalid.ts';
 
 export interface Parameter<Value> {
-  /** Default: the name of the request's field. */
+  /** The name in the query, which by default is that of the request's field. */
   readonly name?: string;
   readonly description: string;
-  /** JSON Schema. */
+  /** The parameter's JSON Schema. */
   readonly schema: object;
-  /** @param values one for each time that the parameter is in the query. Undefined keeps the field's default. */
+  /**
+   * Returns the field's value, or undefined for its default.
+   * @param values has one item for each time that the parameter is in the query
+   */
   readonly parse: (values: readonly string[], name: string) => Value | undefined;
 }
 
 export interface Body<Fields> {
   readonly isRequired: boolean;
-  /** JSON Schema. */
+  /** Returns the body's JSON Schema. */
   readonly schema: () => object;
   /** Replaces JSON.parse, and also receives an empty body. */
   readonly decode?: (json: string) => unknown;
-  /** @param json undefined without a body */
+  /**
+   * Returns the fields of the request that the body sets.
+   * @param json is undefined without a body
+   */
   readonly parse: (json: unknown, path: Readonly<Record<string, string>>) => Fields;
 }
 
@@ -27,7 +37,10 @@ export function text(description: string): Parameter<string> {
   return { description, schema: { type: 'string' }, parse: ([value]) => value };
 }
 
-/** @param name singular, unlike the field */
+/**
+ * Declares a parameter that may occur several times.
+ * @param name its name in the query, which is singular, unlike the field's
+ */
 export function repeated<Item>(
   name: string,
   description: string,
@@ -41,7 +54,7 @@ export function repeated<Item>(
   };
 }
 
-/** @param most a larger value is lowered to this */
+/** Declares a parameter that is a whole number. A value above `most` is lowered to that. */
 export function wholeNumber(description: string, most: number = Number.MAX_SAFE_INTEGER): Parameter<number> {
   return {
     description,
@@ -75,8 +88,9 @@ export function flag(description: string, fallback: boolean): Parameter<boolean>
 }
 
 /**
- * A JSON object with the keys that `shape` returns, and no others. The schema is built on first use.
- * @param hint shown with every error, so it should hold an example
+ * Declares a body that is a JSON object with the keys that `shape` returns, and no others. The schema is
+ * built on first use.
+ * @param hint is shown with every error, so it should contain an example
  */
 export function jsonBody<Shape extends z.ZodRawShape>(
   need: 'required' | 'optional',

@@ -1,4 +1,8 @@
-/** API calls for the certificates of callers (docs/functions/domains.md#https). No reply has a private key. */
+/**
+ * The API calls for the certificates that data planes present to callers (docs/functions/domains.md#https). A
+ * certificate is uploaded, or ordered from an ACME authority such as Let's Encrypt. No reply contains a
+ * private key. Each export is the record of one call (see call.ts).
+ */
 import { domainToASCII } from 'node:url';
 import { z } from 'zod';
 import type { CertificateRow } from '../../core/https/states.ts';
@@ -22,7 +26,7 @@ import type { CertificatesChanged, HttpsChange } from '../server/https-backend.t
 import type { Call, CallContext } from './call.ts';
 import { jsonBody, text, type Body } from './http-input.ts';
 
-/** Registering takes up to four requests to the authority. */
+/** The timeout of `enableHttps`, whose registration takes up to four requests to the authority. */
 const ENABLE_MS = 60_000;
 
 function changeOf(request: { readonly requestId: string }, context: CallContext): HttpsChange {
@@ -40,7 +44,9 @@ function warningsOf({ backend }: CallContext): string[] {
   return problem === undefined ? [] : [`${problem.message}; ${problem.hint}`];
 }
 
-/** The error of JSON.parse quotes the text around a mistake, which may be a key. */
+/**
+ * Replaces the error of JSON.parse, which quotes the text around a mistake. That text may be a private key.
+ */
 function withoutQuotes<Fields>(body: Body<Fields>): Body<Fields> {
   const decode = (json: string): unknown => {
     try {
@@ -168,7 +174,7 @@ export const setCertificate: Call<'setCertificate'> = {
   },
 };
 
-/** Empty: it is no host name. */
+/** Returns the host name in ASCII and without a final dot, or an empty text if it is not a host name. */
 const hostOf = (name: string): string => domainToASCII(name).replace(/\.$/, '');
 
 export const renewCertificate: Call<'renewCertificate'> = {

@@ -126,7 +126,9 @@ export function callOf<M extends Method>(method: M): AnyCall<M> {
   return CALLS[method] as unknown as AnyCall<M>;
 }
 
-/** Reads have the role `view`, a GET route, or `isReadOnly`. */
+/**
+ * Whether the call changes something. One that only reads has the role `view`, a GET route, or `isReadOnly`.
+ */
 export function changesCluster(method: Method): boolean {
   const { role, http, isReadOnly } = callOf(method);
   return role !== 'view' && isReadOnly !== true && !http.some(({ route }) => route.startsWith('GET '));

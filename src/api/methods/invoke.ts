@@ -1,4 +1,8 @@
-/** A test call of a function. A replica sends it, because a web page may read no response of a data plane. */
+/**
+ * The record (see call.ts) of the API call that sends a test request to a function, for the dashboard. The
+ * replica that received the call sends the request to a data plane, because a web page may not read a data
+ * plane's responses.
+ */
 import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
 import { BatonError } from '../../lib/errors.ts';
@@ -11,7 +15,10 @@ import type { Call, Header } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
-/** `host` could select another function, and the others change the framing. */
+/**
+ * The headers that a test call may not set. `host` could select another function, the voucher is the
+ * replica's to add, and the others change the framing.
+ */
 const RESERVED = /^(host|connection|content-length|transfer-encoding|upgrade|expect|x-baton-voucher)$/i;
 
 export const invokeFunction: Call<'invokeFunction'> = {
@@ -53,7 +60,8 @@ export const invokeFunction: Call<'invokeFunction'> = {
       });
     const startMs = clock.now();
     let response = await options.sendTestCall(urls, sent);
-    // As in `baton invoke`, only an internal function gets the voucher.
+    // An internal function looks unknown without a voucher, which proves the token's right to call it. As in
+    // `baton invoke`, only such a function gets one.
     if (response.headers['x-baton-error'] === 'unknown-function') {
       const headers = [...sent.headers, [VOUCHER_HEADER, backend.keys.vouch(by)] as const];
       response = await options.sendTestCall(urls, { ...sent, headers });
@@ -79,13 +87,15 @@ function methodOf({ method, body }: api.InvokeFunctionRequest): string {
   );
 }
 
-/** Dot segments are resolved here, so that they cannot remove the function's name. */
+/**
+ * Returns the path and query. Dot segments are resolved here, so that they cannot remove the function's name.
+ */
 function targetOf(path: string): string {
   const url = new URL(`http://function${path.startsWith('/') ? '' : '/'}${path}`);
   return url.pathname + url.search;
 }
 
-/** Like curl, this sends UTF-8. */
+/** Parses a line `NAME: VALUE`. As with curl, the value is sent as UTF-8. */
 function parseHeader(line: string): Header {
   const at = line.indexOf(':');
   if (at > 0) return [line.slice(0, at).trim(), Buffer.from(line.slice(at + 1).trim()).toString('latin1')];

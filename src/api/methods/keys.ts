@@ -1,4 +1,8 @@
-/** API calls for the credentials of a function's callers (docs/functions/access.md). */
+/**
+ * The API calls for the credentials with which callers call a function (docs/functions/access.md). A key is a
+ * lasting secret for one function, of which only the hash is stored. A voucher lets the holder of an API
+ * token call internal functions for a few minutes. Each export is the record of one call (see call.ts).
+ */
 import { z } from 'zod';
 import { limits } from '../../lib/limits.ts';
 import { unknownFunction } from '../errors.ts';
@@ -11,7 +15,7 @@ import { hashOfSecret } from '../resources/token-secret.ts';
 import type { Call } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
-/** A row's date and framing. */
+/** The bytes that a row's date and framing add to its name, for the size of a page. */
 const ROW_BYTES = 16;
 
 export const createKey: Call<'createKey'> = {
@@ -90,7 +94,7 @@ export const revokeKey: Call<'revokeKey'> = {
   },
 };
 
-/** Any replica can sign one. */
+/** Any replica can sign a voucher, so this call does not need the leader. */
 export const createVoucher: Call<'createVoucher'> = {
   role: 'deploy',
   action: 'call internal functions',

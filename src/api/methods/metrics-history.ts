@@ -1,4 +1,8 @@
-/** The API call for the charts of one function. */
+/**
+ * The record (see call.ts) of the API call for the charts of one function. Each data plane stores its own
+ * counts in time slots. The handler asks them all, and merges each slot into one period. A period is
+ * incomplete if the counts of some data plane are missing.
+ */
 import type { HistorySlot } from '../../core/metrics/function-history.ts';
 import { periodOf, rangeOf, type Range } from '../../core/metrics/periods.ts';
 import { RequestHistory } from '../../core/metrics/request-history.ts';
@@ -38,7 +42,8 @@ export const getMetricsHistory: Call<'getMetricsHistory'> = {
     const { slotMs, slots, lastAgoMs } = range;
     const leader = backend.leading();
     const own = leadersSlots(leader, record, range, clock.now());
-    // A new leader may not know all data planes yet.
+    // A new leader may not know all data planes yet. An empty history stands for those, and makes the periods
+    // incomplete.
     const unheard = leader.isReconstructed ? [] : [[]];
     const { byDataPlane, lostUntilMs } = await backend.histories({ uid: record.uid, ...range });
     const all: (readonly HistorySlot[])[] = [...byDataPlane.values(), ...unheard];
@@ -54,7 +59,10 @@ export const getMetricsHistory: Call<'getMetricsHistory'> = {
   },
 };
 
-/** The leader's counts of the last minutes stand in for those of a data plane that has restarted. */
+/**
+ * Returns the leader's own counts of the last minutes, with undefined for each slot that it lacks. They stand
+ * in for the counts of a data plane that has restarted.
+ */
 function leadersSlots(
   leader: LeaderState,
   { revisions }: FunctionRecord,
@@ -66,7 +74,7 @@ function leadersSlots(
     slotMs === limits.metricsSlotMs && dataPlanes.length > 0 && dataPlanes.every(({ live }) => live);
   const histories = historiesOf(revisions.flatMap(({ id }) => leader.revisionActivity(id) ?? []));
   const series = RequestHistory.series(histories, nowMs);
-  // The first slot of a term also has the requests of the election.
+  // The first slot of a term also has the requests of the election, so it is not used.
   const known = isUsable ? Math.floor(leader.reconstruction().ageMs / slotMs) - 2 : 0;
   return Array.from({ length: slots }, (_slot, at) => {
     const back = slots - at;

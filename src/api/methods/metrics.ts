@@ -1,4 +1,7 @@
-/** The API call for the metrics of functions and revisions. */
+/**
+ * The record (see call.ts) of the API call that lists the current metrics of functions and their revisions,
+ * from the leader's memory. function-ranking.ts orders the functions, and metric-views.ts builds their rows.
+ */
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { reaches } from '../../core/model/token.ts';
 import { limits } from '../../lib/limits.ts';
@@ -12,7 +15,10 @@ import { reachedName } from '../resources/rights.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, text } from './http-input.ts';
 
-/** Upper bounds for an encoded `Metrics` without its `waiting`, and for a history. */
+/**
+ * Upper bounds for the size of an encoded `Metrics` without its `waiting`, and of a history. They decide when
+ * a page is full.
+ */
 const METRICS_BYTES = 340;
 const HISTORY_BYTES = 37 * limits.metricsSlots;
 
@@ -82,7 +88,7 @@ export const listMetrics: Call<'listMetrics'> = {
   },
 };
 
-/** Sorted by name. */
+/** Returns the functions that the request selects and the token may see, sorted by name. */
 async function selected(
   { function: wanted, search }: api.ListMetricsRequest,
   { backend, by }: CallContext,

@@ -1,4 +1,8 @@
-/** API calls for events. */
+/**
+ * The API calls that list and follow the cluster's events, such as failed starts and elections. The leader
+ * responds, after it has collected the events of earlier terms from the other replicas. A cursor is a term
+ * together with a sequence number. Each export is the record of one call (see call.ts).
+ */
 import { EVENT_KINDS, eventKindOf, isEventKind, type EventKind } from '../../core/leader/event-kinds.ts';
 import { exitCauseOf } from '../../core/model/exit.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -30,7 +34,8 @@ export const listEvents: Call<'listEvents'> = {
       after: { term: request.afterTerm, seq: request.after },
       kinds: request.kinds.map(parseEventKind),
       function: request.function === '' ? '' : reachedName(by, request.function, 'function'),
-      // The first page decides where the latest begin.
+      // `limit` selects the latest events. It applies only to the first page, and the others continue from
+      // there.
       limit: (request.pageToken ?? '') === '' ? request.limit : undefined,
       prefix: by.prefix,
     });
@@ -59,6 +64,7 @@ export const followEvents: Call<'followEvents'> = {
     }),
 };
 
+/** Reads the events that another replica has. Those of a kind that this release does not know are dropped. */
 async function eventsAt(member: MemberView, { callReplica }: CallContext): Promise<EventView[]> {
   const all = { after: 0, afterTerm: 0, kinds: [], function: '', local: true };
   const { rows } = await allPages(['rows'], (pageToken) =>
@@ -79,6 +85,7 @@ function parseEventKind(given: string): EventKind {
   );
 }
 
+/** Returns a page key that sorts as the cursor does. */
 function keyOfEvent({ term, seq }: EventCursor): string {
   return [term, seq].map((number) => `${number}`.padStart(16, '0')).join('.');
 }

@@ -1,4 +1,9 @@
-/** API calls with which the command line orders and cancels its commands (docs/functions/deploy.md#two-commands-at-once). */
+/**
+ * The API calls with which the command line orders and cancels its commands
+ * (docs/functions/deploy.md#two-commands-at-once). A command first gets its place in the order, `begunAt`,
+ * and sends that with its changes. So a slow deployment cannot overwrite one that began later. Each export is
+ * the record of one call (see call.ts).
+ */
 import { isLabel } from '../../lib/ids.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
@@ -8,7 +13,7 @@ import type { Call } from './call.ts';
 export const beginCommand: Call<'beginCommand'> = {
   role: 'deploy',
   action: 'change functions',
-  // Its log entry changes no table.
+  // The call writes a log entry, but that changes no table.
   isReadOnly: true,
   http: [],
   handle: async (_request, { backend, by }) => ({

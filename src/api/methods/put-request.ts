@@ -1,4 +1,7 @@
-/** Parses the request of a deployment. */
+/**
+ * Validates the API's request for a deployment, and converts it to the backend's `PutRequest`, for the
+ * handlers in functions.ts.
+ */
 import { splitAddress } from '../../core/model/address.ts';
 import { presentKeys } from '../../core/model/set-keys.ts';
 import type { FunctionName } from '../../lib/ids.ts';
@@ -15,13 +18,14 @@ import type { PutRequest } from '../server/backend.ts';
 import type { CallContext } from './call.ts';
 import { withDeployedSecrets } from './secret-inputs.ts';
 
+/** Parses the request, resolves its artifact, and adds the secrets that come with it. */
 export function putRequestOf(request: api.PutFunctionRequest, context: CallContext): Promise<PutRequest> {
   const parsed = parsePutRequest(request, context);
   const sandbox = context.backend.parts.resolve(parsed.spec.sandbox, context.by);
   return withDeployedSecrets({ ...parsed, spec: { ...parsed.spec, sandbox } }, request.secrets, context);
 }
 
-/** Does not look at the artifact. */
+/** Parses the request, without looking at its artifact or its secrets. */
 export function parsePutRequest(request: api.PutFunctionRequest, context: CallContext): PutRequest {
   const { by } = context;
   if (request.function === undefined)
@@ -69,6 +73,7 @@ function writtenKeysOf(
   return { present, set: among(setKeys), copied: among(copiedKeys), added: among(addedKeys) };
 }
 
+/** Checks that a token with a prefix may deploy under this name. */
 function demandOwn({ by }: CallContext, name: FunctionName): void {
   reachedName(by, name);
   // The prefix shop-- reaches shop--next, which would get the requests for the tag next of shop.

@@ -1,4 +1,7 @@
-/** API calls for quotas (docs/operate/users.md#quotas). */
+/**
+ * The API calls for quotas. A quota limits the resources that all functions whose names begin with one prefix
+ * use together (docs/operate/users.md#quotas). Each export is the record of one call (see call.ts).
+ */
 import { z } from 'zod';
 import { concerns, limitsText, RESOURCE_NAMES, type QuotaResource } from '../../core/model/quota.ts';
 import { reaches, type ApiToken } from '../../core/model/token.ts';

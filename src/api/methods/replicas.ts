@@ -1,4 +1,8 @@
-/** API calls that change the replicas (deploy/systemd/README.md#add-and-remove-replicas). */
+/**
+ * The API calls that add and remove replicas (deploy/systemd/README.md#add-and-remove-replicas). A change
+ * takes several steps, so the client repeats its call until the reply has `done`. Each export is the record
+ * of one call (see call.ts).
+ */
 import { z } from 'zod';
 import { replicaId } from '../../lib/ids.ts';
 import { invalidField } from '../resources/invalid.ts';
@@ -48,7 +52,7 @@ export const removeReplica: Call<'removeReplica'> = {
   http: [
     { route: 'DELETE /v1/replicas/{id}', summary: 'Removes a replica; repeat the call until it is done' },
   ],
-  // The caller may know no other replica.
+  // A removed replica confirms its own removal, because the caller may know no other replica.
   isLocal: ({ id }, backend) => id === backend.self.id && backend.raft().isRemoved,
   async handle({ id }, { backend, by }) {
     if (backend.raft().isRemoved && id === backend.self.id) return { id, done: true, waitsFor: '' };

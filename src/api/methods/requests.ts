@@ -1,4 +1,8 @@
-/** API calls for the data planes' records of recent requests. */
+/**
+ * The API calls that list and follow recent requests to functions. Each data plane records its own requests.
+ * The leader asks them all, and a client has one cursor for each. Each export is the record of one call (see
+ * call.ts).
+ */
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { checkedCallId } from '../resources/call-id.ts';

@@ -1,4 +1,7 @@
-/** The API call that compares two revisions. */
+/**
+ * The record (see call.ts) of the API call that lists the keys in which two revisions of a function differ. A
+ * `view` token does not see the values of variables.
+ */
 import type { FunctionSpec } from '../../core/model/function.ts';
 import { hasRole } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';

@@ -1,11 +1,14 @@
-/** API calls for host routes. A deployment sets them, with the key `routes`. */
+/**
+ * The record (see call.ts) of the API call that lists host routes, the host names and paths that lead to
+ * functions. No call sets them: a deployment does, with the key `routes`.
+ */
 import { patternOf, splitRoute, type HostRoute } from '../../core/model/host-route.ts';
 import { reaches } from '../../core/model/token.ts';
 import { urlOfRoute } from '../resources/https-views.ts';
 import { pageOf } from '../resources/pages.ts';
 import type { Call } from './call.ts';
 
-/** Upper bound for a row without its two copies of the route. */
+/** An upper bound for the size of a row without its two copies of the route. */
 const ROW_BYTES = 100;
 
 export const listRoutes: Call<'listRoutes'> = {

@@ -1,4 +1,8 @@
-/** API calls for one-off commands, for the output of release commands, and for restarts. */
+/**
+ * The API calls for runs, which are one-off commands in a new sandbox of a function, and for restarting a
+ * function. The calls that read, list and stop runs also serve release commands, which a deployment starts.
+ * Each export is the record of one call (see call.ts).
+ */
 import { z } from 'zod';
 import type { TaskRequest, TerminalSize } from '../../core/model/task.ts';
 import { reaches, type ApiToken } from '../../core/model/token.ts';
@@ -14,6 +18,7 @@ import type { Call } from './call.ts';
 import { flag, jsonBody, text } from './http-input.ts';
 import { DISCARDED } from '../../core/model/task.ts';
 
+/** The most columns or rows that a terminal can have. */
 const MAX_CELLS = 65_535;
 
 export const startRun: Call<'startRun'> = {
@@ -116,13 +121,14 @@ export const readRun: Call<'readRun'> = {
 export const writeRun: Call<'writeRun'> = {
   role: 'deploy',
   action: 'send input to commands',
-  // The run has its row in the audit list, and its input is in no log.
+  // The call gets no row in the audit list: the run already has one, and its input is in no log.
   isReadOnly: true,
   http: [],
   async handle(request, { backend, by }) {
     const { seq, data, last: isLast } = request;
     if (data.length > limits.runChunkBytes)
       throw invalidField('data', `more than ${limits.runChunkBytes} bytes`, 'send it in pieces');
+    // The number 0 marks a request without input, which only resizes the terminal.
     const input = seq === 0 ? undefined : { seq, data, isLast };
     const asked = { ...about(request, by), input, size: sizeOf(request.size) };
     return { seq: (await backend.runs.exchange(workerId(request.worker), asked)).inputSeq };

@@ -1,4 +1,7 @@
-/** API calls for scheduled backups (docs/operate/backup.md#scheduled-backups). */
+/**
+ * The API calls for the backups that the leader writes to a bucket on a schedule
+ * (docs/operate/backup.md#scheduled-backups). Each export is the record of one call (see call.ts).
+ */
 import { z } from 'zod';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
@@ -7,7 +10,10 @@ import type { Call } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
 const RIGHT = { role: 'operate', action: 'manage backups', needsAllNames: true } as const;
-/** These calls return when a backup is verified. The leader ends one that makes no progress. */
+/**
+ * The shared fields of the calls that return only when a backup is verified. Their timeout can be long,
+ * because the leader ends a backup that makes no progress.
+ */
 const MAKES_BACKUP = { ...RIGHT, mutates: true, timeoutMs: 12 * 3_600_000 } as const;
 
 export const listBackups: Call<'listBackups'> = {

@@ -1,4 +1,7 @@
-/** Validates the secrets in a request. No error contains a value. */
+/**
+ * Validates the secrets in a request, for the calls that set secrets (secrets.ts) and for deployments that
+ * bring some (put-request.ts). No error contains a value.
+ */
 import { isUtf8 } from 'node:buffer';
 import {
   findSecret,
@@ -33,7 +36,10 @@ export async function withDeployedSecrets(
   return { ...deployment, secrets: values };
 }
 
-/** A token that may deploy a function can read its secrets anyway. */
+/**
+ * Returns the values of another function's secrets, for a copy. The token must reach that function, and could
+ * then read its secrets anyway by deploying it.
+ */
 export function copiesOf(
   { from, keys }: api.SecretsCopy,
   { backend, by }: CallContext,
@@ -42,13 +48,16 @@ export function copiesOf(
   return backend.secrets.valuesOf(reachedName(by, from, 'copy.from'), [...new Set(keys)]);
 }
 
-/** The error does not quote the key: a mistyped command may have put the value there. */
+/**
+ * Validates the name of a secret. The error does not quote it, because a mistyped command may have put the
+ * value there.
+ */
 export function demandKey(key: string): void {
   const problem = secretKeyProblem(key);
   if (problem !== undefined) throw invalidField('key', 'not a valid name for a secret', problem);
 }
 
-/** @returns the inputs, sorted by key */
+/** Validates the names and sizes of the inputs, and returns them sorted by key. */
 export function checkedInputs(secrets: readonly api.SecretInput[]): api.SecretInput[] {
   if (secrets.length === 0) throw invalidField('secrets', 'empty', 'send at least one secret');
   for (const { key } of secrets) demandKey(key);
@@ -59,7 +68,10 @@ export function checkedInputs(secrets: readonly api.SecretInput[]): api.SecretIn
   return sorted;
 }
 
-/** A new value of a file is a file, unless the input says otherwise: the function expects a path. */
+/**
+ * Returns the value to store. A secret that was a file stays one unless the input sets `asFile`, because the
+ * function expects a path.
+ */
 export function valueOf(input: api.SecretInput, earlier: Secret | undefined): SecretValue {
   const { key, value, asFile = earlier?.asFile ?? false } = input;
   if (!asFile && (value.includes(0) || !isUtf8(value)))

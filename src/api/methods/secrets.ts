@@ -1,4 +1,8 @@
-/** API calls for the secrets of functions, and for the key that encrypts them. No reply and no error contains a value. */
+/**
+ * The API calls for the secrets of functions, and for the key that encrypts them. A change takes effect at
+ * once, or is staged, which means that it waits for the function's next deployment. No reply and no error
+ * contains a value. Each export is the record of one call (see call.ts).
+ */
 import { z } from 'zod';
 import { differingKeys, findSecret, nextSecrets, type FunctionSecrets } from '../../core/model/secret.ts';
 import { reaches } from '../../core/model/token.ts';
@@ -41,7 +45,10 @@ const valueShape = (): {
     ),
 });
 
-/** The error of JSON.parse quotes the text around a mistake, which may be a value. */
+/**
+ * Declares a body with values of secrets. It replaces the error of JSON.parse, which quotes the text around a
+ * mistake and so could show a value.
+ */
 function valuesBody<Parsed>(
   body: Body<Parsed>,
   secretsOf: (parsed: Parsed, key: string) => Readonly<Record<string, WrittenValue>>,
@@ -236,7 +243,10 @@ async function change(
   };
 }
 
-/** A key with a staged change has two rows. */
+/**
+ * Returns the rows of a function's secrets. A key with a staged change has a row for that, besides the row of
+ * its live value.
+ */
 function rowsOf(secrets: FunctionSecrets): api.Secret[] {
   const { name, live } = secrets;
   const next = nextSecrets(secrets);

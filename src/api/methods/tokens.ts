@@ -1,4 +1,8 @@
-/** API calls for tokens. */
+/**
+ * The API calls for named tokens, which give access to the API with a role, and optionally only to functions
+ * with a prefix. The cluster stores only the hash of a token's secret. Each export is the record of one call
+ * (see call.ts).
+ */
 import { z } from 'zod';
 import { ROLES, type ApiToken } from '../../core/model/token.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';

@@ -1,4 +1,8 @@
-/** API calls for triggers. A deployment sets them, with the key `triggers`. */
+/**
+ * The record (see call.ts) of the API call that fires a schedule now, or continues a stream trigger that has
+ * lost its position. Triggers call a function on a schedule or for each message of a stream. No call sets
+ * them: a deployment does, with the key `triggers`.
+ */
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { isSchedule } from '../../core/model/trigger.ts';
 import type { StreamStart } from '../../core/triggers/position.ts';
@@ -46,7 +50,7 @@ export const fireTrigger: Call<'fireTrigger'> = {
   },
 };
 
-/** @returns the position of the function's only stream trigger */
+/** Returns the index of the function's only stream trigger in its list of triggers. */
 function onlyStream({ name, settings }: FunctionRecord): number {
   const streams = (settings?.triggers ?? []).flatMap((trigger, index) => (isSchedule(trigger) ? [] : index));
   const [only] = streams;

@@ -1,4 +1,7 @@
-/** The calls of the API and their messages, as types derived from the generated service. */
+/**
+ * The names of the API's calls and the types of their messages, derived from the service that is generated
+ * from the proto. The records of the calls, the servers and the client share these types.
+ */
 import type { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 
 export type Method = keyof BatonService;
@@ -12,11 +15,11 @@ export type ReplyOf<M extends Method> = Replies[M];
 type MethodsWith<Shape> = { [M in Method]: BatonService[M] extends Shape ? M : never }[Method];
 
 export type UnaryMethod = MethodsWith<{ requestStream: false; responseStream: false }>;
-/** The server sends a stream of replies. */
+/** A call in which the server sends a stream of replies. */
 export type StreamMethod = MethodsWith<{ responseStream: true }>;
-/** The client sends a stream of bytes. */
+/** A call in which the client sends a stream of bytes. */
 export type UploadMethod = MethodsWith<{ requestStream: true }>;
-/** Changes the replicated state, so its request has a request id. */
+/** A mutation: a call whose request has a request id, so that a retry takes effect once. */
 export type MutationMethod = {
   [M in UnaryMethod]: 'requestId' extends keyof RequestOf<M> ? M : never;
 }[UnaryMethod];

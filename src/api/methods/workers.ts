@@ -1,4 +1,8 @@
-/** API calls for workers and their sandboxes. */
+/**
+ * The API calls that list workers and sandboxes, and that take workers out of service. A cordoned worker gets
+ * no new sandboxes, and a drain also moves its present ones to other workers. Each export is the record of
+ * one call (see call.ts).
+ */
 import { reaches, type ApiToken } from '../../core/model/token.ts';
 import { workerId } from '../../lib/ids.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -97,7 +101,7 @@ export const noteHang: Call<'noteHang'> = {
   },
 };
 
-/** The reasons for waiting name functions. */
+/** Hides the drain's reasons for waiting from a token with a prefix, because they name functions. */
 function shownTo(by: ApiToken, drain: api.Drain): api.Drain {
   return by.prefix === '' ? drain : { ...drain, waiting: [] };
 }

@@ -1,4 +1,8 @@
-/** The schemas of the settings that decide who may call a function (docs/functions/access.md). */
+/**
+ * The schemas of the settings that decide who may call a function, and how much: `access`, `callers`, `jwt`,
+ * `oldRevisions`, `cors`, `rateLimit` and `maxBody` (docs/functions/access.md). settings.ts collects them.
+ * Each accepts the forms that people write, and returns one canonical form.
+ */
 import { z } from 'zod';
 import {
   ACCESS_MODES,
@@ -19,7 +23,7 @@ const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
 const RATE = /^\s*(\d+)\s*\/\s*(\d*)\s*([a-z]+)(?:\s+per\s+(\S+))?\s*$/;
 const RATE_HINT = 'write REQUESTS/TIME, such as 100/s or "1000/h per key"';
-/** RFC 9110, section 5.6.2, without `*`. */
+/** Matches the name of a method or header (RFC 9110, section 5.6.2), but without `*`. */
 const TOKEN = /^[\w!#$%&'+.^`|~-]{1,128}$/;
 
 const numeric = (value: unknown): unknown =>
@@ -30,12 +34,12 @@ const whole = (min: number, max: number): z.ZodType<number> =>
 const withoutCommas = (value: unknown): unknown =>
   typeof value === 'string' ? value.split(',').map((part) => part.trim()) : value;
 
-/** A list, or text with commas. */
+/** Accepts a list, or a text with commas between the items. */
 function listOf(item: z.ZodType<string>): z.ZodType<string[]> {
   return z.preprocess(withoutCommas, z.array(item).max(limits.corsEntries));
 }
 
-/** `*` means any, as does an empty list. */
+/** Accepts a list of names. `*` means any name, and becomes the empty list, which means the same. */
 function namesOrAny(spelled: (name: string) => string): z.ZodType<string[]> {
   return listOf(z.string().refine((name) => name === '*' || TOKEN.test(name), 'not a valid name'))
     .transform((names) => (names.includes('*') ? [] : names.map(spelled)))
@@ -53,7 +57,10 @@ export const flag: z.ZodType<boolean> = z.preprocess(truthOf, z.boolean('write t
 export const access: z.ZodType<AccessMode> = z.enum(ACCESS_MODES);
 export const oldRevisions: z.ZodType<'public' | 'internal'> = z.enum(['public', 'internal']);
 
-/** No function's name ends in `-`, so that is a prefix, as for tokens and quotas. */
+/**
+ * A function's name, or a prefix with `*`. No name ends in `-`, so a text that does is a prefix, as for
+ * tokens and quotas.
+ */
 const caller = z
   .string()
   .transform((text) => (text.endsWith('-') ? `${text}*` : text))
@@ -66,14 +73,14 @@ export const callers: z.ZodType<readonly string[]> = z
   .preprocess(withoutCommas, z.array(caller, 'write a list of names and prefixes, such as [billing, shop-*]'))
   .transform((list) => (list.includes('*') ? ['*'] : [...new Set(list)].sort()));
 
-/** One value or a list. Claims are compared as text. */
+/** The accepted values of a JWT claim, written as one value or a list. They are compared as text. */
 const patterns = z.preprocess(
   (value) =>
     [value].flat().map((one) => (typeof one === 'number' || typeof one === 'boolean' ? `${one}` : one)),
   z.array(claim).min(1, 'name at least one value'),
 );
 
-/** The names of nested claims are joined with dots. */
+/** Flattens a map of nested JWT claims, by joining their names with dots. */
 function flattened(claims: unknown): unknown {
   if (!isMap(claims)) return claims;
   const entries = (map: object, path: string): [string, unknown][] =>
@@ -106,7 +113,7 @@ export const jwt: z.ZodType<JwtRule> = z
     message: 'write the URL of the issuer, or also set jwksUrl',
   });
 
-/** As a browser serializes it. Undefined: it is not an origin. */
+/** Returns the origin as a browser serializes it, or undefined if the text is not an origin. */
 function originOf(text: string): string | undefined {
   if (text === '*') return text;
   const [, scheme, wildcard = '', authority] =
@@ -168,7 +175,7 @@ function bytesOf(value: unknown): unknown {
   if (typeof value !== 'string') return value;
   const [, bytes] = /^\s*(\d+)\s*B?\s*$/.exec(value) ?? [];
   if (bytes !== undefined) return Number(bytes);
-  // mebibytesOf rounds to six digits, which is less than a byte's precision.
+  // `mebibytesOf` rounds to six digits, which is coarser than a byte, so it converts 1024 of the unit.
   const [, amount, unit] = /^\s*(\d+(?:\.\d+)?)(\D+)$/.exec(value) ?? [];
   const unitMiB = mebibytesOf(`1024${unit ?? ''}`);
   return unitMiB === undefined ? value : Math.floor((Number(amount) * unitMiB * MIB) / 1_024);
@@ -179,7 +186,10 @@ export const maxBody: z.ZodType<number> = z.preprocess(
   z.int('write a number of bytes, or a size such as 64Ki or 10Mi').min(0),
 );
 
-/** @throws BatonError `invalid-argument` unless `jwt` and `access: jwt` come together, and `callers` with `access: internal` */
+/**
+ * Checks that `jwt` and `access: jwt` come together, and that `callers` comes only with `access: internal`.
+ * @throws BatonError `invalid-argument`
+ */
 export function demandRulesOfAccess(
   settings: { readonly access?: unknown; readonly jwt?: unknown; readonly callers?: unknown },
   where: string,

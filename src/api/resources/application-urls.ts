@@ -1,4 +1,8 @@
-/** The URLs of sites and programs. Their links and redirects begin at `/`, so they do not work under `/function/NAME`. */
+/**
+ * Chooses the URL that the API reports for a site or a program. Their links and redirects begin at `/`, so
+ * they do not work under `/function/NAME`. The choice is one of the function's routes, or else its host URL,
+ * `NAME.DOMAIN`, and the path only as a last resort.
+ */
 import type { DataPlaneRow } from '../../core/leader/types.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
 import type { RoutedFunction, SandboxSpec } from '../../core/model/function.ts';
@@ -14,7 +18,10 @@ const LOOPBACK = /^https?:\/\/(?:127\.\d+\.\d+\.\d+|localhost|\[::1\])(?::|$)/;
 /** Names below `localhost` lead to the caller's own machine (RFC 6761, section 6.3). */
 const isLocalName = (host: string): boolean => `.${host}`.endsWith('.localhost');
 
-/** @returns no fields for an internal function, and while no data plane is live */
+/**
+ * Returns the URLs for a function's message. There are none for an internal function, or while no data plane
+ * is live. A plain handler gets no `applicationUrl`.
+ */
 export function applicationUrls(
   { name, settings }: Pick<RoutedFunction, 'name' | 'settings'>,
   { runtime, entry }: Pick<SandboxSpec, 'runtime' | 'entry'>,
@@ -51,7 +58,7 @@ function hostUrlOf(
   const base = baseUrlOf(plane);
   const host = `${name}.${plane.domain || DEFAULT_DOMAIN}`;
   if (isLocalName(host)) return LOOPBACK.test(base) ? routeUrl(host, base) : undefined;
-  // Unlike a route, this host gets no certificate by an order.
+  // Unlike a route's host, this one never gets an ordered certificate, so only a present one counts.
   const hasCertificate = table.certificates.find(host, 0) !== undefined;
   return hasCertificate ? urlOfRoute(host, table, dataPlanes) : routeUrl(host, base);
 }

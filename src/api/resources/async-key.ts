@@ -1,4 +1,8 @@
-/** The function key `async` (docs/reference/requests.md#asynchronous-calls). A duration is written with a unit, or in milliseconds under its key with `Ms`. */
+/**
+ * The schema of the function key `async`, which sets how asynchronous calls are run and retried
+ * (docs/reference/requests.md#asynchronous-calls). settings.ts uses it. A duration is written with a unit, as
+ * in `backoff: 5s`, or in milliseconds under its key with `Ms`, which is the canonical form.
+ */
 import { z } from 'zod';
 import type { AsyncSettings } from '../../core/model/call.ts';
 import { isLabel } from '../../lib/ids.ts';
@@ -9,7 +13,7 @@ import { truthOf } from '../../lib/truth.ts';
 
 const DAY_MS = 86_400_000;
 const DURATIONS: ReadonlySet<string> = new Set(['backoff', 'maxBackoff', 'maxAge', 'keepResults']);
-/** The words of other platforms. */
+/** The keys of other platforms, each with the key that an error suggests instead. */
 const ELSEWHERE: ReadonlyMap<string, string> = new Map([
   ['retries', 'attempts, which includes the first'],
   ['maxRetries', 'attempts, which includes the first'],
@@ -38,6 +42,7 @@ const shape = {
   external: z.literal(false, 'write true or false').optional(),
 };
 
+/** Converts the key as it was written into the canonical form, whose ranges `shape` then checks. */
 function normalized(written: unknown, context: z.RefinementCtx): unknown {
   if (written === null || written === '') return {};
   if (truthOf(written) === false) return { external: false };

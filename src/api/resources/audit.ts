@@ -1,4 +1,8 @@
-/** Validates the authors of revisions and the records of the audit list. */
+/**
+ * Validates and formats the data that records who changed what: the author of a revision, with its token, git
+ * commit and message, and the records of the audit list. The API's handlers, the control plane and the
+ * command line use it.
+ */
 import type { AuditRecord, Author } from '../../core/model/audit.ts';
 import { limits } from '../../lib/limits.ts';
 import { invalidField } from './invalid.ts';
@@ -9,7 +13,10 @@ const ELLIPSIS = '…';
 /** The last time that a `Date` can hold. */
 const LATEST_MS = 8.64e15;
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Validates the commit and the message of a deployment.
+ * @throws BatonError `invalid-argument`
+ */
 export function parseAuthor(
   token: string,
   given: { readonly [Key in Exclude<keyof Author, 'token'>]?: Author[Key] | undefined },
@@ -22,14 +29,20 @@ export function parseAuthor(
   return { token, commit, dirty, message };
 }
 
-/** For a backup, which comes from a client. @throws BatonError `invalid-argument` */
+/**
+ * Validates an author in a backup, which comes from a client.
+ * @throws BatonError `invalid-argument`
+ */
 export function demandValidAuthor(author: Author): void {
   parseAuthor(author.token, author);
   if (Buffer.byteLength(author.token) > NAME_BYTES)
     throw invalidField('author.token', 'too long', 'send one entry of a backup');
 }
 
-/** For a backup, which comes from a client. @throws BatonError `invalid-argument` */
+/**
+ * Validates an audit record in a backup, which comes from a client.
+ * @throws BatonError `invalid-argument`
+ */
 export function demandValidRecord({ wallMs, token, action, object, detail }: AuditRecord): void {
   const fits = (text: string, bytes: number): boolean => Buffer.byteLength(text) <= bytes;
   const isShort =
@@ -47,7 +60,7 @@ export function clipped(text: string, bytes: number): string {
   return text.slice(0, new TextEncoder().encodeInto(text, room).read) + ELLIPSIS;
 }
 
-/** Such as `3f2a9c1` or `3f2a9c1+dirty`. Empty without a commit. */
+/** Returns a text such as `3f2a9c1` or `3f2a9c1+dirty`, or an empty one without a commit. */
 export function commitText({
   commit = '',
   dirty,

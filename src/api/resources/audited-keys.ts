@@ -1,4 +1,8 @@
-/** Describes the changes of a deployment, for its row in the audit list (docs/operate/users.md#the-audit-list). */
+/**
+ * Lists the keys that a deployment changes, for its row in the audit list
+ * (docs/operate/users.md#the-audit-list). The control plane calls it for each deployment's command. Values
+ * appear only for `access` and `callers`.
+ */
 import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
 import type { PutFunction } from '../../core/model/metadata.ts';
 import { asDeployed, isSettingName, settingsAfter } from '../../core/model/settings.ts';
@@ -6,16 +10,20 @@ import { clipped } from './audit.ts';
 import { changedKeys } from './spec-changes.ts';
 import { toFunctionDocument } from './spec.ts';
 
-/** Leaves room in the row for the commit, and the start of its message. */
+/** The longest list. It leaves room in the row for the commit, and the start of its message. */
 const LIST_BYTES = 80;
-/** A longer list of callers is only named. */
+/** If the list of callers is longer than this, the row only names the key. */
 const CALLERS_CHARS = 24;
-/** `access` comes first, with its values. Each deployment of a preview changes its expiry. */
+/**
+ * The keys that are not listed with the others. `access` comes first, with its values. `preview` is omitted,
+ * because each deployment of a preview changes its expiry.
+ */
 const UNLISTED: ReadonlySet<string> = new Set(['access', 'preview']);
 
 /**
- * Such as `access key → public, -cors, env`. Empty: nothing changes.
- * @param isRaced an earlier command may change the function first, so `access` is named in any case
+ * Returns a text such as `access key → public, -cors, env`, where `-` marks a removed key. It is empty if
+ * nothing changes.
+ * @param isRaced whether an earlier command may change the function first. `access` is then named in any case
  */
 export function auditedKeys(
   current: FunctionRecord | undefined,

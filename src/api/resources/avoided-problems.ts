@@ -1,11 +1,18 @@
-/** The problems of `baton status` for a host that several functions avoid, and for a function that cannot leave its host. */
+/**
+ * Words two problems of `baton status`, for `getStatus`. A function avoids a host on which it fails while it
+ * works on others. One problem is a host that several functions avoid, and the other is a stranded function,
+ * which cannot leave its host by itself.
+ */
 import type { AvoidedRow } from '../../core/leader/types.ts';
 import type { StrandedRow } from '../../core/leader/views/stranded.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 
 const MAX_NAMES = 5;
 
-/** @param rows of one host, one for each function */
+/**
+ * Returns the problem of one host.
+ * @param rows has one row for each function that avoids the host
+ */
 export function avoidedProblem(rows: readonly AvoidedRow[], mayShow: (name: string) => boolean): api.Problem {
   const workers = [...new Set(rows.map(({ worker }) => worker))].sort().join(', ');
   const shown = rows.map((row) => row.function).filter(mayShow);

@@ -1,4 +1,8 @@
-/** Validates the bucket, the credentials and the schedule of backups. */
+/**
+ * Validates the settings of scheduled backups: the place in an S3 bucket, the credentials and the schedule.
+ * The leader uses it when backups are enabled or restored, and the command line when it reads a bucket
+ * itself.
+ */
 import { urlOf, type BackupObject } from '../../core/backups/objects.ts';
 import type { BucketPlace } from '../../core/model/upkeep.ts';
 import { limits } from '../../lib/limits.ts';
@@ -16,7 +20,11 @@ type PlaceRequest = Pick<api.EnableBackupsRequest, 'location' | 'endpoint' | 're
 type ScheduleRequest = PlaceRequest &
   Pick<api.EnableBackupsRequest, 'schedule' | 'timeZone' | 'keep' | 'endpointIsDefault' | 'regionIsDefault'>;
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Parses `s3://BUCKET/PREFIX` and the endpoint. Without a region, it takes the one in the endpoint's name, or
+ * else us-east-1.
+ * @throws BatonError `invalid-argument`
+ */
 export function parsePlace({ location, endpoint, region }: PlaceRequest): BucketPlace {
   const [, bucket, path = ''] = /^s3:\/\/(\w[\w.-]*)(\/[^\p{C}\\]*)?$/u.exec(location.trim()) ?? [];
   const folders = path.split('/').filter((folder) => folder !== '');
@@ -40,7 +48,7 @@ export function parsePlace({ location, endpoint, region }: PlaceRequest): Bucket
 const regionIn = ({ hostname }: URL): string | undefined =>
   /^s3\.(?:dualstack\.)?([a-z]{2}-[a-z\d-]+)\.[^.]+\./.exec(hostname)?.[1];
 
-/** There is no default, so a forgotten endpoint sends nothing to another store. */
+/** Parses the store's URL. There is no default, so a forgotten endpoint sends nothing to another store. */
 function parseEndpoint(text: string): URL {
   if (/^https?:\/\/[^\s@?#]+$/i.test(text) && text.length <= MAX_URL_CHARS && URL.canParse(text))
     return new URL(text);
@@ -112,7 +120,10 @@ export function withStored(request: ScheduleRequest, stored: NewSchedule | undef
   };
 }
 
-/** @param own the id of this cluster as an owner */
+/**
+ * Converts a backup in a bucket to its API message.
+ * @param own the id that this cluster has as an owner of backups
+ */
 export function storedBackupView(
   { key, cluster, owner, createdMs, bytes }: BackupObject,
   place: BucketPlace,

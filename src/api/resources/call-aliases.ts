@@ -1,13 +1,18 @@
 /**
- * The id of an asynchronous call opens its result at a data plane, so a `view` token gets an alias in its place, wherever it occurs in a
- * reply (ADR 37). An alias is the id with its random part encrypted, in the letters g to v. Only the API can resolve it.
+ * Hides the ids of asynchronous calls from `view` tokens. An id is the function's uid and a random part, and
+ * its holder can read the call's result at a data plane. So service.ts replaces each id in a reply to such a
+ * token by an alias (ADR 37). An alias is the id with its random part encrypted, and written in the letters g
+ * to v. Only the API can resolve it.
  */
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 
-/** The end of a word, which may be a function's uid, and a random part. */
+/** Matches a possible id: the end of a word, which may be a function's uid, and a random part. */
 const ID = /([0-9a-z]{1,11})-([0-9a-f]{32})/g;
 const ALIAS = /^([0-9a-z]{1,11})-([g-v]{32})(?![g-v])/;
-/** A shorter uid must be a whole word. A longer one may follow an escape such as `%2f` or `\n`. */
+/**
+ * A uid that is shorter than this must be a whole word. A longer one may follow an escape such as `%2f` or
+ * `\n`.
+ */
 const DISTINCT_UID_CHARS = 8;
 /** One block of random bits needs neither a mode nor padding. */
 const CIPHER = 'aes-256-ecb';
@@ -21,7 +26,10 @@ export class CallAliases {
     this.#isFunction = isFunction;
   }
 
-  /** @param request its ids stay as they are, because the caller knows them */
+  /**
+   * Replaces the ids in all texts of a reply by aliases. Ids that occur in the request stay, because the
+   * caller knows them.
+   */
   hide<Value>(reply: Value, request: unknown): Value {
     let asked: string | undefined;
     const aliases = new Map<string, string>();
@@ -35,7 +43,7 @@ export class CallAliases {
     return withTexts(reply, (text) => text.replace(ID, replace)) as Value;
   }
 
-  /** Other text is returned as it is. */
+  /** Returns the id for an alias. Other text is returned as it is. */
   resolve(given: string): string {
     return given.replace(ALIAS, (_alias, uid: string, letters: string) => {
       const hex = letters.replace(/./g, (letter) => (Number.parseInt(letter, 32) - 16).toString(16));
@@ -50,11 +58,12 @@ export class CallAliases {
     return hex.replace(/./g, (digit) => (Number.parseInt(digit, 16) + 16).toString(32));
   }
 
-  /** By function, so that an alias with another uid resolves to nothing. */
+  /** Derives a key for each function, so that an alias with another uid resolves to no call. */
   #keyOf(uid: string): Buffer {
     return createHmac('sha256', this.#secret).update(`baton call alias ${uid}`).digest();
   }
 
+  /** Returns the uid of an existing function with which the word ends, if there is one. */
   #uidAtEnd(word: string): string | undefined {
     for (let uid = word; uid === word || uid.length >= DISTINCT_UID_CHARS; uid = uid.slice(1))
       if (this.#isFunction(Number.parseInt(uid, 36))) return uid.replace(/^0+/, '');
@@ -63,8 +72,9 @@ export class CallAliases {
 }
 
 /**
- * The longest part of a text that cannot overlap the random part of an id or an alias. Workers may search the original lines for it, while
- * a search for the whole text would reveal an id character by character.
+ * Returns the longest part of a search text that cannot overlap the random part of an id or an alias. Workers
+ * may search the original lines for that part, while a search for the whole text would reveal an id character
+ * by character.
  */
 export function searchablePart(text: string): string {
   const parts = text.replace(/^[g-v]*[0-9a-f]*/, '').split(/-[0-9a-v]*/);

@@ -1,4 +1,8 @@
-/** Validates the plan of a canary, and converts its state to an API message. */
+/**
+ * Validates the plan of a canary, and converts its state to an API message. A canary is a deployment whose
+ * traffic rises in steps, and which is rolled back if the new revision fails. The handlers and the command
+ * line share these parsers.
+ */
 import type { CanaryPlan } from '../../core/model/canary.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { limits } from '../../lib/limits.ts';
@@ -10,14 +14,17 @@ const DEFAULT_STEP_MS = 60_000;
 const MIN_STEP_MS = 100;
 const STEPS_HINT = `give up to ${limits.canarySteps} rising percentages from 1 to 99, such as 10,50`;
 
-/** Parses `10,50`. */
+/** Parses a list of percentages, such as `10,50`. */
 export function parseSteps(text: string, path: string): api.CanarySteps {
   const words = text.split(',').map((word) => /^\s*(\d{1,3})\s*%?\s*$/.exec(word)?.[1]);
   if (!words.includes(undefined)) return { percents: words.map(Number) };
   throw invalidField(path, `${JSON.stringify(text.slice(0, 40))} is not a list of percentages`, STEPS_HINT);
 }
 
-/** A last step of 100 is implied, and may be given. @param paths the names of the two fields in errors */
+/**
+ * Returns the plan of a request, or undefined if it asks for no canary. A last step of 100 is implied, and
+ * may be given. The second parameter has the names of the two fields in errors.
+ */
 export function planOf(
   { canary, stepMs }: Pick<api.PutFunctionRequest, 'canary' | 'stepMs'>,
   [stepsPath, stepPath]: readonly [string, string] = ['canary', 'stepMs'],

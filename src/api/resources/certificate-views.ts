@@ -1,11 +1,18 @@
-/** The expiry of certificates in API replies and in the leader's metrics. */
+/**
+ * Reports when the certificates of the cluster's own processes expire, in API replies and in the leader's
+ * metrics. Each process reports the earliest expiry that it knows. The certificates for callers of functions
+ * are in https-views.ts.
+ */
 import type { DataPlaneRow, WorkerRow } from '../../core/leader/types.ts';
 import { earliest, type CertificateExpiry } from '../../core/model/process-info.ts';
 import { family } from '../../lib/exposition.ts';
 import { isLabel } from '../../lib/ids.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 
-/** @param id of the process that reported it */
+/**
+ * Converts a reported expiry to its API message. Its owner is the reporting process `id`, unless the
+ * certificate is that of a NATS server.
+ */
 export function certificateView(
   id: string,
   certificate: CertificateExpiry | undefined,
@@ -21,11 +28,17 @@ export interface Processes {
   readonly dataPlanes: readonly DataPlaneRow[];
 }
 
-/** The certificates that the replicas last reported. A replica whose certificate has expired cannot be asked any more. */
+/**
+ * Remembers the certificates that the replicas last reported, because a replica whose certificate has expired
+ * cannot be asked any more.
+ */
 export class ReplicaCertificates {
   #known = new Map<string, api.CertificateExpiry | undefined>();
 
-  /** @param replicas all members */
+  /**
+   * Gives each unreachable replica its last known certificate.
+   * @param replicas must be all members, because others are forgotten
+   */
   complete(replicas: readonly api.Replica[]): api.Replica[] {
     const all = replicas.map((one) =>
       one.role === 'unreachable' ? { ...one, certificate: this.#known.get(one.id) } : one,
@@ -35,7 +48,11 @@ export class ReplicaCertificates {
   }
 }
 
-/** Dead workers and data planes do not count: they may have been removed. @param others undefined: there is no leader */
+/**
+ * Returns the certificate that expires first. Dead workers and data planes do not count, because they may
+ * have been removed.
+ * @param others is undefined if there is no leader
+ */
 export function earliestInCluster(
   replicas: readonly api.Replica[],
   others: Processes | undefined,
@@ -50,7 +67,7 @@ export function earliestInCluster(
   ]);
 }
 
-/** In Prometheus' text format. */
+/** Returns the series for the earliest expiry, in Prometheus' text format. */
 export function clusterExpirySeries(first: api.CertificateExpiry | undefined): string {
   if (first === undefined) return '';
   const { owner, kind, expiresMs } = first;

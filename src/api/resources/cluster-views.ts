@@ -1,4 +1,7 @@
-/** Converts the leader's rows to API messages. */
+/**
+ * Converts the leader's rows for workers, sandboxes and data planes, and the progress of its reconstruction,
+ * to API messages. The API's handlers use it for their lists and for the status.
+ */
 import type { DataPlaneRow, SandboxRow, WorkerRow } from '../../core/leader/types.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { TermView } from '../server/backend.ts';

@@ -1,11 +1,18 @@
-/** The documents by which two revisions are compared. */
+/**
+ * Builds the two function documents by which the API compares revisions, for a diff and for the changes of a
+ * deployment. spec-changes.ts then finds the keys that differ.
+ */
 import type { FunctionSpec } from '../../core/model/function.ts';
 import { ADAPTIVE_KEYS, filledKeysOf, filledValue, isSet } from '../../core/model/set-keys.ts';
 import { toFunctionDocument } from './spec.ts';
 
 type Version = Parameters<typeof toFunctionDocument>[0];
 
-/** Setting a key can have an effect at the same value. Such a key is missing in the document of the revision that does not set it. */
+/**
+ * Returns the documents of both revisions. Setting one of `ADAPTIVE_KEYS` has an effect even at the same
+ * value. If only one revision sets such a key, it is omitted from the other's document, so that it shows as a
+ * change.
+ */
 export function comparedDocuments(before: Version, after: Version): readonly [object, object] {
   return [documentBeside(before, after.spec), documentBeside(after, before.spec)];
 }

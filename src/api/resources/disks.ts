@@ -1,4 +1,7 @@
-/** Adds up what the processes of one host keep on a disk, for `baton status`. */
+/**
+ * Lists the cluster's disks for `baton status`. Replicas and workers each report their own use of a file
+ * system, and this file adds up the reports of the processes that share one.
+ */
 import type { DiskUse } from '../../core/model/condition.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -7,7 +10,7 @@ import type { Processes } from './certificate-views.ts';
 const MAX_DISKS = 20;
 const MAX_PROCESSES = 20;
 
-/** A file system is identified by its host and its size. @returns the fullest first */
+/** Returns the disks, with the fullest first. A file system is identified by its host and its size. */
 export function disksOf(replicas: readonly api.Replica[], others: Processes | undefined): api.Disk[] {
   const workers = (others?.workers ?? []).filter(({ state }) => state === 'alive');
   const disks = new Map<string, { host: string; processes: string[]; use: DiskUse }>();
@@ -36,13 +39,19 @@ export function disksOf(replicas: readonly api.Replica[], others: Processes | un
     .map((disk) => ({ ...disk, processes: disk.processes.slice(0, MAX_PROCESSES) }));
 }
 
-/** The host of a listener. Empty: it has none, or one on loopback, of which a machine has many. */
+/**
+ * Returns the host of a listener's address. It is empty without a listener, and for one on loopback, where a
+ * machine has many addresses.
+ */
 function addressIn(listener = ''): string {
   const host = listener === '' ? '' : hostAndPort(listener.replace(/^(tls|tcp):/, '')).host;
   return /^(127\.|::1$|localhost$)/.test(host) ? '' : host;
 }
 
-/** The names that several machines have, as servers from one image do: processes of one role report them from different addresses. */
+/**
+ * Returns the host names that several machines have, as servers from one image do. Processes of one role
+ * report such a name from different addresses.
+ */
 function sharedNames(
   processes: readonly {
     readonly condition: { readonly host: string } | undefined;

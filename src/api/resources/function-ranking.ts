@@ -1,4 +1,9 @@
-/** The order of functions in a list of metrics. Only active functions are sorted: the others arrive in order of their names. */
+/**
+ * Orders the functions for the API call `listMetrics`: failing ones first, then waiting, active and idle
+ * ones. A function's state is its group. Its score within the group is the share of unserved requests if it
+ * is failing, and otherwise the number of requests. Idle functions are not sorted, because they arrive in the
+ * order of their names.
+ */
 import type { FunctionActivity } from '../../core/leader/views/activity.ts';
 import type { ProcessRow } from '../../core/leader/types.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
@@ -9,7 +14,10 @@ import { invalidField } from './invalid.ts';
 export const FUNCTION_STATES = ['failing', 'waiting', 'active', 'idle'] as const;
 const IDLE = FUNCTION_STATES.indexOf('idle');
 
-/** Lower groups come first, then higher scores, then names in ascending order. */
+/**
+ * A place in the order, which also serves as the page token. Lower groups come first, then higher scores,
+ * then names in ascending order.
+ */
 interface Rank {
   readonly group: number;
   readonly score: number;
@@ -26,7 +34,7 @@ export interface Activities {
   readonly processes: (name: FunctionName) => readonly ProcessRow[];
 }
 
-/** @returns an index of {@link FUNCTION_STATES} */
+/** Returns the function's state, as an index of {@link FUNCTION_STATES}. */
 export function groupOf(
   { uid, name }: FunctionRecord,
   { activity, backlogs, processes }: Activities,
@@ -39,9 +47,9 @@ export function groupOf(
 }
 
 /**
- * The functions after a page token.
- * @param records sorted by name
- * @param activities undefined: the order is by name alone
+ * Yields the functions that come after a page token, in order.
+ * @param records must be sorted by name
+ * @param activities if it is undefined, the order is by name alone
  */
 export function* ranked(
   records: readonly FunctionRecord[],

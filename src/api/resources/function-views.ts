@@ -1,4 +1,7 @@
-/** Converts functions and their revisions to API messages. */
+/**
+ * Converts the stored records of functions and their revisions to API messages, together with their URLs and
+ * the leader's figures for their scale. The handlers for functions, status and metrics use it.
+ */
 import type { DataPlaneRow, RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
 import { isSettled, mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
 import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
@@ -13,10 +16,10 @@ import { changedKeys, differencesOf, type Differences } from './spec-changes.ts'
 import { toFunctionDocument } from './spec.ts';
 
 type Scale = Omit<RevisionRow, 'revision'>;
-/** Undefined: the leader does not know the revision yet. */
+/** Returns a revision's scale, or undefined if the leader does not know the revision yet. */
 export type ScaleOf = (revision: RevisionId) => Scale | undefined;
 
-/** For lists: reads the scales of all revisions at once. */
+/** Reads the scales of all revisions at once, for lists. */
 export function allScales(leader: LeaderState): ScaleOf {
   const rows = new Map(leader.scales().map((row) => [row.revision, row]));
   return (revision) => rows.get(revision);
@@ -24,18 +27,24 @@ export function allScales(leader: LeaderState): ScaleOf {
 
 export const baseUrlOf = ({ advertiseUrl, caller }: DataPlaneRow): string => advertiseUrl ?? caller;
 
-/** The live data planes that accept calls. They are sorted by id, so that a function's URLs do not change with the leader. */
+/**
+ * Returns the live data planes that accept calls. They are sorted by id, so that a function's URLs do not
+ * change with the leader.
+ */
 export function callablePlanes(dataPlanes: readonly DataPlaneRow[]): DataPlaneRow[] {
   return dataPlanes
     .filter(({ live, caller }) => live && caller !== '')
     .sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
 }
 
-/** The base URLs of the live data planes, each once. */
+/** Returns the base URLs of the live data planes, each once. */
 export function callersOf(dataPlanes: readonly DataPlaneRow[]): string[] {
   return [...new Set(callablePlanes(dataPlanes).map(baseUrlOf))];
 }
 
+/**
+ * Returns a function's message without its details, such as revisions and triggers, which `getFunction` adds.
+ */
 export function functionView(
   record: FunctionRecord,
   scaleOf: ScaleOf,
@@ -70,7 +79,10 @@ export function functionView(
   };
 }
 
-/** Sums over the revisions with traffic. The others are scaling down, or are called by their own address. */
+/**
+ * Sums the scale over the revisions with traffic. The others are scaling down, or are called by their own
+ * address.
+ */
 export function sumOf(
   { routes }: FunctionRecord,
   scaleOf: ScaleOf,
@@ -91,7 +103,7 @@ export function urlsOf(name: string, callers: readonly string[]): string[] {
   return callers.map((caller) => `${caller}/function/${name}`);
 }
 
-/** With the scheme and port of a data plane's base URL. */
+/** Returns the URL of a route, with the scheme and port of the base URL `caller`. */
 export function routeUrl(route: HostRoute, caller: string): string {
   const { host, path } = splitRoute(route);
   const origin = caller.replace(/\/\/.*?(?=(?::\d+)?$)/, () => `//${host}`);
@@ -143,7 +155,10 @@ export function revisionViews(record: FunctionRecord, scaleOf: ScaleOf): api.Rev
   });
 }
 
-/** Compares with the previous revision, if it is still kept. */
+/**
+ * Returns the keys in which a revision differs from the previous retained one. There are none without such a
+ * revision.
+ */
 export function changesOf({ name, revisions }: FunctionRecord, { number, spec }: Revision): string[] {
   const before = revisions.findLast((revision) => revision.number < number);
   if (before === undefined) return [];

@@ -1,4 +1,7 @@
-/** The problem of `baton status` for a function whose next sandbox waits for the work in a stopping one. */
+/**
+ * Words the problem of `baton status` for a function whose next sandbox cannot start until a stopping one has
+ * finished its work. `getStatus` calls it for each such row of the leader.
+ */
 import type { HeldRow } from '../../core/leader/sandboxes/awaited.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 

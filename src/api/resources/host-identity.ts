@@ -1,4 +1,8 @@
-/** Validates the addresses, names and keys of hosts. They are written into certificates and into nats.conf. */
+/**
+ * Validates the addresses, names and public keys of hosts, and the cluster's certificate authority, for the
+ * API calls of `baton host`. The checks are strict, because these values are written into certificates and
+ * into nats.conf.
+ */
 import { createPrivateKey, createPublicKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { keyHashesOf, type HostKeys, type ProcessKey } from '../../core/model/host.ts';
@@ -11,7 +15,9 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const NAME_CHARS = 253;
 /** Resolvers read such a last label as part of an IPv4 address: 127.1 is 127.0.0.1. */
 const NUMBER = /^(\d+|0x[0-9a-f]*)$/;
-/** Unspecified, multicast, broadcast and link-local addresses, and IPv4 addresses in the form of IPv6. */
+/**
+ * Matches unspecified, multicast, broadcast and link-local addresses, and IPv4 addresses in the form of IPv6.
+ */
 const NO_HOST = /^(0\.|2(2[4-9]|[3-5]\d)\.|::$|::ffff:|ff[0-9a-f]{2}:|fe[89ab][0-9a-f]:)/;
 const PUBLIC_PEM = /^-----BEGIN PUBLIC KEY-----\r?\n[A-Za-z0-9+/=\r\n]{100,200}-----END PUBLIC KEY-----\s*$/;
 
@@ -24,7 +30,11 @@ function isName(name: string): boolean {
   );
 }
 
-/** @returns its only spelling: lower case, IPv6 compressed and without brackets @throws BatonError `invalid-argument` */
+/**
+ * Validates a DNS name or IP address, and returns its canonical spelling: lower case, and IPv6 compressed and
+ * without brackets.
+ * @throws BatonError `invalid-argument`
+ */
 export function hostAddress(text: string, path: string): string {
   const bare = withoutBrackets(text);
   const invalid = (problem: string): Error =>
@@ -45,12 +55,15 @@ export function hostAddress(text: string, path: string): string {
   return name;
 }
 
-/** As a field of a host's row, which has no undefined values. */
+/**
+ * Validates an optional public address. The result is spread into a host's row, which has no undefined
+ * values.
+ */
 export function publicAddressField(text: string | undefined, path: string): { publicAddress?: string } {
   return text === undefined ? {} : { publicAddress: hostAddress(text, path) };
 }
 
-/** A further name of a certificate, which may begin with `*.`. */
+/** Validates a further name of a certificate, which may begin with `*.`. */
 export function certificateName(text: string, path: string): string {
   return text.startsWith('*.') && isIP(text.slice(2)) === 0
     ? `*.${hostAddress(text.slice(2), path)}`
@@ -72,12 +85,15 @@ function processKey(pem: string, path: string): ProcessKey {
   const parsed = PUBLIC_PEM.test(pem) ? attempt(() => createPublicKey(pem)) : undefined;
   if (parsed === undefined || !isP256(parsed))
     throw invalidField(path, 'not an ECDSA P-256 public key', 'send its SubjectPublicKeyInfo as PEM');
-  // One key has several encodings, and each has another hash.
+  // One key has several encodings, and each has another hash, so the key is encoded anew.
   const key = createPublicKey({ key: parsed.export({ format: 'jwk' }), format: 'jwk' });
   return { pem: key.export({ type: 'spki', format: 'pem' }).toString(), hash: keyHashOf(key) };
 }
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Validates the public keys of a host's processes, which must all differ.
+ * @throws BatonError `invalid-argument`
+ */
 export function hostKeys(given: PerProcess | undefined, isReplica: boolean, path: string): HostKeys {
   const keyOf = (unit: keyof PerProcess): ProcessKey => processKey(given?.[unit] ?? '', `${path}.${unit}`);
   if (!isReplica && (given?.nats || given?.controlPlane))
@@ -97,7 +113,10 @@ export function hostKeys(given: PerProcess | undefined, isReplica: boolean, path
   return keys;
 }
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Validates the certificate and the private key of an authority.
+ * @throws BatonError `invalid-argument`
+ */
 export function authorityText(cert: string, key: string): AuthorityText {
   const certificate = attempt(() => new X509Certificate(cert));
   if (

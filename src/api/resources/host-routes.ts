@@ -1,10 +1,12 @@
 /**
- * Parses the key `routes` (docs/functions/domains.md#routes) into canonical host routes.
+ * The schema of the function key `routes`, which lists the host names and paths that lead to a function
+ * (docs/functions/domains.md#routes). settings.ts uses it, and it returns each route in a canonical form.
  *
- * Hosts match in any case, with any port and with a final dot, and are stored as Punycode. Hosts that already name functions or data planes
- * are refused: single labels, IP addresses, names under `domain`, and a data plane's advertised host. `/users/{id}` and `/api/*` are
- * refused, and `/users/:id` is matched literally, with a warning. For the claims of tokens, a wildcard and the hosts that it covers count as
- * one.
+ * Hosts match in any case, with any port and with a final dot, and are stored as Punycode. Hosts that already
+ * name functions or data planes are refused: single labels and IP addresses here, and by the leader also
+ * names under `domain` and a data plane's advertised host. `/users/{id}` and `/api/*` are refused, and
+ * `/users/:id` is matched literally, with a warning. When the leader checks which token may use a host, a
+ * wildcard and the hosts that it covers count as one.
  */
 import { domainToASCII } from 'node:url';
 import { z } from 'zod';
@@ -13,9 +15,12 @@ import { limits } from '../../lib/limits.ts';
 import { truthOf } from '../../lib/truth.ts';
 
 const LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
-/** RFC 1035, section 2.3.4. */
+/** The length of the longest host name (RFC 1035, section 2.3.4). */
 const HOST_CHARS = 253;
-/** The characters of a path segment (RFC 3986, section 3.3) without `;` and `*`, and encoded bytes above ASCII. */
+/**
+ * Matches the characters of a path segment (RFC 3986, section 3.3) without `;` and `*`, encoded spaces, and
+ * encoded bytes above ASCII.
+ */
 const SEGMENT = /^(?:[\w.~!$&'()+,=:@-]|%[89A-F][0-9A-F]|%20)+$/;
 
 class InvalidRoute extends Error {}
@@ -95,7 +100,7 @@ const writtenRoute = z
     }
   });
 
-/** Also one route, or several with commas between them. */
+/** Accepts a list, one route, or a text with commas between routes. */
 function listOf(written: unknown): unknown {
   if (typeof written === 'string') return written.split(',').filter((route) => route.trim() !== '');
   return written === null ? [] : [written].flat();

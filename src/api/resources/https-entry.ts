@@ -1,4 +1,7 @@
-/** Validates the certificates and the ACME account of a backup, whose entries come from a client. */
+/**
+ * Validates the entries of a backup that contain certificates or the ACME account. The API's calls for a
+ * restore use it, because those entries come from a client.
+ */
 import { z } from 'zod';
 import type { HttpsEdit } from '../../core/model/https.ts';
 import { invalidField } from './invalid.ts';

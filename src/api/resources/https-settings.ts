@@ -1,4 +1,7 @@
-/** Parses the setting `hsts`, and the options of `baton https enable` (docs/functions/domains.md#https). */
+/**
+ * Parses two inputs for HTTPS (docs/functions/domains.md#https): the function setting `hsts`, for
+ * settings.ts, and the options of `baton https enable`, for the API call `enableHttps`.
+ */
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { isPublicAuthority } from '../../core/https/public-authorities.ts';
@@ -21,7 +24,7 @@ const HSTS_HINT =
 const MAX_TEXT_CHARS = 2_048;
 const DNS_PORT = 53;
 
-/** A number is seconds, as in the header. */
+/** Converts a duration to seconds. A plain number already is seconds, as in the header. */
 function secondsOf(written: unknown): unknown {
   if (typeof written !== 'string') return written;
   return /^\d+$/.test(written) ? Number(written) : (millisecondsOf(written) ?? Number.NaN) / 1_000;
@@ -51,7 +54,11 @@ export const hsts: z.ZodType<Hsts | false> = z.unknown().transform((written, con
   return z.NEVER;
 });
 
-/** @param present the directory of the cluster's account @throws BatonError `invalid-argument` that names the field */
+/**
+ * Validates the options of the ACME account.
+ * @param present the ACME directory of the cluster's present account
+ * @throws BatonError `invalid-argument` that names the field
+ */
 export function enableRequestOf(
   request: api.EnableHttpsRequest,
   present: string = LETS_ENCRYPT,

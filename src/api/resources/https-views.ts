@@ -1,4 +1,8 @@
-/** Certificates for callers in API replies: their rows, the URLs of routes, and the problems of `baton status`. */
+/**
+ * Presents the certificates that data planes serve to callers, in the API's replies: as rows, in the URLs of
+ * routes, and as problems of `baton status`. The certificates of the cluster's own processes are in
+ * certificate-views.ts.
+ */
 import type { CertificateRow, CertificateState } from '../../core/https/states.ts';
 import type { DataPlaneRow } from '../../core/leader/types.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
@@ -9,16 +13,22 @@ import { LACKS_ISSUER, lacksIssuer } from '../../tls/chain-warnings.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { callersOf, routeUrl } from './function-views.ts';
 
-/** Of the functions and hosts in a row, and of the rows in the reply to a change. A wildcard may serve thousands. */
+/**
+ * The most functions and hosts in a row, and the most rows in the reply to a change. A wildcard may serve
+ * thousands.
+ */
 const MAX_LISTED = 20;
 
 type Table = ReadonlyTables['https'];
 
-/** A token with a prefix sees the certificates of its functions, and those that were uploaded under its prefix. */
+/**
+ * Returns the rows that a token may see. One with a prefix sees the certificates of its functions, and those
+ * that were uploaded under its prefix.
+ */
 export function visibleRows(rows: readonly CertificateRow[], by: Pick<ApiToken, 'prefix'>): CertificateRow[] {
   return rows.flatMap((row) => {
     const functions = row.functions.filter((name) => reaches(by, name));
-    // The other hosts of a shared certificate may be another prefix's.
+    // The hosts of a shared certificate are hidden, because some may belong to another prefix.
     const hosts = functions.length === row.functions.length ? row.hosts : [];
     return functions.length > 0 || reaches(by, row.certificate?.prefix ?? '')
       ? [{ ...row, hosts, functions }]
@@ -53,11 +63,18 @@ export function certificateRowView({
 export const servedView = (rows: readonly CertificateRow[]): api.Certificate[] =>
   rows.slice(0, MAX_LISTED).map(certificateRowView);
 
-/** Each chain is parsed once. Parsing all at once could block the leader for seconds, so later lists take the rest. */
+/** A cache of whether each certificate's chain lacks its issuer. */
 const lackingIssuer = new WeakMap<Certificate, boolean>();
+/**
+ * One reply parses at most this many chains, and later replies the rest. Parsing all at once could block the
+ * leader for seconds.
+ */
 const CHAINS_AT_ONCE = 200;
 
-/** Adds the reason for which callers may reject a valid upload. */
+/**
+ * Adds a reason to the row of each uploaded certificate whose chain lacks its issuer, because callers may
+ * reject it.
+ */
 export function withChainWarnings(rows: readonly api.Certificate[], table: Table): api.Certificate[] {
   let left = CHAINS_AT_ONCE;
   return rows.map((row) => {
@@ -77,7 +94,11 @@ function publicPort(dataPlanes: readonly DataPlaneRow[], scheme: keyof PublicPor
   return dataPlanes.map(({ live, info }) => (live ? info?.publicPorts?.[scheme] : 0)).find(Boolean);
 }
 
-/** With the public port if the host has or will get a certificate, and otherwise with that of a data plane's base URL. Empty: none is live. */
+/**
+ * Returns a route's URL, or an empty text if no data plane is live. It has the public port if the host has or
+ * will get a certificate, or if the route is for plain HTTP. Otherwise it has the port of a data plane's base
+ * URL.
+ */
 export function urlOfRoute(route: HostRoute, table: Table, dataPlanes: readonly DataPlaneRow[]): string {
   const { host, isHttp } = splitRoute(route);
   const isOrdered = table.account?.isEnabled === true && !host.endsWith('.localhost');
@@ -89,7 +110,9 @@ export function urlOfRoute(route: HostRoute, table: Table, dataPlanes: readonly 
   return base === undefined ? '' : routeUrl(route, base);
 }
 
-/** Undefined: some data plane serves HTTPS, or none has reported. */
+/**
+ * Returns the problem that no data plane serves HTTPS. There is none before a live data plane has reported.
+ */
 export function listenerProblem(dataPlanes: readonly DataPlaneRow[]): api.Problem | undefined {
   if (!dataPlanes.some(({ live, info }) => live && info) || publicPort(dataPlanes, 'https') !== undefined)
     return undefined;
@@ -108,7 +131,10 @@ const PROBLEMS: Partial<Record<CertificateState, (name: string) => string>> = {
   failed: (name) => `no certificate can be ordered for ${name}`,
 };
 
-/** One problem for each state, with the certificate that expires first. A new host that waits for DNS is none. */
+/**
+ * Returns one problem for each bad state, which names the certificate that expires first. A new host that
+ * waits for DNS is no problem.
+ */
 export function certificateProblems(rows: readonly CertificateRow[], deliveryProblem: string): api.Problem[] {
   const expiry = ({ certificate }: CertificateRow): number => certificate?.notAfterMs ?? 0;
   const problems = Object.entries(PROBLEMS).flatMap(([state, text]) => {

@@ -1,4 +1,7 @@
-/** Validates the request of `InitHosts`. Errors never quote a secret. */
+/**
+ * Validates the request of `InitHosts`, the call that creates a cluster's table of hosts, with its authority
+ * and its credentials. Errors never quote a secret.
+ */
 import { keyHashesOf } from '../../core/model/host.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -16,7 +19,7 @@ import { hashOfHostSecret } from './join-token.ts';
 const DAY_MS = 86_400_000;
 const DEFAULT_LIFETIME_MS = 90 * DAY_MS;
 
-/** The characters that configuration files and nats.conf accept. */
+/** Validates a secret, which may have only characters that configuration files and nats.conf accept. */
 function secret(text: string | undefined, path: string): string {
   if (text !== undefined && /^[A-Za-z0-9._~+/=-]{16,256}$/.test(text)) return text;
   throw invalidField(

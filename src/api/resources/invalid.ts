@@ -1,8 +1,11 @@
-/** Errors about invalid input: one line that names the field and the fix. */
+/**
+ * Creates the errors about invalid input that the API's handlers and parsers throw. Each is one line that
+ * names the field, with a hint for the fix.
+ */
 import type { z } from 'zod';
 import { BatonError } from '../../lib/errors.ts';
 
-/** By their names in schemas. */
+/** The wording of types in errors, by their names in zod's schemas. */
 const TYPES: Readonly<Record<string, string>> = {
   ...{ int: 'a whole number', number: 'a number', string: 'text', boolean: 'true or false' },
   ...{ array: 'a list', object: 'a map', record: 'a map' },
@@ -13,9 +16,9 @@ export function invalidField(path: string, message: string, hint: string): Baton
 }
 
 /**
- * The error for the first problem that a schema found.
- * @param where prefix of the field's path
- * @param whole name of the input, for a problem that is in no field
+ * Returns the error for the first problem that a schema found.
+ * @param where the prefix of the field's path
+ * @param whole the name of the input, for a problem that is in no field
  */
 export function invalidInput(error: z.ZodError, where: string, whole: string, hint: string): BatonError {
   const issue = error.issues[0];

@@ -1,4 +1,8 @@
-/** The texts of join tokens and host secrets. Both are random, and stored only as hashes. */
+/**
+ * Creates and parses the two credentials of hosts. A join token admits a new host, and contains the
+ * fingerprint of the cluster's authority, so that the host can verify the cluster. A host secret
+ * authenticates a host that has joined. Both are random, and the cluster stores only their hashes.
+ */
 import { randomBytes } from 'node:crypto';
 import { joinTokenId } from '../../core/hosts/admission.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -7,12 +11,18 @@ import { hashOfSecret } from './token-secret.ts';
 
 const JOIN_TOKEN = /^baton_join_([0-9a-f]{64})_[0-9a-f]{32}$/;
 
-/** @param fingerprint of the authority: `sha256:HEX` */
+/**
+ * Creates a join token.
+ * @param fingerprint that of the cluster's authority, as `sha256:HEX`
+ */
 export function newJoinToken(fingerprint: string): string {
   return `baton_join_${fingerprint.replace('sha256:', '')}_${randomBytes(16).toString('hex')}`;
 }
 
-/** @returns the fingerprint of the authority that the token pins @throws BatonError `unauthorized` */
+/**
+ * Returns the fingerprint of the authority that the token pins.
+ * @throws BatonError `unauthorized`
+ */
 export function parseJoinToken(token: string): { readonly fingerprint: string } {
   const hex = JOIN_TOKEN.exec(token)?.[1];
   if (hex !== undefined) return { fingerprint: `sha256:${hex}` };
@@ -22,7 +32,10 @@ export function parseJoinToken(token: string): { readonly fingerprint: string } 
   });
 }
 
-/** @param text a token's id, or the token itself @throws BatonError `invalid-argument`, which does not quote it */
+/**
+ * Returns the id of a join token, given that id or the token itself.
+ * @throws BatonError `invalid-argument`, which does not quote the text
+ */
 export function parseJoinTokenId(text: string): string {
   if (JOIN_TOKEN.test(text)) return joinTokenId(hashOfSecret(text));
   if (/^[0-9a-f]{12}$/.test(text)) return text;

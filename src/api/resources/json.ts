@@ -1,9 +1,12 @@
-/** Reads JSON whose numbers may be meant as text, such as a version among variables. */
+/**
+ * Parses a function document that arrives as JSON over HTTP. Its numbers may be meant as text, such as a
+ * version among the variables, and JSON.parse alone would change their spelling.
+ */
 
 const TEXT_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
 
 /**
- * Numbers other than plain integers become the text that was written: 1.10 is not 1.1.
+ * Parses JSON. Numbers other than plain integers become the text that was written, because 1.10 is not 1.1.
  * @throws SyntaxError if it is not JSON
  */
 export function parseWrittenJson(json: string): unknown {

@@ -1,4 +1,7 @@
-/** The secrets of callers' keys. They are hashed like those of tokens (token-secret.ts). The prefix lets scanners find a leaked one. */
+/**
+ * Creates and validates the secrets and names of the keys with which callers call a function. The secrets are
+ * hashed like those of tokens (token-secret.ts). Their prefix lets scanners find a leaked one.
+ */
 import { randomBytes } from 'node:crypto';
 import { isLabel } from '../../lib/ids.ts';
 import { invalidField } from './invalid.ts';
@@ -6,7 +9,10 @@ import { invalidField } from './invalid.ts';
 export const newKeySecret = (): string => `baton_key_${randomBytes(32).toString('hex')}`;
 export const isKeySecret = (text: string): boolean => /^baton_key_[0-9a-f]{64}$/.test(text);
 
-/** The error does not repeat the text, which may be a secret. @throws BatonError `invalid-argument` */
+/**
+ * Validates the name of a key. The error does not repeat the text, which may be a secret.
+ * @throws BatonError `invalid-argument`
+ */
 export function keyName(text: string): string {
   if (isLabel(text)) return text;
   throw isKeySecret(text)

@@ -1,7 +1,13 @@
-/** Keys of function documents that people write differently: short forms, the words of other platforms, and typing mistakes. */
+/**
+ * Recognizes the keys of function documents that people write differently, mainly for written.ts. Short
+ * forms, such as `timeout` for `timeoutMs`, are accepted. For the words of other platforms and for typing
+ * mistakes, it finds the key that an error should suggest.
+ */
 import { REVISION_KEYS } from '../../core/model/revision-keys.ts';
 
-/** The path of the key that a short form stands for. Its value must have a unit. */
+/**
+ * The short forms, each with the path of the key that it stands for. A short form's value must have a unit.
+ */
 export const SHORT_KEYS: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   REVISION_KEYS.flatMap(({ name, short = {} }) =>
     typeof short === 'string'
@@ -10,7 +16,7 @@ export const SHORT_KEYS: Readonly<Record<string, readonly string[]>> = Object.fr
   ),
 );
 
-/** What to write instead of a key of another platform, by its lower-case letters. */
+/** The keys of other platforms, as lower-case letters, each with the key to write instead. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('min and max', 'replicas', 'scale', 'instances', 'autoscaling'),
   ...named('min', 'minscale', 'minreplicas', 'mininstances', 'minimum', 'minsandboxes'),
@@ -61,7 +67,7 @@ function named(key: string, ...others: readonly string[]): Readonly<Record<strin
 }
 
 /**
- * What to write instead of an unknown key.
+ * Returns a hint for an unknown key, or undefined if it resembles no key.
  * @param known the keys that are valid in its place
  */
 export function keyHint(key: string, known: readonly string[]): string | undefined {
@@ -76,7 +82,7 @@ export function keyHint(key: string, known: readonly string[]): string | undefin
 
 const lettersOf = (key: string): string => key.toLowerCase().replaceAll(/[^a-z0-9]/g, '');
 
-/** The closest key, if at most a third of its letters is different. */
+/** Returns the closest key, if at most a third of its letters, or a single one, is different. */
 function similar(letters: string, known: readonly string[]): string | undefined {
   const [best] = known
     .map((key) => ({ key, distance: distanceBetween(letters, lettersOf(key)) }))
@@ -85,7 +91,10 @@ function similar(letters: string, known: readonly string[]): string | undefined 
   return best?.key;
 }
 
-/** Insertions, deletions, replacements and swaps of neighbours that turn one text into the other (optimal string alignment). */
+/**
+ * Counts the insertions, deletions, replacements and swaps of neighbours that turn one text into the other
+ * (optimal string alignment).
+ */
 function distanceBetween(a: string, b: string): number {
   let before: readonly number[] = [];
   let last: readonly number[] = Array.from({ length: b.length + 1 }, (_, j) => j);

@@ -1,4 +1,7 @@
-/** The problems of `baton status` for functions that lack memory now, or would after the loss of a host. */
+/**
+ * Words the problems of `baton status` for functions that lack memory now, or would after the loss of a host.
+ * `getStatus` passes it the leader's view of the memory.
+ */
 import type { MemoryView } from '../../core/leader/types.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 

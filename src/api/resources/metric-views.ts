@@ -1,4 +1,7 @@
-/** Converts the leader's figures about a function and its revisions to API messages. */
+/**
+ * Converts the leader's figures about a function and its revisions to API messages, for the call
+ * `listMetrics`. A function's figures are those of its revisions together.
+ */
 import type { RevisionActivity } from '../../core/leader/views/activity.ts';
 import { RequestHistory, type RequestFigures } from '../../core/metrics/request-history.ts';
 import { mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
@@ -14,7 +17,7 @@ export interface ViewOptions {
   readonly leader: LeaderState;
   readonly nowMs: number;
   readonly withHistory: boolean;
-  /** Lists every revision, each with its own history. */
+  /** Whether every revision is listed, each with its own history. Otherwise only those in use are. */
   readonly isDetailed: boolean;
 }
 
@@ -58,7 +61,10 @@ export function functionMetrics(
   };
 }
 
-/** A function's requests are those of its revisions, and those that baton refused before it chose one. */
+/**
+ * Returns the histories that make up a function's requests: those of its revisions, and those of requests
+ * that baton refused before it chose a revision.
+ */
 export const historiesOf = (all: readonly RevisionActivity[]): RequestHistory[] =>
   all.flatMap(({ history, refusals }) => [history ?? [], refusals ?? []].flat());
 

@@ -1,4 +1,7 @@
-/** Lists in pages. A page token is the key of the last row sent, so it stays valid when rows come and go, and under another leader. */
+/**
+ * Divides the API's lists into pages for its handlers, and joins the pages again for clients. A page token is
+ * the key of the last row sent, so it stays valid when rows come and go, and under another leader.
+ */
 import { limits } from '../../lib/limits.ts';
 
 export interface PageRequest {
@@ -15,23 +18,32 @@ interface MessageType<Row> {
   encode(row: Row): { finish(): Uint8Array };
 }
 
-/** Tag and length of a row in its reply. */
+/** The bytes for the protobuf tag and length of a row in its reply. */
 const FRAME_BYTES = 4;
 
-/** The size of a message on the wire. */
+/** Returns the size of a row on the wire. */
 export function bytesOf<Row>(type: MessageType<Row>, row: Row): number {
   return type.encode(row).finish().length + FRAME_BYTES;
 }
 
-/** A client that does not ask for pages would not notice a page token, so it gets all rows. */
+/**
+ * Whether the client asks for pages. One that does not would not notice a page token, so it gets all rows.
+ */
 export const wantsPages = ({ pageSize, pageToken }: PageRequest): boolean =>
   (pageSize ?? pageToken) !== undefined;
 
-/** @param count of the rows that it has @param bytes including the next row */
+/**
+ * Whether the page has no room for the next row. An empty page always has room.
+ * @param count the number of rows that it has
+ * @param bytes its size with the next row
+ */
 export const isPageFull = ({ pageSize }: PageRequest, count: number, bytes: number): boolean =>
   count > 0 && (count === pageSize || bytes > limits.pageBytes);
 
-/** Pages follow the order of keys; within one, rows keep their order. */
+/**
+ * Returns the requested page. Pages follow the order of keys, but within a page the rows keep the order of
+ * `all`.
+ */
 export function pageOf<Row>(
   all: readonly Row[],
   request: PageRequest,
@@ -53,7 +65,7 @@ export function pageOf<Row>(
   return rows.length === left.length ? { rows } : { rows, nextPageToken: last };
 }
 
-/** {@link pageOf} for messages whose key is their `id`. */
+/** Calls {@link pageOf} for messages whose key is their `id`. */
 export function pageById<Row extends { readonly id: string }>(
   type: MessageType<Row>,
   all: readonly Row[],
@@ -67,7 +79,7 @@ export function pageById<Row extends { readonly id: string }>(
   );
 }
 
-/** For clients: the last page, with the rows of all. */
+/** Reads all pages, and returns the last one with the rows of all in its `fields`. */
 export async function allPages<Reply>(
   fields: readonly string[],
   ask: (pageToken: string) => Promise<Reply>,

@@ -1,11 +1,14 @@
-/** The setting `preview`, which `baton deploy --preview` writes (docs/functions/ci.md#previews). */
+/**
+ * The schema of the setting `preview`, for settings.ts. It marks a function as part of a preview, a temporary
+ * copy of a project, and `baton deploy --preview` writes it (docs/functions/ci.md#previews).
+ */
 import { z } from 'zod';
 import { isTag } from '../../core/model/address.ts';
 import type { Preview } from '../../core/model/settings.ts';
 import { isLabel } from '../../lib/ids.ts';
 
 export const PREVIEW_NAME_HINT = 'use a-z, 0-9 and "-", not only digits and no "--", such as pr-12';
-/** The end of the year 9999. */
+/** The latest expiry that is accepted, which is the end of the year 9999. */
 const LATEST_MS = 253_402_300_799_999;
 
 export const preview: z.ZodType<Preview> = z

@@ -1,4 +1,9 @@
-/** Turns the conditions that processes report into the problems of `baton status`, each with its host, its cause and the repair. */
+/**
+ * Builds the list `problems` of a status reply, for `getStatus`. Each process reports its condition: its
+ * host, its clock, and the faults that its own checks have found. This file turns those into problems with
+ * their host, cause and repair, and adds the problems that the caller has collected elsewhere. health.ts
+ * later derives further problems from the whole reply.
+ */
 import { MAX_SKEW_MS } from '../../core/clock/cluster-time.ts';
 import type { Fault } from '../../core/model/condition.ts';
 import { olderReleaseError } from '../../core/model/older-release.ts';
@@ -12,21 +17,22 @@ const MAX_IDS = 5;
 
 type ReportedFault = Omit<Fault, 'kind'> & { readonly kind: string };
 
+/** A live process that has reported its condition. */
 interface Reporter {
   readonly id: string;
   readonly host: string;
-  /** Its clock now. */
+  /** The present time by the process's clock. */
   readonly wallMs: number;
   readonly faults: readonly ReportedFault[];
-  /** Where data planes connect to it. */
+  /** The address at which data planes connect to the process. */
   readonly listener?: string;
 }
 
 export interface ProblemFacts {
   readonly replicas: readonly api.Replica[];
-  /** Undefined: there is no leader. */
+  /** The workers and data planes, or undefined if there is no leader. */
   readonly others: Processes | undefined;
-  /** The leader, if its links are much worse than a follower's. */
+  /** The id of the leader, if its links are much worse than a follower's. */
   readonly badlyLinked?: string | undefined;
   readonly ofHosts: readonly api.Problem[];
   readonly ofVolumes?: readonly api.Problem[];
@@ -36,14 +42,20 @@ export interface ProblemFacts {
   readonly ofSpread?: readonly api.Problem[];
   readonly ofMemory?: readonly api.Problem[];
   readonly ofProcesses?: readonly api.Problem[];
-  /** Undefined: the cluster has no certificates for callers, so nobody misses a public port. */
+  /**
+   * The problems of HTTPS. They are undefined if the cluster has no certificates for callers, and then a
+   * missing public port is no problem.
+   */
   readonly ofHttps?: readonly api.Problem[] | undefined;
-  /** Otherwise the state of the queue has the cause. */
+  /**
+   * Whether the queue works for the leader. If not, its state has the cause, and the data planes' faults with
+   * it are omitted.
+   */
   readonly isQueueWell: boolean;
   readonly mayShow: (functionName: string) => boolean;
 }
 
-/** @returns the critical problems first, and the time of most processes */
+/** Returns the problems, with the critical ones first, and the median of the processes' clocks. */
 export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'problems' | 'wallMs'> {
   const all = reportersOf(facts);
   const wallMs = all.map((one) => one.wallMs).sort((a, b) => a - b)[Math.floor((all.length - 1) / 2)];
@@ -131,7 +143,7 @@ function clockProblems(all: readonly Reporter[], usualMs: number): api.Problem[]
   });
 }
 
-/** Processes that report the same fault share one problem. */
+/** Returns the problems for the reported faults. Processes that report the same fault share one problem. */
 function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Problem[] {
   const byId = new Map(all.map((one) => [one.id, one]));
   const reported = all.flatMap(({ id, host, faults }) => faults.map((fault) => ({ id, host, ...fault })));

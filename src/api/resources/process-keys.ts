@@ -1,4 +1,8 @@
-/** The keys `release`, `processes` and `web` of a function document. */
+/**
+ * The schemas and rules of the function keys for commands that serve no requests. `release` runs once before
+ * a new revision, `processes` run in the background, and `web: false` leaves a function with only those. The
+ * schemas are part of the scaling keys, and spec.ts checks the rules.
+ */
 import { z } from 'zod';
 import type { FunctionSpec } from '../../core/model/function.ts';
 import type { FunctionSettings } from '../../core/model/settings.ts';
@@ -28,6 +32,7 @@ type Keys = Pick<FunctionSpec['scaling'], 'release' | 'releaseTimeoutMs' | 'proc
   Pick<FunctionSpec['routing'], 'web'> &
   Pick<FunctionSettings, 'triggers'>;
 
+/** Returns the first violated rule between these keys, if there is one. */
 export function processProblemOf(keys: { readonly [Key in keyof Keys]: Keys[Key] | undefined }):
   readonly [path: string, message: string, hint: string] | undefined {
   const { release = '', web, min = 0, initial = 0, triggers = [] } = keys;

@@ -1,4 +1,7 @@
-/** Validates the prefix and the limits of a quota. */
+/**
+ * Validates the prefix and the limits of a quota, for the API's calls that set, delete or restore one. A
+ * quota limits the functions whose names begin with its prefix.
+ */
 import {
   amountText,
   limitsIn,
@@ -11,7 +14,7 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from './invalid.ts';
 import { parsePrefix } from './token.ts';
 
-/** The fields of the API, and the highest limit of each. */
+/** The API's field for each resource, and its highest limit. */
 const FIELDS = {
   sandboxes: ['sandboxes', 1_000_000_000],
   memoryMiB: ['memoryMib', 2 ** 30],
@@ -20,7 +23,11 @@ const FIELDS = {
   queueBytes: ['queueBytes', 2 ** 50],
 } as const;
 
-/** An unset variable in a script must not limit the whole cluster. @throws BatonError `invalid-argument` */
+/**
+ * Validates a prefix. An empty one is refused, because an unset variable in a script must not limit the whole
+ * cluster.
+ * @throws BatonError `invalid-argument`
+ */
 export function parseQuotaPrefix(prefix: string): string {
   if (prefix === '')
     throw invalidField('prefix', 'empty', 'give the beginning of function names, such as shop-');
@@ -41,7 +48,10 @@ export function demandValidLimits(limits: QuotaLimits): void {
   }
 }
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Returns the limits that the request sets, and the resources whose limits it removes.
+ * @throws BatonError `invalid-argument`
+ */
 export function parseLimits(request: api.SetQuotaRequest): {
   limits: QuotaLimits;
   unlimited: QuotaResource[];

@@ -1,4 +1,8 @@
-/** Validates a receiver of alerts. No error quotes a value that could be its URL. */
+/**
+ * Validates a receiver of alerts, which is a URL that gets the cluster's problems, or a periodic heartbeat
+ * instead. The API's calls that add or restore one use it. The URL is a secret, so no error quotes a value
+ * that could be it.
+ */
 import { ALERT_FORMATS, type Receiver } from '../../core/model/upkeep.ts';
 import { isLabel } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -21,11 +25,17 @@ export function receiverName(name: string): string {
   );
 }
 
-/** @param stored the receiver that it replaces, for the omitted fields @throws BatonError `invalid-argument` */
+/**
+ * Parses a receiver.
+ * @param stored the receiver that it replaces, which supplies the omitted fields
+ * @throws BatonError `invalid-argument`
+ */
 export function parseReceiver(request: Request, stored?: Pick<Receiver, 'format' | 'afterMs'>): NewReceiver {
   const name = receiverName(request.name);
   const url = parseUrl(request.url.trim());
   const format = formatOf(request, url, stored?.format);
+  // A heartbeat stores its interval in `afterMs`, so the value is not inherited between a heartbeat and
+  // another format.
   const keptMs = (format === 'heartbeat') === (stored?.format === 'heartbeat') ? stored?.afterMs : undefined;
   const afterMs = request.heartbeatMs ?? request.afterMs ?? keptMs ?? DEFAULT_AFTER_MS;
   if (!(afterMs >= RANGE_MS.least && afterMs <= RANGE_MS.most))

@@ -1,4 +1,8 @@
-/** Problems of the replicas' logs and files, which need an operator. */
+/**
+ * Finds the problems of the replicas' logs and files that need an operator, for the status. Mainly these are
+ * diverged replicas, whose histories differ. The control plane uses the same hints for the repair in its own
+ * messages.
+ */
 import { majorityOf } from '../../core/raft/membership.ts';
 import { keysText } from '../../lib/wording.ts';
 import type { Problem, Replica } from '../../wire/gen/baton/api/v1/api.ts';
@@ -7,10 +11,14 @@ export const RECOVERY_PAGE = 'docs/operate/backup.md#disaster-recovery';
 
 const startEmpty = (id: string): string => `stop ${id}, move its data directory away, and start it empty`;
 
-/** The majority need not have the state that the operator wants, so nothing is deleted. */
+/**
+ * Returns the repair for a replica that differs from the majority. It deletes nothing, because the majority
+ * need not have the state that the operator wants.
+ */
 export const minorityRepair = (id: string): string =>
   `${startEmpty(id)}; to keep its state instead, see ${RECOVERY_PAGE}`;
 
+/** Whether the two replicas are known to have different histories. */
 function differ(a: Replica, b: Replica): boolean {
   if (a.checks?.diverged.includes(b.id) || b.checks?.diverged.includes(a.id)) return true;
   if (a.appliedIndex === 0 || b.appliedIndex === 0) return false;
@@ -18,10 +26,11 @@ function differ(a: Replica, b: Replica): boolean {
   return a.appliedIndex === b.appliedIndex && a.stateHash !== b.stateHash;
 }
 
-/** The replicas that differ from a majority with one history. */
+/** Returns the replicas that differ from a majority with one history. */
 export function minorityOf(replicas: readonly Replica[]): Replica[] {
   const voters = replicas.filter(({ learner }) => !learner);
-  // A leader ignores no replica that it reaches, so its proof also holds for them.
+  // A leader does not reach a replica that has diverged from it, so its proof also holds for each voter that
+  // it reaches.
   const opposes = (voter: Replica, one: Replica): boolean =>
     differ(voter, one) ||
     replicas.some(
@@ -47,7 +56,10 @@ export function divergenceProblems(replicas: readonly Replica[]): Problem[] {
   return [{ ...problem, message, hint }];
 }
 
-/** The operator has chosen the state of a recovered replica, so emptying it is not the first advice. */
+/**
+ * Words the problem of a replica in the minority. If it was recovered into a higher epoch, the operator has
+ * chosen its state, so emptying it is not the first advice.
+ */
 function minorityText(
   { id, checks }: Replica,
   others: readonly Replica[],
@@ -64,7 +76,10 @@ function minorityText(
   };
 }
 
-/** Work that would fail under one of the replicas. */
+/**
+ * Returns the problems in the replicas' own files and sources, which would make work fail while that replica
+ * leads.
+ */
 export function leaderFileProblems(replicas: readonly Replica[]): Problem[] {
   const sources = [...new Set(replicas.flatMap(({ checks }) => checks?.sources ?? []))];
   return replicas.flatMap(({ id, checks }) => {

@@ -1,8 +1,15 @@
+/**
+ * Parses the request id of a mutation, by which a retry takes effect only once. Its text is `<base>-<nonce>`:
+ * a recent commit index, and a random text that the client chooses.
+ */
 import type { RequestId } from '../../core/model/metadata.ts';
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
 import { invalidField } from './invalid.ts';
 
-/** `<base>-<nonce>`. Each token has ids of its own: it can neither spend another's nor get the answer to it. Undefined: it is malformed. */
+/**
+ * Returns the id, or undefined if it is malformed. A part of a named token's hash is appended to the nonce,
+ * so that a token can neither use up another's id nor get the reply to it.
+ */
 export function findRequestId(text: string, by: ApiToken): RequestId | undefined {
   const match = /^(\d{1,15})-([A-Za-z0-9_-]{1,64})$/.exec(text);
   const owner = by === ROOT ? '' : `.${by.hash.slice(0, 32)}`;

@@ -1,4 +1,8 @@
-/** Checks a token's role and prefix (docs/operate/users.md#tokens). */
+/**
+ * Checks the rights of an API token (docs/operate/users.md#tokens). Its role decides which calls it may make,
+ * and service.ts checks that before each handler. Its prefix limits it to functions whose names begin with
+ * that, and each handler applies it, usually with `reachedName`.
+ */
 import { hasRole, reaches, type ApiToken, type Role } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { functionName, type FunctionName } from '../../lib/ids.ts';
@@ -8,9 +12,9 @@ export type Caller = Pick<ApiToken, 'name' | 'role' | 'prefix'>;
 export interface Right {
   /** The lowest role that may make the call. */
   readonly role: Role;
-  /** Completes "token ci may not …" in the error. */
+  /** The words that complete "token ci may not …" in the error. */
   readonly action?: string;
-  /** Rejects tokens with a prefix: the call would give them access outside it. */
+  /** Set this to reject tokens with a prefix, for a call that would give them access outside it. */
   readonly needsAllNames?: true;
 }
 
@@ -26,7 +30,10 @@ export function demandRight(by: Caller, { role, action = 'read', needsAllNames }
     throw forbidden(by, `${action}: it has the prefix ${by.prefix}`, 'use a token without a prefix');
 }
 
-/** Parses the name of a function. @throws BatonError `forbidden` outside the token's prefix, whether or not there is such a function */
+/**
+ * Parses the name of a function, and checks that it is within the token's prefix.
+ * @throws BatonError `forbidden` if it is not, whether or not there is such a function
+ */
 export function reachedName(by: Caller, text: string, path?: string): FunctionName {
   const name = functionName(text, path);
   if (reaches(by, name)) return name;
@@ -47,7 +54,11 @@ export function demandUnexpired({ name, expiresMs }: ApiToken, nowMs: number): v
   });
 }
 
-/** A token must not extend its own life through another one. @param expiresMs of the other; undefined: never @throws BatonError `forbidden` */
+/**
+ * Checks that a token does not extend its own life by creating another one.
+ * @param expiresMs the expiry of the other token, or undefined if it never expires
+ * @throws BatonError `forbidden`
+ */
 export function demandNoLaterExpiry(by: ApiToken, other: string, expiresMs: number | undefined): void {
   if (by.expiresMs === undefined || (expiresMs !== undefined && expiresMs <= by.expiresMs)) return;
   throw forbidden(
@@ -57,5 +68,5 @@ export function demandNoLaterExpiry(by: ApiToken, other: string, expiresMs: numb
   );
 }
 
-/** `2031-05-17 09:30:00 UTC` */
+/** Formats a time as `2031-05-17 09:30:00 UTC`. */
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;

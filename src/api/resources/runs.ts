@@ -1,9 +1,12 @@
-/** Converts runs and processes to API messages. */
+/**
+ * Converts the leader's rows for runs and processes to API messages and problems, for the API's handlers. A
+ * run is a one-off or release command, and a process is a function's command that runs in the background.
+ */
 import type { ProcessRow, RunRow } from '../../core/leader/types.ts';
 import { hasRole, type ApiToken } from '../../core/model/token.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 
-/** Arguments may hold passwords. */
+/** Returns a run's message. A `view` token sees only the program, because arguments may contain passwords. */
 export function runView({ id, worker, task, request, state, reason }: RunRow, by: ApiToken): api.Run {
   return {
     id,
@@ -20,11 +23,14 @@ export function runView({ id, worker, task, request, state, reason }: RunRow, by
   };
 }
 
-/** The first word that sets no variable. A value with quotes or a substitution may have spaces, so it gives the name of its variable. */
+/**
+ * Returns the first word of a command that sets no variable. A value with quotes or a substitution may have
+ * spaces, so for such a value it returns the name of the variable.
+ */
 export const programOf = (command: string): string =>
   /^(?:\w+=[^\s'"`\\({]*\s+)*([^\s=]*)/.exec(command)?.[1] ?? '';
 
-/** For a command of which this leader has no record. */
+/** Returns the message for a command of which this leader has no record. */
 export function unknownRun(known: Pick<api.Run, 'id' | 'function' | 'worker' | 'kind'>): api.Run {
   return {
     ...known,
@@ -38,7 +44,7 @@ export function unknownRun(known: Pick<api.Run, 'id' | 'function' | 'worker' | '
   };
 }
 
-/** For lists, which would grow by the output of every failed process. */
+/** Removes the processes' output, which would make a list grow with every failed process. */
 export const withoutLogs = (rows: readonly ProcessRow[]): api.ProcessState[] =>
   rows.map((row) => ({ ...row, log: '' }));
 

@@ -1,15 +1,17 @@
 /**
- * Schedules and time zones as other schedulers write them. A form with one meaning is translated. A form that croner accepts with another
- * meaning is only reported, because stored schedules and backups may contain it.
+ * Handles schedules and time zones as other schedulers write them, for the parser of `triggers` and for the
+ * control plane's warnings. baton evaluates cron patterns with the library croner. A foreign form with one
+ * meaning is translated. A form that croner accepts with another meaning is only reported, because stored
+ * schedules and backups may contain it.
  */
 import type { Schedule } from '../../core/model/trigger.ts';
 import { isMap } from '../../lib/objects.ts';
 
 const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
-/** Of second, minute, hour, day, month and weekday. */
+/** The highest values of second, minute, hour, day, month and weekday. */
 const HIGHEST = [59, 59, 23, 31, 12, 6];
 const ZONE_PREFIX = /^(?:CRON_)?TZ=(\S+) (.*)$/;
-/** EventBridge, Kubernetes and App Engine. */
+/** Matches an interval as EventBridge, Kubernetes and App Engine write it. */
 const INTERVAL = /^(?:rate\((.+)\)|@?every (\d.*))$/i;
 const WINDOWS_ZONES: ReadonlyMap<string, string> = new Map([
   ['pacific', 'America/Los_Angeles'],
@@ -25,7 +27,7 @@ const WINDOWS_ZONES: ReadonlyMap<string, string> = new Map([
   ['aus eastern', 'Australia/Sydney'],
 ]);
 
-/** Rewrites a trigger as it was written. Every pattern that croner accepts stays as it is. */
+/** Translates a trigger as it was written. Every pattern that croner accepts stays as it is. */
 export function translated(written: unknown): unknown {
   if (!isMap(written)) return written;
   const { cron, every, ...rest } = written;
@@ -40,6 +42,10 @@ export function translated(written: unknown): unknown {
   return { cron: patternOf(pattern), ...(timeZone !== undefined && { timeZone }), ...rest };
 }
 
+/**
+ * Translates EventBridge's `cron(…)` and Quartz's seven fields, if their year is `*`. Other patterns only get
+ * their ranges completed.
+ */
 function patternOf(text: string): string {
   const wrapped = /^cron\( ?(.*?) ?\)$/i.exec(text)?.[1];
   const fields = (wrapped ?? text).split(' ');
@@ -50,14 +56,14 @@ function patternOf(text: string): string {
   return withRanges([...fields.slice(0, -2), weekday].map((field) => (field === '?' ? '*' : field)));
 }
 
-/** Quartz and EventBridge count weekdays from 1 for Sunday. */
+/** Replaces the numbers of weekdays by names, because Quartz and EventBridge count from 1 for Sunday. */
 function withNames(weekday: string): string {
   return weekday.replaceAll(/(?<![#/\d])([1-7])(?!\d)(L?)/gi, (_, day: string, last: string) =>
     [WEEKDAYS[Number(day) - 1], last && '#L'].join(''),
   );
 }
 
-/** `5/15` becomes `5-59/15`. */
+/** Gives each step a range, so that `5/15` becomes `5-59/15`. */
 function withRanges(fields: readonly string[]): string {
   const highest = HIGHEST.slice(-fields.length);
   return fields
@@ -69,7 +75,10 @@ function withRanges(fields: readonly string[]): string {
     .join(' ');
 }
 
-/** EventBridge has `?` as the day or the weekday, and a year at the end. Undefined: the pattern is not of that form. */
+/**
+ * Returns the problem of a pattern in EventBridge's form, or undefined for any other. That form has `?` as
+ * the day or the weekday, and a year at the end.
+ */
 export function eventBridgeProblem(
   cron: string,
 ): { readonly what: string; readonly fix: string } | undefined {
@@ -79,7 +88,7 @@ export function eventBridgeProblem(
   return { what: 'has the form of EventBridge, but the first of six fields is the second', fix };
 }
 
-/** For a pattern that croner rejects. Undefined: it is of no known dialect. */
+/** Explains a pattern that croner rejects. It returns undefined if the pattern is of no known dialect. */
 export function dialectProblem(cron: string): string | undefined {
   if (ZONE_PREFIX.test(cron)) return 'names another time zone than timeZone; remove one';
   if (/^at\(/i.test(cron)) return 'is a single time; use baton invoke --async --delay';
@@ -89,7 +98,7 @@ export function dialectProblem(cron: string): string | undefined {
   return problem && `${problem.what}; ${problem.fix}`;
 }
 
-/** The fix for a time zone that is not known. */
+/** Returns the fix for a time zone that is not known. */
 export function zoneHint(timeZone: string): string {
   const [, sign, hours] = /^(?:GMT|UTC)? ?([+-]?)0?(\d|1[0-2])(?::?00)?$/i.exec(timeZone) ?? [];
   if (hours !== undefined)
@@ -98,7 +107,7 @@ export function zoneHint(timeZone: string): string {
   return windows === undefined ? 'write a name such as Europe/Berlin' : `write its IANA name, ${windows}`;
 }
 
-/** The ways in which a valid schedule may differ from its author's intention. */
+/** Returns the ways in which a valid schedule may differ from its author's intention. */
 export function doubtsAbout(schedule: Schedule): string[] {
   if (!('cron' in schedule)) return [];
   const { cron, timeZone } = schedule;

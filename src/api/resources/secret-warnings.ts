@@ -1,11 +1,14 @@
-/** Warnings about a change of secrets that is valid, but may not do what was meant. None contains a value. */
+/**
+ * Finds the warnings about a change of secrets that is valid, but may not do what was meant. The API's calls
+ * for secrets put them into their reply. No warning contains a value.
+ */
 import { isInUse, type FunctionRecord } from '../../core/model/function.ts';
 import { isCommonWord } from '../../core/model/secret-words.ts';
 import { findSecret, type Secret, type SecretValue } from '../../core/model/secret.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SecretsRequest } from '../server/backend.ts';
 
-/** Mistakes of shells and tools that leave a wrong value. */
+/** The patterns of wrong values that shells and tools leave by mistake, each with its warning. */
 const MISTAKES: readonly (readonly [pattern: RegExp, warning: string])[] = [
   [/^(?:null|undefined|None|\*{3,})$/, 'looks like the output of a tool that found no value'],
   [/^\$(?:\{.*\}|\(.*\)|[A-Z_][A-Z0-9_]*)$/, 'looks like a variable that was not expanded'],
@@ -14,12 +17,13 @@ const MISTAKES: readonly (readonly [pattern: RegExp, warning: string])[] = [
 ];
 /** Longer values are not checked: they are files in all but name. */
 const MAX_CHECKED_BYTES = 1_024;
-/** A short word or number. */
+/** Matches a short word or number, which may also occur in ordinary text. */
 const ORDINARY = /^(?:\w{1,7}|[a-z]{1,12})$/;
 
 /**
- * @param before the live and staged secrets; the first of a key is the one that the change replaces
- * @param record undefined: the function is not deployed
+ * Returns the warnings for the secrets that a request sets and removes.
+ * @param before the live and staged secrets. The first with a key is the one that the change replaces
+ * @param record is undefined if the function is not deployed
  */
 export function secretWarnings(
   { set, remove }: Pick<SecretsRequest, 'set' | 'remove'>,
@@ -71,6 +75,7 @@ function valueWarning({ key, asFile, value }: SecretValue): string | undefined {
     : undefined;
 }
 
+/** Warns if a revision also has the key as a variable, which is stored unencrypted. */
 function clearWarning(key: string, record: FunctionRecord | undefined): string | undefined {
   const revisions = revisionsWith(key, record);
   if (record === undefined || revisions.length === 0) return undefined;
@@ -82,7 +87,7 @@ function clearWarning(key: string, record: FunctionRecord | undefined): string |
   return `is also a variable of ${numbers}, which is stored in clear: ${fix}`;
 }
 
-/** For example a password inside DATABASE_URL. */
+/** Warns if the value also occurs in a variable, for example a password inside DATABASE_URL. */
 function copyWarning({ value }: SecretValue, record: FunctionRecord | undefined): string | undefined {
   const text = Buffer.from(value).toString().trim();
   if (record === undefined || text.length < limits.maskedBytes || ORDINARY.test(text)) return undefined;

@@ -1,7 +1,16 @@
-/** Keys that are not compared: the size changes only with the artifact, and the others are not settings of a revision. */
+/**
+ * Finds the keys in which two function documents differ, for diffs, for the reply to a deployment and for the
+ * audit list. A key inside a map has a path, such as `env.GREETING`.
+ *
+ * The keys in `LEFT_OUT` are not compared: the size changes only with the artifact, and the others are not
+ * part of a revision.
+ */
 const LEFT_OUT: ReadonlySet<string> = new Set(['name', 'artifactBytes', 'traffic', 'tag']);
 
-/** Keys whose values differ, in the order of the document: `artifact`, `env.GREETING`, `min`. */
+/**
+ * Returns the keys whose values differ, in the order of the document, such as `artifact`, `env.GREETING` and
+ * `min`.
+ */
 export function changedKeys(before: object, after: object): string[] {
   const old = leavesOf(before);
   const current = leavesOf(after);
@@ -10,7 +19,7 @@ export function changedKeys(before: object, after: object): string[] {
 
 export type Differences = Readonly<Record<'added' | 'changed' | 'removed', readonly string[]>>;
 
-/** {@link changedKeys} by kind. */
+/** Divides {@link changedKeys} into added, changed and removed ones. */
 export function differencesOf(before: object, after: object): Differences {
   const [old, current] = [leavesOf(before), leavesOf(after)];
   const keys = changedKeys(before, after);
@@ -21,7 +30,10 @@ export function differencesOf(before: object, after: object): Differences {
   };
 }
 
-/** {@link changedKeys} with both values as JSON text. Undefined: the document lacks the key. */
+/**
+ * Returns {@link changedKeys} with both values as JSON text. A value is undefined if its document lacks the
+ * key.
+ */
 export function changedValues(
   before: object,
   after: object,
@@ -30,7 +42,7 @@ export function changedValues(
   return changedKeys(before, after).map((key) => ({ key, before: old.get(key), after: current.get(key) }));
 }
 
-/** Values as JSON text, by path. */
+/** Returns the document's values as JSON text, by their paths. */
 function leavesOf(document: object): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();
   for (const [key, value] of Object.entries(document)) {

@@ -1,4 +1,7 @@
-/** Warnings about settings and variables that are valid, but probably do something else than their author expects. */
+/**
+ * Finds the warnings about settings and variables that are valid, but probably do something other than their
+ * author expects. The command line prints them, for a deployment and in `baton describe`.
+ */
 import { strangersOf } from '../../core/access/jwt-issuers.ts';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import { patternOf, splitRoute, type HostRoute } from '../../core/model/host-route.ts';
@@ -6,7 +9,10 @@ import type { FunctionSettings } from '../../core/model/settings.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { documentFromWire } from './document.ts';
 
-/** Characters that a path may have, but that other routers give a meaning. */
+/**
+ * The patterns of characters that a path may have, but to which other routers give a meaning, each with its
+ * explanation.
+ */
 const FOREIGN_SYNTAX: readonly (readonly [RegExp, string])[] = [
   [/\/[:$][a-z_]/i, 'routes have no parameters; end the route before that segment'],
   [/\$$|\.\+|\/\(|\/\.{3}$/, 'routes have no patterns; a path matches all paths below it'],
@@ -30,12 +36,12 @@ function routeWarnings(route: HostRoute): string[] {
   return why === undefined ? [] : [`routes: ${patternOf(route)} is matched literally: ${why}`];
 }
 
-/** Workers set these, whatever the function says. */
+/** Matches the variables that workers set, whatever value the function gives them. */
 const OF_BATON = /^BATON_(?:FUNCTION|SANDBOX|GENERATION|REVISION|WORKER_LIFE)$/;
-/** A shell sets these when it starts, and one starts each program. */
+/** Matches the variables that a shell sets when it starts. Each program is started by a shell. */
 const OF_SHELL = /^(?:PWD|PPID|IFS|OPTIND)$/;
 
-/** They show no value: it may be a secret. */
+/** Returns the warnings about variables. They show no value, because it may be a secret. */
 export function variableWarnings({ env, runtime }: Pick<SandboxSpec, 'env' | 'runtime'>): readonly string[] {
   return env.flatMap(({ name, value }) => {
     if (OF_BATON.test(name)) return `env.${name} is ignored, because baton sets it; use another name`;

@@ -1,4 +1,7 @@
-/** The problems of `baton status` for functions with a minimum of two or more that run on one host. */
+/**
+ * Words the problem of `baton status` for a function that has a minimum of two or more sandboxes, but runs on
+ * one host. `getStatus` calls it for each such row of the leader.
+ */
 import type { UnspreadRow } from '../../core/leader/types.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 

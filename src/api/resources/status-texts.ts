@@ -1,9 +1,13 @@
-/** The versions of a cluster's processes, its earliest certificate expiry, and its last backup. */
+/**
+ * Words single facts of a status reply, such as the processes' versions, the earliest expiry of a
+ * certificate, and the last backup. The command line prints these texts, and health.ts uses some in its
+ * problems.
+ */
 import { ageText, counted, keysText } from '../../lib/wording.ts';
 import { dateOf } from '../../tls/certificate.ts';
 import type { BackupState, CertificateExpiry, ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
 
-/** Undefined: all live processes run one version. */
+/** Lists the processes by version, or returns undefined if all live ones run the same version. */
 export function mixedVersionsText({ replicas, dataPlanes, workers }: ClusterStatus): string | undefined {
   const processes = [
     ...replicas.filter(({ role }) => role !== 'unreachable'),
@@ -35,7 +39,7 @@ function certificateName({ owner, kind, subject }: CertificateExpiry): string {
   return `the certificate of ${kind === 'nats' ? 'NATS server ' : ''}${owner}`;
 }
 
-/** `the certificate of w1 expires in 12d, on 2031-05-17 09:30 UTC` */
+/** Returns a text such as `the certificate of w1 expires in 12d, on 2031-05-17 09:30 UTC`. */
 export function expiryText(certificate: CertificateExpiry, nowMs: number): string {
   const { expiresMs } = certificate;
   const when = nowMs > expiresMs ? 'expired' : `expires in ${ageText(expiresMs - nowMs)},`;
@@ -49,7 +53,7 @@ export function renewalHint({ kind }: CertificateExpiry, isLocal: boolean): stri
     : 'renew it, and others of the same age: docs/operate/security.md#renew-certificates';
 }
 
-/** Undefined: there is no leader. */
+/** Explains how far the replicas can be downgraded, or returns undefined if there is no leader. */
 export function storedVersionText({ storedVersion }: ClusterStatus): string | undefined {
   if (storedVersion === undefined) return undefined;
   return storedVersion === ''
@@ -57,12 +61,12 @@ export function storedVersionText({ storedVersion }: ClusterStatus): string | un
     : `${storedVersion}, so replicas cannot be downgraded below it`;
 }
 
-/** A failure of the queue that is repaired, but has lost calls. */
+/** Returns the message about a failure of the queue that is repaired, but has lost calls. */
 export function queueNotice({ queue }: ClusterStatus): string | undefined {
   return queue?.state === 'ok' && queue.message !== '' ? queue.message : undefined;
 }
 
-/** `3h ago, next in 20h (0 3 * * *, UTC)`. Undefined: there is no leader. */
+/** Returns a text such as `3h ago, next in 20h (0 3 * * *, UTC)`, or undefined if there is no leader. */
 export function backupText(state: BackupState | undefined, nowMs: number): string | undefined {
   if (state === undefined) return undefined;
   const { lastMs, nextMs, schedule, timeZone, paused, progress } = state;
@@ -79,7 +83,7 @@ export function pausedAlertsText({ pausedReceivers }: ClusterStatus): string | u
     : undefined;
 }
 
-/** Advice, not a problem: the cluster stays healthy. */
+/** Returns the advice for unevenly used workers. That is no problem, so the cluster stays healthy. */
 export function unevenText({ uneven }: Pick<ClusterStatus, 'uneven'>): string | undefined {
   if (uneven === undefined) return undefined;
   const commands = uneven.functions.map((name) => `baton restart ${name}`).join(' && ');

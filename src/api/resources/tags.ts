@@ -1,9 +1,12 @@
-/** Validates tags: names under which one revision can be called directly. */
+/**
+ * Validates tags, for deployments, changes of traffic and restores. A tag is a name under which one revision
+ * can be called directly, as `NAME--TAG`.
+ */
 import { isTag, joinAddress } from '../../core/model/address.ts';
 import { isLabel, type FunctionName } from '../../lib/ids.ts';
 import { invalidField } from './invalid.ts';
 
-/** In commands, this names the last revision. */
+/** In commands, this word names the last revision, so it cannot be a tag. */
 const LATEST = 'latest';
 
 /** @throws BatonError `invalid-argument` that names `path` */

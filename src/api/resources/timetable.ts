@@ -1,13 +1,21 @@
-/** The ticks of a schedule. Without a callback, croner reads no clock and sets no timer. */
+/**
+ * Computes the ticks of a schedule, which are the times at which it fires, for triggers and scheduled
+ * backups. A schedule is a fixed interval, or a cron pattern that the library croner evaluates. Without a
+ * callback, croner reads no clock and sets no timer.
+ */
 import { Cron } from 'croner';
 import type { Schedule } from '../../core/model/trigger.ts';
 import type { Timetable } from '../../core/triggers/ticks.ts';
 import { millisecondsOf } from '../../lib/quantities.ts';
 
-/** @throws Error from croner for an invalid pattern */
+/**
+ * Returns the functions that find the tick after and before a time.
+ * @throws Error from croner for an invalid pattern
+ */
 export function timetableOf(schedule: Schedule): Timetable {
   if ('every' in schedule) {
-    // Multiples since the Unix epoch, so that no restart or deployment shifts them.
+    // The ticks are multiples of the interval since the Unix epoch, so that no restart or deployment shifts
+    // them.
     const everyMs = millisecondsOf(schedule.every) ?? Number.NaN;
     return {
       after: (timeMs) => (Math.floor(timeMs / everyMs) + 1) * everyMs,
@@ -27,7 +35,7 @@ export function timetableOf(schedule: Schedule): Timetable {
   };
 }
 
-/** RFC 3339, with the offset of the schedule's time zone: `2027-01-04T03:00:00+01:00`. */
+/** Formats a tick as RFC 3339, with the offset of the schedule's time zone: `2027-01-04T03:00:00+01:00`. */
 export function tickText(schedule: Schedule, tickMs: number): string {
   const timeZone = 'cron' in schedule ? schedule.timeZone : undefined;
   const zoned = timeZone && new Date(tickMs).toLocaleString('en', { timeZone, timeZoneName: 'longOffset' });

@@ -1,4 +1,7 @@
-/** The secrets of named tokens. 256 random bits cannot be guessed, so a fast hash without salt protects them. */
+/**
+ * Creates, recognizes and hashes the secrets of named API tokens. The cluster stores only the hash. A secret
+ * has 256 random bits, which cannot be guessed, so a fast hash without salt protects it.
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import { digest, type Digest } from '../../lib/ids.ts';
 

@@ -1,4 +1,7 @@
-/** Validates the name, role, prefix and lifetime of a token. */
+/**
+ * Validates the name, role, prefix and lifetime of a named API token, for the calls that create, revoke or
+ * restore one. The command line checks a lifetime with the same function.
+ */
 import { ROLES, ROOT } from '../../core/model/token.ts';
 import { isLabel, tokenName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -21,7 +24,10 @@ export function parseToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): 
   return { name, role, prefix: parsePrefix(prefix) };
 }
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Accepts any text with which a function's name can begin, including the empty one.
+ * @throws BatonError `invalid-argument`
+ */
 export function parsePrefix(prefix: string): string {
   if (isLabel(prefix) || isLabel(`${prefix}a`)) return prefix;
   throw invalidField(
@@ -31,6 +37,7 @@ export function parsePrefix(prefix: string): string {
   );
 }
 
+/** Validates the name of a stored token. `hint` is shown if the name is that of the configured token. */
 export function storedName(text: string, hint: string): string {
   if (text === ROOT.name)
     throw invalidField('name', `${text} is reserved for the token in the configuration`, hint);
@@ -38,7 +45,7 @@ export function storedName(text: string, hint: string): string {
   return tokenName(text);
 }
 
-/** @returns whole milliseconds; undefined: the token does not expire */
+/** Returns the lifetime in whole milliseconds, or undefined for a token that does not expire. */
 export function parseLifetime(ms: number | undefined, path: string): number | undefined {
   if (ms === undefined) return undefined;
   if (ms > 0 && ms <= limits.tokenLifetimeMs) return Math.ceil(ms);

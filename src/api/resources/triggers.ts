@@ -1,4 +1,8 @@
-/** Parses the key `triggers` (docs/reference/requests.md#triggers) into its canonical form. */
+/**
+ * The schema of the function key `triggers` (docs/reference/requests.md#triggers), for settings.ts. A trigger
+ * calls the function by a cron pattern, at an interval, or for each message of a stream. The canonical form
+ * omits the keys that have their defaults. The schedule of backups is validated with the same schema.
+ */
 import { z } from 'zod';
 import { identityOf, type Trigger } from '../../core/model/trigger.ts';
 import { explain } from '../../lib/errors.ts';
@@ -21,7 +25,10 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   start: 'first',
 };
 const EXAMPLES = "write { cron: '0 3 * * *' }, { every: 30s } or { source: NAME, stream: STREAM }";
-/** Any fixed time: the check must give the same result when a backup is restored. */
+/**
+ * The time after which a pattern must match some date. It is fixed, because the check must give the same
+ * result when a backup is restored.
+ */
 const SOME_TIME_MS = Date.UTC(2024, 0, 1);
 
 const quoted = (text: unknown): string => JSON.stringify(String(text).slice(0, 80));
@@ -51,7 +58,7 @@ function timeZoneProblem(timeZone: string): string | undefined {
     if (/^[a-z]/i.test(timeZone) && new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone)
       return undefined;
   } catch {
-    // Reported below.
+    // The problem is returned below.
   }
   return `is not a time zone; ${zoneHint(timeZone)}`;
 }
@@ -124,7 +131,7 @@ const trigger = z
   });
 
 export const triggers: z.ZodType<readonly Trigger[]> = z.preprocess(
-  // Also one trigger without a list.
+  // One trigger may be written without a list.
   (written) => (written === null || written === '' ? [] : [written].flat().map(translated)),
   z
     .array(trigger)

@@ -1,4 +1,8 @@
-/** Changes of alerts and scheduled backups: their origin, and their entries in a backup, which come from a client. */
+/**
+ * Helps the API's handlers with upkeep, which is the receivers of alerts and the schedule of backups. It
+ * builds the context of a change for the backend, and validates upkeep's entries in a backup, which come from
+ * a client.
+ */
 import { z } from 'zod';
 import { urlOf } from '../../core/backups/objects.ts';
 import {
@@ -25,7 +29,10 @@ export function upkeepChange(request: { readonly requestId: string }, context: C
   };
 }
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Validates an entry, which must have one paused receiver or a paused schedule, and returns that.
+ * @throws BatonError `invalid-argument`
+ */
 export function parseUpkeepEntry(edit: UpkeepEdit): Receiver | BackupSchedule {
   const text = z.string();
   const encrypted = z.strictObject({ dataKey: text, ciphertext: z.base64() });

@@ -1,6 +1,8 @@
 /**
- * Converts a function document as people write it into its canonical form: `timeout: 30s` into `timeoutMs: 30000`, `min: "1"` into 1, and
- * `PORT: 8080` among variables into text. What is ambiguous is refused. The parser checks ranges afterwards.
+ * Converts a function document as people write it into its canonical form: `timeout: 30s` into `timeoutMs:
+ * 30000`, `min: "1"` into 1, and `PORT: 8080` among variables into text. The type of each key comes from the
+ * document's JSON Schema. Ambiguous values are refused. The conversion runs before the parser (spec.ts),
+ * which checks the ranges.
  */
 import { SETTING_NAMES } from '../../core/model/settings.ts';
 import { isMap } from '../../lib/objects.ts';
@@ -28,8 +30,9 @@ const BYTES_PER_MIB = 1_048_576;
 let schema: KeySchema | undefined;
 
 /**
- * @param where prefix of the keys in error messages
- * @param others keys besides those of the schema, whose values stay as they are
+ * Returns the canonical form of a document.
+ * @param where the prefix of the keys in error messages
+ * @param others further keys besides those of the schema, whose values stay as they are
  * @throws BatonError `invalid-argument` that names the key and what to write; `unsupported`
  */
 export function canonicalDocument(written: unknown, where = '', others: readonly string[] = []): unknown {
@@ -41,7 +44,7 @@ export function canonicalDocument(written: unknown, where = '', others: readonly
     ...schema.properties,
     ...Object.fromEntries([...SETTING_NAMES, ...others].map((key) => [key, {}])),
   };
-  // The key has no effect, so any value is valid.
+  // The key `defaults` has no effect, so any value is valid.
   return canonicalMap({ ...written, defaults: undefined }, keys, where);
 }
 
@@ -112,14 +115,14 @@ function canonicalValue(value: unknown, key: string, known: KeySchema, path: str
   }
 }
 
-/** A list of words becomes a line for the shell. */
+/** Returns a command line. A list of words is quoted and joined for the shell. */
 function lineOf(value: unknown, path: string): unknown {
   if (!Array.isArray(value)) return textOf(value, path);
   const quoted = (word: string): string => (/^[\w@%+:,./-]+$/.test(word) ? word : shellQuoted(word));
   return value.map((word: unknown, i) => quoted(String(textOf(word, `${path}.${i}`)))).join(' ');
 }
 
-/** A process is its command, or a map with its command. */
+/** Converts the key `processes`. A process is written as its command, or as a map with its command. */
 function processesOf(value: unknown, process: KeySchema['additionalProperties'], path: string): unknown {
   if (isEmpty(value)) return {};
   if (!isMap(value)) throw invalidField(path, 'not a map', 'write NAME: COMMAND, one per line and indented');
@@ -144,7 +147,10 @@ function processesOf(value: unknown, process: KeySchema['additionalProperties'],
   return Object.fromEntries(entries);
 }
 
-/** @param key the canonical one: its ending is the unit */
+/**
+ * Reads a number, which may have a unit.
+ * @param key the canonical key, whose ending names the unit of the result
+ */
 function numberOf(text: string, key: string, path: string): number {
   // Word processors write a minus sign or a dash for "-".
   const plain = text.trim().replace(/^[\u2212\u2013]/, '-');
@@ -184,7 +190,7 @@ function unitOf(key: string): Unit {
   };
 }
 
-/** The value of a short key, which must have a unit unless it is 0. */
+/** Reads the value of a short key, which must have a unit unless it is 0 or a number of CPUs. */
 function quantityOf(value: unknown, key: string, path: string): number {
   const given = value ?? '';
   const text = typeof given === 'string' ? given.trim() : JSON.stringify(given);
@@ -213,7 +219,10 @@ function quantityOf(value: unknown, key: string, path: string): number {
   );
 }
 
-/** Numbers and truth values become text where there is one way to write them. The YAML reader gives the text as it was written. */
+/**
+ * Converts numbers and truth values to text, where there is only one way to write them. The YAML reader
+ * already gives the text as it was written.
+ */
 function textOf(value: unknown, path: string): unknown {
   if (typeof value === 'boolean' || Number.isSafeInteger(value)) return String(value);
   if (typeof value === 'number')
@@ -234,7 +243,7 @@ function booleanOf(value: unknown, path: string): boolean {
   throw invalidField(path, 'neither true nor false', 'write true or false, or omit the key');
 }
 
-/** A list, one number, or numbers with commas between them. */
+/** Reads a list, one number, or numbers with commas between them. */
 function numbersOf(value: unknown, key: string, path: string): unknown {
   if (isEmpty(value)) return [];
   const items: unknown = typeof value === 'string' ? (value.match(/[^\s,[\]]+/g) ?? []) : value;
@@ -243,7 +252,10 @@ function numbersOf(value: unknown, key: string, path: string): unknown {
     .map((item: unknown, i) => canonicalValue(item, key, { type: 'integer' }, `${path}.${i}`));
 }
 
-/** A list, or names with commas between them. The error quotes nothing: a map here holds values. */
+/**
+ * Reads the names of secrets, as a list or with commas between them. The error quotes nothing, because a map
+ * here would contain their values.
+ */
 function namesOf(value: unknown, path: string): unknown {
   if (isMap(value) || (Array.isArray(value) && value.some(isMap)))
     throw invalidField(
@@ -258,13 +270,15 @@ function wordsOf(value: unknown, path: string): unknown {
   if (isEmpty(value)) return [];
   if (Array.isArray(value)) return value.map((word: unknown, i) => textOf(word, `${path}.${i}`));
   if (typeof value === 'string' && /^[^\s[]\S*$/.test(value)) return [value];
-  // Also a list in quotes, or with other signs than "-" before its words.
+  // The hint repeats the words, also of a list in quotes or with other signs than "-" before its items.
   const words = typeof value === 'string' ? value.split(/[\s,"'[\]–—•]+/).filter((word) => word !== '') : [];
   const example = words.length > 0 ? words : ['python3', 'main.py'];
   throw invalidField(path, 'not a list', `write a list of words, such as [${example.join(', ')}]`);
 }
 
-/** A map, or a list as for other platforms: `- A=1`, or `- name: A` with its value. */
+/**
+ * Reads a map of texts. It may also be a list as on other platforms: `- A=1`, or `- name: A` with its value.
+ */
 function textsOf(value: unknown, path: string): unknown {
   const pairs = Array.isArray(value) ? value.map((item: unknown) => pairOf(item, path)) : value;
   if (!Array.isArray(pairs) && !isMap(pairs))
@@ -291,5 +305,5 @@ function pairOf(item: unknown, path: string): readonly [string, unknown] {
   throw invalidField(path, 'not a map', 'write KEY: value, one per line and indented');
 }
 
-/** A key without a value. */
+/** Whether a key was written without a value. */
 const isEmpty = (value: unknown): boolean => value === null || value === '';

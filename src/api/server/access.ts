@@ -1,6 +1,10 @@
 /**
- * Access control by token. Tokens are compared in constant time. A listener beyond loopback must have a token (config/control-plane.ts). A listener without
- * one answers only requests for loopback names, which prevents DNS rebinding by a web page.
+ * Checks the bearer token of a request, for the gRPC and HTTP servers. There are two kinds. Configured tokens
+ * come from the replica's configuration, and are compared here in constant time. Named tokens are created
+ * through the API, so this file only recognizes the form of their secret, which service.ts looks up.
+ *
+ * A listener beyond loopback must have a token (config/control-plane.ts). A listener without one serves only
+ * requests for loopback names, which prevents DNS rebinding by a web page.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { BatonError } from '../../lib/errors.ts';
@@ -10,7 +14,7 @@ import { unauthorized } from '../errors.ts';
 import { isLoopbackHost } from './origins.ts';
 
 export interface AccessTokens {
-  /** Undefined: callers need no token. */
+  /** The token that has all rights on the API. If it is undefined, callers need no token. */
   readonly api: string | undefined;
   readonly replica: string;
   readonly worker: string;
@@ -28,9 +32,10 @@ function bearer(authorization: string | undefined): string {
 }
 
 /**
- * For the API. Where no token is configured, a caller needs none; one that sends a token is held to it.
+ * Checks the token of an API call. Where no token is configured, a caller needs none, but one that sends a
+ * named token gets only that token's rights.
  * @param admitsReplica whether `tokens.replica` may make this call
- * @returns the secret of a named token, which the service looks up; undefined: the caller has all rights
+ * @returns the secret of a named token, which the service looks up, or undefined if the caller has all rights
  * @throws BatonError `unauthorized`; `forbidden` for `tokens.replica`
  */
 export function demandApi(
@@ -54,8 +59,9 @@ export function demandApi(
 }
 
 /**
- * For a client without an accepted certificate, which may use only named tokens.
- * @returns the secret, which the service looks up @throws BatonError `unauthorized`
+ * Checks the token of a client without an accepted certificate, which may use only named tokens.
+ * @returns the secret, which the service looks up
+ * @throws BatonError `unauthorized`
  */
 export function demandNamed(authorization: string | undefined, tokens: AccessTokens): string {
   const given = bearer(authorization);
@@ -77,12 +83,18 @@ export function demandNamed(authorization: string | undefined, tokens: AccessTok
 export const hasToken = (authorization: string | undefined, token: string): boolean =>
   sameSecret(bearer(authorization), token);
 
-/** For internal routes. @throws BatonError `unauthorized` */
+/**
+ * Checks the token of a request to an internal route.
+ * @throws BatonError `unauthorized`
+ */
 export function demandOneOf(authorization: string | undefined, allowed: readonly string[]): void {
   if (!allowed.some((token) => hasToken(authorization, token))) throw unauthorized();
 }
 
-/** @throws BatonError `unauthorized` */
+/**
+ * Checks the `Host` header, if the API has no token.
+ * @throws BatonError `unauthorized`
+ */
 export function demandLoopbackHost(host: string | undefined, tokens: AccessTokens): void {
   if (tokens.api !== undefined || isLoopbackHost(host)) return;
   throw new BatonError('unauthorized', 'without a token, the API accepts only loopback host names', {

@@ -1,4 +1,11 @@
-/** Records each call that changes something in the audit list. A call's record may refine its row with `audit` (../methods/call.ts). */
+/**
+ * Records each successful call that changes something in the audit list. service.ts runs the handlers of such
+ * calls through this file. The row is derived from the call's name and request, and the call's record may
+ * refine it with `audit` (call.ts).
+ *
+ * The row of a mutation is prepared before the handler runs, so that its command carries the row into the
+ * log. For other calls, the row is added afterwards.
+ */
 import type { AuditedChange } from '../../core/model/audit.ts';
 import { limits } from '../../lib/limits.ts';
 import type { AuditWords, CallContext } from '../methods/call.ts';
@@ -9,7 +16,7 @@ import { findRequestId } from '../resources/request-id.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The first of these fields that a request has is its object. */
+/** The first of these fields that a request has names the object of its row. */
 const OBJECT_FIELDS = ['function', 'name', 'worker', 'id', 'address', 'host', 'domain', 'prefix'];
 const FUNCTION_ROUTE = /^\w+ \/v1\/functions\/\{/;
 

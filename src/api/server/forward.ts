@@ -1,4 +1,7 @@
-/** Forwards calls to another replica. Channels are reused. */
+/**
+ * Sends calls and uploads from this replica to another one over gRPC, with one reused channel for each
+ * address. service.ts uses it to reach the leader, and handlers use it to ask other replicas.
+ */
 import { isBatonError } from '../../lib/errors.ts';
 import { digest } from '../../lib/ids.ts';
 import type { Identity } from '../../tls/identity.ts';
@@ -10,15 +13,15 @@ import type { MemberView, RelayUpload } from './backend.ts';
 import type { Forward } from './service.ts';
 
 const EXAMINE_EVERY_MS = 10_000;
-/** The client's own deadline usually ends a relayed upload first. */
+/** The timeout of a relayed upload. The client's own deadline usually ends it first. */
 const RELAY_MS = 3_600_000;
 
 export class Forwarder {
   readonly #tokens: Pick<AccessTokens, 'api' | 'replica'>;
   readonly #identity: Identity | undefined;
-  /** Channels by address; at most one per member. */
+  /** The channels, by the gRPC address of their replica. */
   readonly #channels = new Map<string, GrpcChannel>();
-  /** By address: when its certificate was last examined. */
+  /** The time at which the certificate at each address was last examined. */
   readonly #examinedMs = new Map<string, number>();
 
   constructor(tokens: Pick<AccessTokens, 'api' | 'replica'>, identity?: Identity) {
@@ -28,7 +31,8 @@ export class Forwarder {
 
   readonly forward: Forward = (member, method, request, timeoutMs, secret) => {
     const channel = this.#channelTo(member);
-    // A forwarded call keeps its caller's token: a named one, or else the channel's.
+    // A caller's named token is passed on. Otherwise a call between replicas has `tokens.replica`, and any
+    // other call the channel's `tokens.api`.
     const token = secret ?? (callOf(method).isBetweenReplicas ? this.#tokens.replica : undefined);
     return channel.call(method, request as never, timeoutMs, token).catch((error: unknown) => {
       if (isBatonError(error, 'disconnected')) this.#examine(member.grpc);
@@ -36,7 +40,7 @@ export class Forwarder {
     });
   };
 
-  /** With the configured token: this replica has checked the caller's. */
+  /** Relays an upload with the configured token, because this replica has checked the caller's. */
   readonly relayUpload: RelayUpload = async (member, content, expected) => {
     const stored = await this.#channelTo(member).relay(content, expected ?? '', RELAY_MS);
     return { digest: digest(stored.digest), bytes: stored.bytes };
@@ -51,7 +55,10 @@ export class Forwarder {
     return channel;
   }
 
-  /** gRPC does not say what is wrong with a certificate. In a handshake of its own, the identity logs it. */
+  /**
+   * Makes a separate handshake, in which the identity logs any problem with the certificate. gRPC's error
+   * does not name such a problem.
+   */
   #examine(address: string): void {
     const nowMs = performance.now();
     const lastMs = this.#examinedMs.get(address) ?? Number.NEGATIVE_INFINITY;
@@ -60,7 +67,7 @@ export class Forwarder {
     void tlsProblemAt(address, this.#identity);
   }
 
-  /** Calls that were sent go on to their end. */
+  /** Closes the channels. Calls that were already sent run to their end. */
   close(): void {
     for (const channel of this.#channels.values()) channel.close();
     this.#channels.clear();

@@ -1,4 +1,7 @@
-/** JSON bodies of the HTTP API's requests and responses. */
+/**
+ * Reads the JSON bodies of HTTP requests, and sends JSON responses and errors. A replica's HTTP server and
+ * the proxy of `baton dashboard` share it.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -6,6 +9,7 @@ import { errorBody, httpStatusOf } from '../errors.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { withoutUnknown } from '../resources/plain.ts';
 
+/** Reads and parses the body. An empty one gives undefined, unless it is `required`. */
 export async function readJson(
   request: IncomingMessage,
   required: boolean,
@@ -27,7 +31,7 @@ export async function readJson(
   if (!(request.headers['content-type'] ?? '').startsWith('application/json'))
     throw invalidField('content-type', 'send application/json', 'curl -H "content-type: application/json"');
   try {
-    // Drops a byte order mark, and refuses other encodings.
+    // The decoder drops a byte order mark, and refuses other encodings.
     return parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
   } catch (cause) {
     throw invalidField('body', 'not JSON', explain(cause));

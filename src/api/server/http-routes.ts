@@ -1,4 +1,8 @@
-/** The routes of the HTTP/JSON API, derived from the records of the calls. */
+/**
+ * The routes of the HTTP/JSON API, derived from the records of the calls (call.ts). A replica's HTTP server
+ * and the proxy of `baton dashboard` use this file to find a request's route, to build the call's request
+ * message, and to shape its reply. openapi.ts describes the same routes.
+ */
 import type { AnyCall, AnyRoute } from '../methods/call.ts';
 import { text, wholeNumber, type Parameter } from '../methods/http-input.ts';
 import { callOf, RESOURCES } from '../methods/index.ts';
@@ -6,10 +10,12 @@ import type { Method } from '../methods/types.ts';
 import { emptyRequest } from './proto.ts';
 
 export interface Route extends AnyRoute {
+  /** The section of the reference page that has the route, which is also its OpenAPI tag. */
   readonly resource: string;
+  /** The API call that the route makes. */
   readonly calls: Method;
   readonly method: string;
-  /** `{name}` stands for one segment. */
+  /** The path, in which `{name}` stands for one segment. */
   readonly path: string;
   /** The route's own query parameters, and those of paged calls and mutations. */
   readonly parameters: readonly (Parameter<unknown> & { readonly name: string; readonly field: string })[];
@@ -34,7 +40,10 @@ function routeOf(resource: string, calls: Method, { paged, mutates }: AnyCall, r
   return { ...route, resource, calls, method, path, parameters };
 }
 
-/** Sorted, because the order of a module's exports depends on how it is loaded. */
+/**
+ * All routes. Those of a resource are sorted, because the order of a module's exports depends on how it is
+ * loaded.
+ */
 export const routes: readonly Route[] = Object.entries(RESOURCES).flatMap(([resource, records]) =>
   (Object.keys(records) as Method[])
     .flatMap((calls) => callOf(calls).http.map((route) => routeOf(resource, calls, callOf(calls), route)))
@@ -48,13 +57,16 @@ export const routes: readonly Route[] = Object.entries(RESOURCES).flatMap(([reso
 export interface RouteInput {
   readonly params: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
-  /** Parsed JSON; undefined without a body. */
+  /** The parsed JSON, or undefined without a body. */
   readonly body: unknown;
   /** Makes a request id for a caller that sent none. */
   readonly freshRequestId: () => string;
 }
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Builds the call's request message from the path, the query and the body.
+ * @throws BatonError `invalid-argument`
+ */
 export function requestOf(route: Route, { params, query, body, freshRequestId }: RouteInput): object {
   const request: Record<string, unknown> = { ...emptyRequest(route.calls), ...params };
   if (callOf(route.calls).mutates) request['requestId'] = freshRequestId();
@@ -83,6 +95,7 @@ export function matchRoute(method: string, path: string): Match {
   return allowed.length === 0 ? { kind: 'none' } : { kind: 'wrong-method', allowed };
 }
 
+/** Returns the values of the pattern's `{name}` segments, or undefined if the path does not match. */
 export function matchPath(pattern: string, path: string): Record<string, string> | undefined {
   const wanted = pattern.split('/');
   const given = path.split('/');

@@ -1,4 +1,8 @@
-/** The service layer over HTTP/1.1 and JSON, with health, metrics and artifacts. */
+/**
+ * The HTTP/1.1 server of a replica. It serves the API's calls as JSON, through service.ts. It also serves the
+ * health probes, /metrics, /openapi.json, the dashboard, and the routes below /internal/, by which replicas
+ * and workers copy artifacts. `#dispatch` has the order of the checks of certificates, origins and tokens.
+ */
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -42,16 +46,19 @@ import type { ProcessFacts } from '../../core/model/process-info.ts';
 const ASSUMED_UPLOAD_BYTES = 67_108_864;
 
 const CLOSE_GRACE_MS = 2_000;
-/** Node's default, which it drops together with `requestTimeout`. */
+/** The timeout for a request's headers. It is Node's default, which Node drops when `requestTimeout` is 0. */
 const HEADERS_MS = 60_000;
 
 export interface HttpServerOptions {
   readonly host: string;
   readonly port: number;
   readonly tokens: AccessTokens;
-  /** For TLS; every caller but a health probe needs a certificate then. */
+  /**
+   * The replica's TLS identity. With it, every caller but a health probe needs a certificate, unless
+   * `servesAnonymous` is set.
+   */
   readonly identity?: Identity | undefined;
-  /** `clientCertificates: optional` */
+  /** Whether callers without a certificate are served, as with `clientCertificates: optional`. */
   readonly servesAnonymous?: boolean;
   readonly version: string;
   readonly facts?: ProcessFacts;
@@ -63,7 +70,7 @@ interface Call {
   readonly response: ServerResponse;
   readonly path: string;
   readonly query: URLSearchParams;
-  /** Ends a request that arrives too slowly. */
+  /** The timer that ends a request that arrives too slowly. */
   readonly deadline: NodeJS.Timeout;
 }
 
@@ -90,7 +97,10 @@ export class HttpServer {
     this.#server.on('request', (request, response) => void this.#handle(request, response));
   }
 
-  /** Resolves with the port. @throws BatonError `io` when it is taken */
+  /**
+   * Listens, and resolves with the port.
+   * @throws BatonError `io` when the port is taken
+   */
   listen(): Promise<number> {
     const { host, port } = this.#options;
     return new Promise((resolve, reject) => {
@@ -139,7 +149,7 @@ export class HttpServer {
     const { tokens } = this.#options;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (isRead && path === '/healthz') {
-      // Tells a host behind NAT, which is about to join, its address as the cluster sees it.
+      // From this header, a host behind NAT that is about to join learns its address as the cluster sees it.
       response.setHeader(
         'x-baton-client-address',
         (request.socket.remoteAddress ?? '').replace(MAPPED_IPV4, ''),
@@ -191,7 +201,11 @@ export class HttpServer {
     }
   }
 
-  /** @returns whether the client is served without a certificate @throws BatonError `unauthorized` */
+  /**
+   * Checks the client's certificate, if the server has TLS.
+   * @returns whether the client is served without a certificate
+   * @throws BatonError `unauthorized`
+   */
   #admit({ request, response, path }: Call): boolean {
     const { identity, servesAnonymous } = this.#options;
     const socket = request.socket as TLSSocket;
@@ -199,7 +213,7 @@ export class HttpServer {
       return true;
     const problem = identity?.refusalOf(socket);
     if (problem === undefined) return false;
-    // The next handshake may succeed.
+    // Closing makes the client connect again, and its next handshake may succeed.
     response.setHeader('connection', 'close');
     throw certificateRefused(problem);
   }
@@ -245,7 +259,7 @@ export class HttpServer {
     sendJson(response, ready ? 200 : 503, { ready, leader: leads.kind !== 'none', reason });
   }
 
-  /** For replicas and workers. The API's token is not accepted here. */
+  /** Serves the routes by which replicas and workers copy artifacts. The API's token is not accepted here. */
   async #internal(call: Call): Promise<void> {
     const { request, response, path } = call;
     const { tokens } = this.#options;

@@ -1,4 +1,7 @@
-/** Responses for calls with a stream of replies: the bytes of a download, or one JSON reply per line. */
+/**
+ * Sends the HTTP response of a call that has a stream of replies, for http-server.ts. The body is either the
+ * bytes of a download, or one JSON reply per line.
+ */
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -24,7 +27,10 @@ export async function sendDownload(response: ServerResponse, open: Open): Promis
   });
 }
 
-/** An error after the first reply ends the stream with the line `{"error": …}`. */
+/**
+ * Sends each reply as a line of JSON. An error after the first reply ends the stream with the line `{"error":
+ * …}`.
+ */
 export async function sendJsonLines(response: ServerResponse, open: Open): Promise<void> {
   const replies = open(closedSignal(response));
   const lineOf = (value: unknown): string => `${JSON.stringify(value, withoutUnknown)}\n`;

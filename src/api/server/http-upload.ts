@@ -1,4 +1,7 @@
-/** Limits of request bodies of the HTTP API. An upload may take any time while its data keeps arriving. */
+/**
+ * Limits the time and the size of request bodies, for http-server.ts. An ordinary request must arrive within
+ * one deadline. The upload of an artifact may take any time while its data keeps arriving.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -17,7 +20,7 @@ export function requestDeadline(request: IncomingMessage, response: ServerRespon
   return deadline;
 }
 
-/** The body of an upload. Each part restarts the deadline. */
+/** Yields the body of an upload. Each part restarts the deadline. */
 export async function* uploadOf(
   request: IncomingMessage,
   deadline: NodeJS.Timeout,
@@ -28,7 +31,10 @@ export async function* uploadOf(
   }
 }
 
-/** Checks the headers, before the body is read. @throws BatonError `invalid-argument`, `too-large` */
+/**
+ * Checks an upload's content type and length, before its body is read.
+ * @throws BatonError `invalid-argument`, `too-large`
+ */
 export function demandArtifact({ headers }: IncomingMessage): void {
   if (!(headers['content-type'] ?? '').startsWith('application/octet-stream'))
     throw invalidField(

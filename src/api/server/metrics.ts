@@ -1,4 +1,8 @@
-/** The series of certificates, problems and backups in a replica's `GET /metrics`. */
+/**
+ * The Prometheus series that the leader derives from the cluster's status: the earliest expiry of a
+ * certificate, the problems, and the age of the last backup. http-server.ts adds them to `GET /metrics`. The
+ * comments on the series' names are copied into the reference page of metrics.
+ */
 import { isBatonError } from '../../lib/errors.ts';
 import { byLabel, family, type Sample } from '../../lib/exposition.ts';
 import type { ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
@@ -7,7 +11,10 @@ import type { ControlPlaneBackend } from './backend.ts';
 import type { ApiService } from './service.ts';
 import type { CountedProblems } from './upkeep-backend.ts';
 
-/** These have a series while there is no such problem. Any other kind has one while it occurs. */
+/**
+ * The kinds of problem that always have a series, which is 0 without such a problem. Any other kind has one
+ * only while it occurs.
+ */
 const KINDS = [
   'replica',
   'worker',
@@ -41,15 +48,24 @@ const KINDS = [
   'held',
 ];
 
-/** The status reads every worker. A large cluster reuses it, so that frequent scrapes do not take the leader's time. */
+/**
+ * The time for which the series are reused, per worker. A status reads every worker, so frequent scrapes
+ * would otherwise take a large cluster's leader much time.
+ */
 const REUSE_MS_PER_WORKER = 1;
-/** With more workers, a new leader leaves the status out until it has reconstructed its state. It learns their number within the time. */
+/** With more workers than this, a new leader omits the series until it has reconstructed its state. */
 const SMALL_FLEET = 500;
+/** A new leader learns the number of its workers within this time. */
 const FLEET_KNOWN_MS = 250;
-/** A reconstruction that takes longer may be stuck, and then alerts are needed. */
+/**
+ * The series return after this time in any case, because a longer reconstruction may be stuck, and then
+ * alerts are needed.
+ */
 const MAX_ABSENCE_MS = 15_000;
 
-/** On the leader, the findings of `baton status`. */
+/**
+ * Produces the series from the findings of `baton status`. They are empty on a replica that does not lead.
+ */
 export class StatusSeries {
   readonly #service: Pick<ApiService, 'call'>;
   #last = { text: '', ageMs: 0, term: 0 };
@@ -75,14 +91,14 @@ export class StatusSeries {
       };
       return this.#last.text;
     } catch (error) {
-      // It has lost its leadership meanwhile.
+      // The replica has lost its leadership meanwhile.
       if (isBatonError(error)) return '';
       throw error;
     }
   }
 }
 
-/** Absent until the first backup. */
+/** Returns the series for the age of the last backup, which is absent until the first one. */
 export function backupSeries({
   backups,
   wallMs = Date.now(),

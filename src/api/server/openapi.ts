@@ -1,4 +1,7 @@
-/** Generates the OpenAPI document of the HTTP API from the records of the calls and from the proto. */
+/**
+ * Generates the OpenAPI document that http-server.ts serves at /openapi.json. Routes and parameters come from
+ * the records of the calls (call.ts), and the schemas of replies from the proto (reply-schemas.ts).
+ */
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import { callOf } from '../methods/index.ts';
 import { ERROR_CODES } from '../errors.ts';
@@ -22,7 +25,10 @@ const ERROR = {
   },
 };
 
-/** If several routes call one method, the last part of the path distinguishes them. */
+/**
+ * Returns a route's id, which by default is the name of its call. If several routes make one call, the last
+ * part of the path distinguishes them.
+ */
 function operationId({ calls, path, operation: named }: Route): string {
   if (named !== undefined) return named;
   const last = path.split('/').at(-1) ?? '';
@@ -68,7 +74,9 @@ function operation(route: Route, replies: ReplySchemas): object {
 
 let described: object | undefined;
 
-/** Built at the first request, because it reads and parses the proto. */
+/**
+ * Describes all routes and schemas. It runs only at the first request, because it reads and parses the proto.
+ */
 function describeRoutes(): object {
   const replies = new ReplySchemas();
   const paths: Record<string, Record<string, object>> = {};

@@ -1,4 +1,7 @@
-/** Decides which web pages may use a listener. A browser sends the requests of any page to any address, also to loopback. */
+/**
+ * Decides which web pages may use a replica's HTTP server or the proxy of `baton dashboard`. A browser sends
+ * the requests of any page to any address, also to loopback, so listening only there is no protection.
+ */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { MemberView } from './backend.ts';
 
@@ -7,7 +10,10 @@ const PREFLIGHT_MAX_AGE_S = '600';
 
 export const isLoopbackHost = (host: string | undefined): boolean => LOOPBACK_HOST.test(host ?? '');
 
-/** All loopback names with one port count as the same host. */
+/**
+ * Returns the host and port of an origin, for comparisons. All loopback names with one port count as the same
+ * host.
+ */
 const hostOf = (origin: string): string =>
   origin
     .toLowerCase()
@@ -15,7 +21,7 @@ const hostOf = (origin: string): string =>
     .replace(/^https?:\/\//, '')
     .replace(LOOPBACK_HOST, 'localhost$1');
 
-/** True for a request that a page of another origin has made. Following a link does not count. */
+/** Whether a page of another origin has made the request. Following a link does not count. */
 export function isFromOtherPage(headers: IncomingHttpHeaders): boolean {
   const { origin, host = '' } = headers;
   // Pages cannot set this header (https://www.w3.org/TR/fetch-metadata/).
@@ -29,8 +35,9 @@ export function isFromOtherPage(headers: IncomingHttpHeaders): boolean {
 }
 
 /**
- * Lets a dashboard that one replica has served call this one, so that it outlives that replica.
- * @returns whether the request comes from such a page
+ * Sets the CORS headers for a dashboard that another replica has served. That page can then call this
+ * replica, and so outlives its own.
+ * @returns whether the request comes from a page of a replica
  */
 export function shareWithReplicas(
   { headers: { origin } }: IncomingMessage,
@@ -39,7 +46,7 @@ export function shareWithReplicas(
 ): boolean {
   if (origin === undefined || !members().some(({ http }) => hostOf(http) === hostOf(origin))) return false;
   response.setHeader('access-control-allow-origin', origin);
-  // For the browser's client certificate.
+  // This header lets the browser present its client certificate.
   response.setHeader('access-control-allow-credentials', 'true');
   response.setHeader('vary', 'origin');
   return true;

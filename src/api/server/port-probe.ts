@@ -1,9 +1,13 @@
-/** The leader's check that an address leads to the host that asks to join. It sends nothing, and reveals only whether the nonce arrived. */
+/**
+ * The leader's check that the other hosts can reach the ports of a host that asks to join. That host sends a
+ * nonce on each of its ports, which also shows that the address leads to it. The check sends nothing, and
+ * reveals only whether the nonce arrived.
+ */
 import { connectTo } from '../../tls/connect.ts';
 
 const TIMEOUT_MS = 5_000;
 
-/** @returns the ports that do not send the nonce */
+/** Connects to each port, and returns those that do not send the nonce. */
 export async function closedPortsOf(
   host: string,
   ports: readonly number[],

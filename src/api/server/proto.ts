@@ -1,4 +1,7 @@
-/** The API's protobuf definition at run time. */
+/**
+ * Finds and reads the API's protobuf definition at run time, for gRPC reflection and for the OpenAPI
+ * document. The dashboard's files are found from the same directory of the installation.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -10,7 +13,10 @@ import type { Method } from '../methods/types.ts';
 export const SERVICE = 'baton.api.v1.Baton';
 const FILE = 'proto/baton/api/v1/api.proto';
 
-/** The distance to `proto/` differs between the sources and the build output. */
+/**
+ * Returns the directory that contains `proto/`. It is searched for, because its distance differs between the
+ * sources and the build output.
+ */
 export function installationRoot(): string {
   let directory = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(directory, FILE))) {
@@ -24,8 +30,9 @@ export function installationRoot(): string {
 export const protoFile = (): string => join(installationRoot(), FILE);
 
 /**
- * The compiler's descriptors of the API and the health service, for reflection; `npm run proto` writes them. Those that protobufjs derives from the source misname the entries
- * of maps, which strict clients such as grpcurl reject.
+ * Returns the compiler's descriptors of the API and the health service, for reflection. `npm run proto`
+ * writes them. Those that protobufjs derives from the source misname the entries of maps, which strict
+ * clients such as grpcurl reject.
  */
 export function fileDescriptors(): Buffer[] {
   // A FileDescriptorSet has one repeated field.
@@ -38,7 +45,7 @@ export function fileDescriptors(): Buffer[] {
   return files;
 }
 
-/** A request whose fields all have their defaults. */
+/** Returns a request whose fields all have their defaults. */
 export function emptyRequest(method: Method): object {
   return BatonService[method].requestDeserialize(Buffer.alloc(0));
 }

@@ -1,4 +1,7 @@
-/** JSON Schemas of the replies over HTTP, derived from the proto with its comments. */
+/**
+ * Derives the JSON Schemas of the HTTP API's replies from the proto, for openapi.ts. The proto's comments
+ * become their descriptions.
+ */
 import protobuf from 'protobufjs';
 import { assert } from '../../lib/assert.ts';
 import type { Route } from './http-routes.ts';
@@ -13,7 +16,10 @@ const SCALARS: Readonly<Record<string, object>> = {
   uint64: { type: 'integer', minimum: 0 },
 };
 
-/** The component `Function` is the document that users write. Replies carry it in that form, instead of the message FunctionDocument. */
+/**
+ * The messages whose OpenAPI component has another name. The component `Function` is the document that users
+ * write. Replies carry it in that form, instead of the message FunctionDocument.
+ */
 const COMPONENT_NAMES: Readonly<Record<string, string>> = {
   Function: 'FunctionStatus',
   FunctionDocument: 'Function',
@@ -21,7 +27,9 @@ const COMPONENT_NAMES: Readonly<Record<string, string>> = {
 
 export const reference = (name: string): object => ({ $ref: `#/components/schemas/${name}` });
 
-/** Objects allow unknown keys, because a later version may add fields. */
+/**
+ * Builds the schemas of replies. Their objects allow unknown keys, because a later version may add fields.
+ */
 export class ReplySchemas {
   /** The schemas that the results of {@link of} refer to, by name. */
   readonly components: Record<string, object> = {};
@@ -62,7 +70,10 @@ export class ReplySchemas {
   }
 }
 
-/** JSON has every list, map and plain scalar, also with its default value. Messages and `optional` fields may be absent. */
+/**
+ * Whether every reply has the field. JSON has every list, map and plain scalar, also with its default value.
+ * Messages and `optional` fields may be absent.
+ */
 function isAlwaysSent({ repeated, map, resolvedType, partOf }: protobuf.Field): boolean {
   return repeated || map || (resolvedType === null && partOf === null);
 }

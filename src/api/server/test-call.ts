@@ -1,4 +1,7 @@
-/** Sends a test call from a replica to a data plane. */
+/**
+ * Sends the HTTP request of a test call from a replica to a data plane, and reads the beginning of its
+ * response. The API call `invokeFunction` (invoke.ts) uses it.
+ */
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { rootCertificates } from 'node:tls';
@@ -7,10 +10,13 @@ import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import type { SendTestCall, TestRequest, TestResponse } from '../methods/call.ts';
 
-/** Without a body, these get no `Content-Length`. */
+/** A request with one of these methods and no body gets no `Content-Length`. */
 const BODILESS_METHODS = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']);
 
-/** Tries the next data plane only if the connection was refused: then the request was not seen. */
+/**
+ * Returns the sender. It tries the next data plane only after a refused connection, because only then is it
+ * certain that the request did not arrive.
+ */
 export function testCallSender(identity: Identity | undefined): SendTestCall {
   return async function send([url = '', ...others], request) {
     const signal = AbortSignal.timeout(limits.testCallMs);
@@ -43,7 +49,7 @@ function responseOf(
     headers: ['host', new URL(url).host, ...headers.flat(), ...length],
     agent: false,
     maxHeaderSize: limits.requestHeaderBytes,
-    // Data planes may show callers a public certificate.
+    // A data plane may present a public certificate, so the public roots are trusted too.
     ...(identity && { ca: [identity.authorities, ...rootCertificates] }),
   };
   return new Promise((resolve, reject) => {
@@ -53,7 +59,7 @@ function responseOf(
   });
 }
 
-/** Returns the beginning of a body that is long, endless or broken. */
+/** Reads the response. Of a body that is long, endless or broken, it returns the beginning. */
 async function read(response: IncomingMessage): Promise<TestResponse> {
   const timer = setTimeout(() => response.destroy(), limits.testCallBodyMs);
   const chunks: Buffer[] = [];

@@ -45,7 +45,7 @@ export const functionDocument: z.ZodType<ParsedKeys> = z.strictObject({
     section: 'Traffic',
     description: "This revision's share of the requests, in percent. A function's first revision gets all.",
   }),
-  /** Empty: no tag. */
+  /** An empty text means no tag. */
   tag: z.string().default('').meta({
     section: 'Traffic',
     description:
@@ -54,13 +54,17 @@ export const functionDocument: z.ZodType<ParsedKeys> = z.strictObject({
   }),
 });
 
+/** The names of the keys in each of the three parts of a revision's specification. */
 export const KEYS_OF_PART: Readonly<Record<SpecPart, readonly string[]>> = {
   sandbox: Object.keys(sandbox),
   routing: Object.keys(routing),
   scaling: Object.keys(scaling),
 };
 
-/** Keys whose value is a map. Only these schemas of a revision have a transformation. */
+/**
+ * The keys whose value is a map. They are recognized by their transformation, which no other schema of a
+ * revision has.
+ */
 export const MAP_KEYS: readonly string[] = Object.entries({ ...sandbox, ...routing, ...scaling }).flatMap(
   ([key, schema]) => (schema instanceof z.ZodPipe ? [key] : []),
 );

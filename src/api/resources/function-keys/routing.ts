@@ -1,10 +1,16 @@
-/** The schemas and texts of the keys that data planes read. */
+/**
+ * The schemas of the function keys that data planes read, such as timeouts and concurrency. document.ts
+ * combines them with the other keys. The texts in `meta` become the rows of docs/reference/function-keys.md.
+ */
 import { z } from 'zod';
 import { LOAD_BALANCING, type FunctionSpec } from '../../../core/model/function.ts';
 import { FIXED_DEFAULTS } from '../../../core/model/set-keys.ts';
 import { whole, type Schemas } from './schemas.ts';
 
-/** Proxies and clients act on these headers, so their values must stay as they are. */
+/**
+ * The headers that cannot be an `affinityHeader`. Proxies and clients act on them, so their values must stay
+ * as they are.
+ */
 const RESERVED_HEADER =
   /^(?:(?:set-)?cookie|host|location|date|etag|vary|cache-control|connection|keep-alive|upgrade|te|trailer|transfer-encoding|authorization|x-call-id|x-real-ip|(?:content|grpc|sec|x-baton|x-forwarded)-.*)$/;
 

@@ -1,4 +1,8 @@
-/** The schemas and texts of the keys that the leader reads. */
+/**
+ * The schemas of the function keys that the leader reads: scaling, placement, the release command and
+ * background processes. document.ts combines them with the other keys. The texts in `meta` become the rows of
+ * docs/reference/function-keys.md.
+ */
 import { z } from 'zod';
 import { PLACEMENT_STRATEGIES, type FunctionSpec } from '../../../core/model/function.ts';
 import { DEFAULT_STABLE_WINDOW_MS } from '../../../core/model/grace.ts';

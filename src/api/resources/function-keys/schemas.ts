@@ -1,10 +1,13 @@
-/** The building blocks of the keys' schemas. */
+/** The building blocks that the schemas of function keys in this folder share. */
 import { z } from 'zod';
 import type { EnvVar } from '../../../core/model/function.ts';
 
 export const whole = (min: number, max: number): z.ZodNumber => z.int().min(min).max(max);
 
-/** Users write a map. The specification has a list of names and values, sorted by name. */
+/**
+ * Returns the schema of a key that users write as a map. The specification has it as a list of names and
+ * values, sorted by name.
+ */
 export const map = (names: z.ZodString, values: z.ZodString): z.ZodType<readonly EnvVar[]> =>
   z
     .record(names, values)
