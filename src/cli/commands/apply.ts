@@ -1,4 +1,8 @@
-/** `baton apply` sets functions to the state in YAML documents. Unlike `deploy`, it keeps no earlier settings. */
+/**
+ * Defines `baton apply`, which sets functions to the state in YAML documents. Unlike `baton deploy` without a
+ * project file, it returns most omitted keys to their defaults. The two commands share the stages that check,
+ * package and register the functions (stages.ts).
+ */
 import { messageOption } from '../deploy/authorship.ts';
 import type { Context } from '../context.ts';
 import { functionsIn, type Described } from '../deploy/project/functions-file.ts';
@@ -49,7 +53,10 @@ export function addApplyCommand(program: UserCommand): void {
     .runs((context, flags: ApplyFlags) => context.warnings.after(() => apply(context, flags)));
 }
 
-/** All documents are checked before the first function is changed. */
+/**
+ * Deploys the functions of all files, and prints the outcome. All documents are checked before the first
+ * function is changed.
+ */
 async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   const described: Described[] = [];
   for (const file of flags.file) described.push(...(await functionsIn(file)));

@@ -1,4 +1,10 @@
-/** Records the stored flags that this user has typed or confirmed. A flag that someone else stored with a function needs that first. */
+/**
+ * Records which stored flags the user of this machine has approved.
+ *
+ * A function without a project file stores its build flags in the cluster, and the next deployment reuses
+ * them. Someone else may have stored a flag that runs a command here, so remembered.ts uses such a flag only
+ * if this user has typed or confirmed it. Each approval is an empty file beside the user's contexts.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,11 +19,15 @@ export function approve(name: string, flags: readonly string[]): void {
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       writeFileSync(file, '');
     } catch {
-      // With a read-only home, the next deployment asks.
+      // If the home directory is read-only, the next deployment asks for the approval.
     }
 }
 
-/** `--yes` does not count, since scripts always pass it. @throws BatonError `canceled` */
+/**
+ * Asks the user to confirm each flag that is not approved yet. `--yes` does not count, because scripts always
+ * pass it.
+ * @throws BatonError `canceled` if the user declines, or cannot be asked
+ */
 export async function demandApproval(
   { terminal }: Pick<Context, 'terminal'>,
   name: string,

@@ -1,4 +1,11 @@
-/** Ctrl-C or SIGTERM during a deployment: it is canceled unless it is registered, and the command reports which it was. */
+/**
+ * Handles Ctrl-C and SIGTERM during a deployment. A function's deployment is canceled unless the cluster has
+ * already registered it, and the command reports which functions were registered.
+ *
+ * stages.ts runs the whole deployment in `cancelable`, and release.ts runs each request that changes the
+ * cluster in `whileOpen`. Exiting is not enough while such a request is open, because it may still take
+ * effect. So the cluster is asked to cancel it first.
+ */
 import { constants } from 'node:os';
 import type { ApiClient, CancelDeploymentRequest } from '../../api/client/client.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -6,25 +13,36 @@ import type { Context } from '../context.ts';
 import { onInterrupt } from '../terminal/interrupt.ts';
 import { renderError } from '../terminal/terminal.ts';
 
-/** CI systems kill a job about ten seconds after they have signaled it. */
+/**
+ * The time limit for each request that cancels. CI systems kill a job about ten seconds after they have
+ * signaled it.
+ */
 const CANCEL_MS = 7_000;
 
+/** An open request to the cluster, given by the request that would cancel it. */
 interface Sent {
   readonly client: ApiClient;
   readonly request: Omit<CancelDeploymentRequest, 'requestId'>;
 }
 
 interface Progress {
+  /** The names of the functions whose deployment the cluster has registered. */
   readonly registered: Set<string>;
-  /** The request that the cluster is working on. `release`: the output of a release command is printed, which has its own listener. */
+  /**
+   * The request that the cluster is working on. The value is `release` while the output of a release command
+   * is printed: release.ts then has its own listener for signals.
+   */
   open: Sent | 'release' | undefined;
-  /** It never resolves, because it ends the program. */
+  /**
+   * A signal sets this promise. It never resolves, so every step that awaits it stops until the program
+   * exits.
+   */
   canceling?: Promise<void>;
 }
 
 const progresses = new WeakMap<Context, Progress>();
 
-/** Runs the builds and the registrations of a command. */
+/** Runs the builds and the registrations of a command, and ends the program if a signal interrupts them. */
 export async function cancelable<T>(context: Context, work: () => Promise<T>): Promise<T> {
   const progress: Progress = { registered: new Set(), open: undefined };
   progresses.set(context, progress);
@@ -35,7 +53,8 @@ export async function cancelable<T>(context: Context, work: () => Promise<T>): P
       context.terminal.ticker?.show(undefined);
       context.terminal.err(renderError(error));
       removeListeners();
-      // The listeners of a build end its processes first. The first process of a container ignores the signal.
+      // The signal is raised again, so that the listeners of a build end its processes first. The explicit
+      // exit is for the first process of a container, which ignores the signal.
       process.kill(process.pid, signal);
       setImmediate(() => process.exit(128 + constants.signals[signal]));
     };
@@ -74,6 +93,7 @@ export function noteRegistered(context: Context, name: string): void {
   progresses.get(context)?.registered.add(name);
 }
 
+/** Asks the cluster to cancel an open request, and returns the error that reports the outcome. */
 async function cancel({ client, request }: Sent, registered: Set<string>): Promise<BatonError> {
   const { name } = request;
   try {

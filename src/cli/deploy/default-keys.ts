@@ -1,8 +1,15 @@
-/** Notices about `bufferBodyMiB`, which packaging adds by default. */
+/**
+ * Creates the notices for a deployment that adds or drops the key `bufferBodyMiB`. Packaging sets that key by
+ * default for a WSGI application, so that chunked request bodies are read in full first. put-functions.ts and
+ * put-code.ts print the notices.
+ */
 import type { ApiClient, FunctionMessage } from '../../api/client/client.ts';
 import { currentFunction } from '../commands/current.ts';
 
-/** For a document whose `bufferBodyMiB` packaging has added. */
+/**
+ * Returns a notice if the deployed function does not have `bufferBodyMiB` yet. Call it only for a document to
+ * which packaging has added that key.
+ */
 export async function bufferingNotices(
   client: ApiClient,
   document: Readonly<Record<string, unknown>>,
@@ -14,7 +21,10 @@ export async function bufferingNotices(
   ];
 }
 
-/** The new code may be a WSGI application that is not recognized, such as an image with a start script. */
+/**
+ * Returns a notice if the deployment drops `bufferBodyMiB`. The new code may still be a WSGI application that
+ * is not recognized, such as an image with a start script.
+ */
 export function removalNotices(
   current: FunctionMessage | undefined,
   document: Readonly<Record<string, unknown>>,

@@ -1,4 +1,7 @@
-/** The flags of `baton deploy`. */
+/**
+ * Defines the flags of `baton deploy` (commands/deploy.ts). The flags for settings and builds, which `baton
+ * dev` shares, come from setting-flags.ts and build-keys.ts.
+ */
 import { messageOption } from './authorship.ts';
 import { addBuildOptions, type BuildFlags } from './project/build-keys.ts';
 import { percentage, wholeNumber } from '../arguments/flags.ts';
@@ -16,7 +19,9 @@ export interface DeployFlags extends SettingFlags, PutFlags, PreviewFlags, Build
   readonly replica?: string;
   readonly image?: string;
   readonly platform?: string;
-  /** Not among the shared flags: for `dev`, --port is its own listener. */
+  /**
+   * This flag is not among the shared ones, because `--port` of `baton dev` is the port of its own listener.
+   */
   readonly port?: number;
 }
 

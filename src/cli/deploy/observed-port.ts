@@ -1,4 +1,8 @@
-/** Repeats a deployment whose trial has opened another port than $PORT. */
+/**
+ * Repeats a deployment whose trial start failed because the program listened on another port than $PORT. The
+ * second attempt has a remedy: the key `port` where sandboxes are jailed, or else a module that moves a Node
+ * server to $PORT. release.ts registers each deployment through `withObservedPort`.
+ */
 import { documentFromWire, type ApiClient, type PutFunctionReply } from '../../api/client/client.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { shellQuoted } from '../../lib/text.ts';
@@ -11,9 +15,11 @@ import { currentFunction } from '../commands/current.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
+/** A change of the document that makes the program reachable, with the text that explains it to the user. */
 interface Remedy {
   readonly keys: Document;
   readonly text: string;
+  /** Whether a document already has this remedy. */
   readonly isIn: (document: Document) => boolean;
 }
 
@@ -33,12 +39,13 @@ export async function withObservedPort(
     if (port === undefined || document['release'] !== undefined) throw error;
     const name = String(document['name']);
     const current = await currentFunction(client, name);
-    // That port is the emulator's.
+    // In an image for AWS Lambda, the observed port is that of the emulator.
     if (current === undefined && imageCommand && isLambdaImage({ imageCommand }, String(error.fields['log'])))
       throw error;
-    // Only a worker with jails suggests the key.
+    // Only a worker with jails suggests `--port` in its error.
     const remedy = error.message.includes('(--port') ? fixedPort(port) : movedServer(document);
-    // A function that has served without it is only slow, and this port may be for its metrics.
+    // A function that has served without the remedy is only slow, and the observed port may be for its
+    // metrics.
     if (remedy === undefined || (current?.spec !== undefined && !remedy.isIn(documentFromWire(current.spec))))
       throw error;
     context.progress(`${name}: warning: it listens only on port ${port}, not on $PORT, so ${remedy.text}`);
@@ -54,7 +61,11 @@ function fixedPort(port: number): Remedy {
   };
 }
 
-/** Sandboxes without jails share their worker's ports. @returns undefined unless the command starts Node */
+/**
+ * Returns the remedy that moves a Node server to $PORT. Sandboxes without jails need it, because they share
+ * their worker's ports.
+ * @returns undefined if the command does not start Node, or already has the remedy
+ */
 export function movedServer(document: Document): Remedy | undefined {
   const commandOf = ({ command = [] }: Document): readonly string[] => command as readonly string[];
   const isIn = (one: Document): boolean =>

@@ -1,4 +1,8 @@
-/** Makes `baton deploy --plan` refuse the mistakes that a deployment would refuse before it runs any code. */
+/**
+ * Makes `baton deploy --plan` (plan.ts) refuse the mistakes that a deployment would refuse before it runs any
+ * code. A plan has no artifact, so each document gets placeholders for its code. It is then validated here,
+ * and by the cluster.
+ */
 import type { ApiClient } from '../../api/client/client.ts';
 import { inRouteOrder, withoutMovedRoutes } from '../../api/client/route-order.ts';
 import { parseFunctionDocument } from '../../api/resources/spec.ts';
@@ -15,14 +19,17 @@ export interface Planned extends Layered, Member {}
 
 const NO_ARTIFACT = '0'.repeat(64);
 
-/** @throws BatonError `invalid-argument` that names the key */
+/**
+ * Returns the function's document with placeholders for its code, after validating it.
+ * @throws BatonError `invalid-argument` that names the key
+ */
 export function plannedDocument(one: Layered): Document {
   const document = { ...withoutFormatKeys(one.document), ...placeholdersOf(one) };
   parseFunctionDocument(document, one.where);
   return document;
 }
 
-/** About the keys that the cluster would add to a planned document. */
+/** Returns notices about the keys that the cluster would add to a planned document. */
 export function derivedNotices(document: Document): readonly string[] {
   return [oneInstanceNotice(parseFunctionDocument(document).spec) ?? []].flat();
 }
@@ -38,7 +45,8 @@ function placeholdersOf({ document, path, imported }: Layered): Document {
 }
 
 /**
- * @param previewSecrets the values that flags give the secrets of a preview. Undefined: it is no preview
+ * Checks the secrets, and has the cluster check the documents. It changes nothing.
+ * @param previewSecrets the values that flags give the secrets of a preview; undefined if it is no preview
  * @throws BatonError as the deployment would
  */
 export async function demandAccepted(

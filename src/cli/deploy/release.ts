@@ -1,4 +1,8 @@
-/** Sends a deployment. Its release command runs first, with its output here, and its processes are waited for afterwards. */
+/**
+ * Sends one function's document to the cluster, for `put` in put-functions.ts. If the function has a release
+ * command, such as a migration, the cluster runs that first, and its output is printed here. After the
+ * registration, the command waits until the function's background processes run.
+ */
 import { systemClock } from '../../adapters/system/clock.ts';
 import {
   DISCARDED,
@@ -30,10 +34,10 @@ const LOST_FILES =
 
 type Document = Readonly<Record<string, unknown>>;
 
-/** One for all attempts of a deployment, so that its release command runs once. */
+/** The state that all attempts of a deployment share, so that its release command runs once. */
 export interface Deployment {
   releaseId?: string;
-  /** The release command whose output was printed. */
+  /** The id of the run whose output was printed. */
   shown?: string;
 }
 
@@ -55,6 +59,7 @@ export async function putDocument(
       (error: unknown) => {
         tellCauses(context, String(document['name']), packaged?.hints, error);
         if (!isBatonError(error) || error.fields['release'] !== (deployment.shown ?? '')) throw error;
+        // The error is that of the release command whose output was already printed, so its log is dropped.
         const { log: _printed, ...fields } = error.fields;
         throw new BatonError(error.code, error.message, {
           fields,
@@ -90,7 +95,10 @@ function stateText({ function: owner, name, count, running, reason }: ProcessSta
   return reason || `0 instances running; baton run ${owner} ${name} runs it once`;
 }
 
-/** The deployment then gets the outcome from the leader, whatever was seen here. */
+/**
+ * Starts the release command, and prints its output until it ends. Its success is not checked here: the
+ * registration that follows gets the outcome from the leader.
+ */
 async function release(
   context: Context,
   client: ApiClient,
@@ -116,7 +124,8 @@ async function release(
     context.progress(`${name}: stopping the release command; Ctrl-C again leaves it`);
     stopped = client.call('stopRun', { id: run.id, force: false }).catch(() => undefined);
   });
-  // Replicas would delete the artifact after an hour without a use.
+  // The request is repeated while the command runs, because replicas would delete the artifact after an hour
+  // without a use.
   const keeping = setInterval(() => void start().catch(() => undefined), limits.unusedArtifactMs / 6);
   try {
     await whileOpen(context, 'release', () => readToEnd(client, run, (reply) => show(context, run, reply)));

@@ -1,4 +1,8 @@
-/** Prints the outcome of `baton deploy`: notices, hints, and the addresses of each function. */
+/**
+ * Prints the outcome of `baton deploy`: notices, hints, and the addresses of each function. This is the last
+ * stage (stages.ts). If the deployment has started a canary, which moves the traffic in steps, the command
+ * follows that to its end.
+ */
 import { basename } from 'node:path';
 import type { PutFunctionReply } from '../../api/client/client.ts';
 import type { Context } from '../context.ts';
@@ -56,7 +60,9 @@ export async function reportDeployment(
   context.progress(summaryLine(context, performance.now()));
 }
 
-/** Waits for the end of canaries. */
+/**
+ * Prints the revisions and their addresses, and waits for the end of canaries unless `--no-wait` is given.
+ */
 async function printOutcome(
   context: Context,
   deployed: readonly Deployed[],
@@ -69,7 +75,8 @@ async function printOutcome(
   if (flags.wait === false || answers.every(({ canary }) => canary === undefined))
     return context.value(answers.length === 1 ? answers[0] : answers, () => text);
   if (!context.isStructured) context.terminal.out(text);
-  // A canary takes minutes, and a warning may be a reason to cancel it.
+  // Warnings are printed before the wait, because a canary takes minutes, and a warning may be a reason to
+  // cancel it.
   context.warnings.print();
   const canaries = await followCanaries(
     context,
@@ -84,7 +91,10 @@ async function printOutcome(
   demandCompleted(ended);
 }
 
-/** A new variable makes it a new hint. The file may be production's, so it is not proposed for a preview. */
+/**
+ * Returns hints about the variables of `.env` files that are not set. Their names are part of a hint's key,
+ * so a new variable makes it a new hint. The file may be production's, so it is not proposed for a preview.
+ */
 function variableHints(untaken: ReturnType<typeof untakenVariables>, isPreview: boolean): Hints {
   return Object.fromEntries(
     [...untaken].map(([file, names]) => [
@@ -94,7 +104,9 @@ function variableHints(untaken: ReturnType<typeof untakenVariables>, isPreview: 
   );
 }
 
-/** After a cancellation, `traffic` stays that of the deployment. */
+/**
+ * Updates an answer with the end of its canary. After a cancellation, `traffic` stays that of the deployment.
+ */
 function withEnded(answer: Answer, canary: Answer['canary']): Answer {
   if (canary === undefined || canary.state === 'canceled') return { ...answer, canary };
   return {
@@ -126,6 +138,7 @@ function tell(
     );
 }
 
+/** The outcome for one function, in the form of the structured output, such as that of `--json`. */
 type Answer = Omit<
   PutFunctionReply,
   | 'specIndex'

@@ -1,4 +1,8 @@
-/** Asks the cluster what a build needs to know: the workers' platform and interpreters, and the function's variables and secrets. */
+/**
+ * Finds the surroundings of a build: the workers' platform and interpreters, and the function's variables and
+ * secrets. A build runs on the user's machine, but its result must run on the workers, so a deployment asks
+ * the cluster for these facts. prepare.ts passes them to packaging.
+ */
 import type { ApiClient } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { glibcMinor, type Libraries, type Machine } from '../../lib/machine.ts';
@@ -22,7 +26,7 @@ interface Worker {
   readonly machine?: Machine | undefined;
 }
 
-/** For `baton dev`, and for a plan without a cluster. */
+/** Returns surroundings with workers like this machine, for `baton dev` and for a plan without a cluster. */
 export async function localSurroundings(document: Document, platform?: string): Promise<Surroundings> {
   const own = await thisMachine();
   const workers = { ...own, platform: platform ?? own.platform };
@@ -30,8 +34,10 @@ export async function localSurroundings(document: Document, platform?: string): 
 }
 
 /**
- * @param platform of the flag --platform
- * @param changes flags that change the settings in force; undefined: the document has all settings
+ * Asks the cluster for a function's surroundings. If no worker reports its machine, one like this machine is
+ * assumed, with Linux unless the cluster is local.
+ * @param platform the value of `--platform`
+ * @param changes the flags that change the deployed settings; undefined if the document has all settings
  */
 export function clusterSurroundings(
   context: Context,
@@ -69,9 +75,10 @@ export function clusterSurroundings(
 }
 
 /**
- * The platform, the oldest Node and the Pythons of all workers that may run the function.
- * @param platform undefined: they have only one
- * @returns undefined if none reports them
+ * Returns a machine that stands for all workers that may run the function: their platform, their oldest Node,
+ * and the Pythons that all of them have.
+ * @param platform undefined if the workers have only one
+ * @returns undefined if no worker reports its machine
  */
 export function commonMachine(
   workers: readonly Worker[],
@@ -89,7 +96,7 @@ export function commonMachine(
   return { platform: target, node: first.node, pythons, ...(libraries && { libraries }) };
 }
 
-/** The error for work that needs one platform. Undefined: the workers have only one. */
+/** Returns the error for work that needs one platform, or undefined if the workers have only one. */
 export function mixedPlatforms(workers: readonly Worker[]): BatonError | undefined {
   const platforms = [...new Set(workers.flatMap(({ machine }) => machine?.platform ?? []))];
   if (platforms.length <= 1) return undefined;
@@ -110,7 +117,7 @@ function selectedBy(document: Document, workers: readonly Worker[]): readonly Wo
   );
 }
 
-/** The oldest C library, and each library that one of the machines lacks. */
+/** Returns the oldest C library, and each library that one of the machines lacks. */
 function commonLibraries(machines: readonly Machine[]): Libraries | undefined {
   const all = machines.flatMap(({ libraries }) => libraries ?? []);
   const [oldest] = all.toSorted((one, other) => glibcMinor(one.libc) - glibcMinor(other.libc));
@@ -121,7 +128,10 @@ async function workersOf(client: ApiClient): Promise<readonly Worker[]> {
   return (await permitted(client.call('listWorkers', {})))?.rows ?? [];
 }
 
-/** Undefined if the token may not make the call, or there is no such function yet. */
+/**
+ * Returns a call's result, or undefined if the token may not make the call or the function does not exist
+ * yet.
+ */
 function permitted<T>(call: Promise<T>): Promise<T | undefined> {
   return call.catch((error: unknown) => {
     if (isBatonError(error, 'forbidden') || isBatonError(error, 'not-found')) return undefined;

@@ -1,4 +1,8 @@
-/** Finds the functions that `baton deploy` is about: an image, the code at a path, a project file or a Lambda project. */
+/**
+ * Finds the functions that `baton deploy` is about: an image, the code at a path, a project file or a Lambda
+ * project. This is the first stage of a deployment (stages.ts) and of a plan (plan.ts). Previews have their
+ * own (deploy-preview.ts).
+ */
 import { dirname, resolve } from 'node:path';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
@@ -33,7 +37,10 @@ interface SingleFunction {
   readonly functions: readonly [Described];
 }
 
-/** @throws BatonError `invalid-argument` */
+/**
+ * Describes the functions that the path and the flags select.
+ * @throws BatonError `invalid-argument`
+ */
 export async function describeTarget(
   context: Context,
   path: string | undefined,
@@ -58,7 +65,10 @@ export async function describeTarget(
   return { file: target.file, imported, functions: functions.map((one) => withSettingFiles(one, envFile)) };
 }
 
-/** After the deployment, it names the functions that the file no longer describes. */
+/**
+ * Returns the stages that package and register the functions of a file. After the deployment, they name the
+ * deployed functions that the file no longer describes.
+ */
 export function projectTarget(
   context: Context,
   { file, functions, imported }: ProjectFunctions,
@@ -77,7 +87,7 @@ export function projectTarget(
           );
         else if (overrides.name === undefined) left = await undescribed(client, file, prepared);
       } catch (error) {
-        // The deployment has taken effect.
+        // The deployment has taken effect, so this failure is only a warning.
         if (!isBatonError(error)) throw error;
         context.progress(
           `warning: cannot look for functions that are no longer in ${file}: ${error.message}`,
@@ -92,7 +102,10 @@ export function projectTarget(
   );
 }
 
-/** Its document has only the keys that choose its code. The others depend on the stored function. */
+/**
+ * Describes a function without a project file. Its document has only the keys that choose its code, because
+ * the others depend on the stored function.
+ */
 function single(name: string, path: string | undefined, overrides: Overrides): Described {
   const { changes, buildKeys = {} } = overrides;
   const identity = identityOf({ ...overrides, name: functionName(name, '--name') });

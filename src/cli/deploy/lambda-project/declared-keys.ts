@@ -1,4 +1,10 @@
-/** The keys that the file of a Lambda project gives one function. A declared value that baton cannot determine keeps the one in force. */
+/**
+ * Computes the keys that the file of a Lambda project (a SAM template or serverless.yml) declares for one
+ * function: variables, limits, schedules and CORS. member.ts makes a layer of them.
+ *
+ * The file may declare a value that baton cannot determine. Such a key does not lose its value: it keeps the
+ * one in force, which is that of the deployed function.
+ */
 import { settingSchemas } from '../../../api/client/client.ts';
 import type { UnknownItems } from '../../../lib/formats.ts';
 import { isMap } from '../../../lib/objects.ts';
@@ -9,15 +15,16 @@ import type { Existing } from './existing.ts';
 import { keptItems, recordOf, type DeclaredItems } from './kept-items.ts';
 
 export interface DeclaredKeys {
-  /** By key, such as `max` or `env.TABLE`. */
+  /** The values by the path of their key, such as `max` or `env.TABLE`. */
   readonly values: ReadonlyMap<string, unknown>;
-  /** The keys that have a value in force, or a part of one. */
+  /** The keys whose value, or a part of it, was taken from the deployed function. */
   readonly kept: readonly string[];
 }
 
 /**
- * @param hasOwnTriggers a flag sets or removes the triggers
- * @throws BatonError `invalid-argument` if a schedule in force can be neither kept nor removed with certainty
+ * Returns the declared keys of a function.
+ * @param hasOwnTriggers whether a flag sets or removes the triggers
+ * @throws BatonError `invalid-argument` if it is uncertain whether a deployed schedule must stay or go
  */
 export function declaredKeysOf(
   member: Member,
@@ -43,7 +50,8 @@ export function declaredKeysOf(
   const unknownVariables = new Set(
     [...env].flatMap(([name, value]) => (value === undefined ? `env.${name}` : [])),
   );
-  // A value from a flag is not in `before`, and stays anyway.
+  // `before` lists the keys that the file declared at the last deployment. A value from a flag is not in it,
+  // and stays anyway.
   const kept = before.filter(
     (key) =>
       (unknownVariables.has(key) || unknownKeys.includes(keyOf(key))) &&
@@ -57,7 +65,10 @@ export function declaredKeysOf(
   };
 }
 
-/** Undefined: its origins are unknown, and none are in force. */
+/**
+ * Completes a CORS rule with the deployed values of its unknown parts. Returns undefined if the origins are
+ * unknown, and none are deployed.
+ */
 function corsOf(
   { rule, unknown }: DeclaredCors,
   inForce: unknown,
@@ -71,7 +82,10 @@ function corsOf(
   };
 }
 
-/** As the cluster stores them. Invalid triggers are reported when the document is parsed. */
+/**
+ * Returns each trigger as a JSON text, in the form that the cluster stores. Invalid triggers are reported
+ * later, when the document is parsed.
+ */
 function textsOf(triggers: unknown): readonly string[] {
   return (settingSchemas.triggers.safeParse(triggers).data ?? []).map((one) => JSON.stringify(one));
 }
@@ -80,6 +94,7 @@ function itemsOf({ handler }: Member): DeclaredItems {
   return { known: textsOf(handler?.declared.triggers), count: handler?.declared.unknownTriggers ?? 0 };
 }
 
+/** Returns the deployed triggers that stand for the schedules which baton cannot determine. */
 function keptTriggersOf(member: Member, existing: Existing | undefined): readonly object[] {
   const items = itemsOf(member);
   const isFromFlags = items.known.length === 0 && existing?.facts?.declared.includes('triggers') !== true;
@@ -92,7 +107,10 @@ function keptTriggersOf(member: Member, existing: Existing | undefined): readonl
   );
 }
 
-/** @param triggers those of this deployment */
+/**
+ * Returns the record by which the next deployment recognizes the triggers that stand for unknown schedules.
+ * @param triggers the triggers of this deployment
+ */
 export function unknownTriggersOf(member: Member, triggers: unknown): UnknownItems | undefined {
   return recordOf(itemsOf(member), textsOf(triggers));
 }

@@ -1,4 +1,8 @@
-/** Reads the functions that earlier deployments of a Lambda project have left in the cluster. */
+/**
+ * Reads the functions that earlier deployments of a Lambda project have left in the cluster. Each of them
+ * stores facts about its project in a variable (`PROJECT_VARIABLE`), such as its routes and the keys that the
+ * file declared. import.ts needs those to describe the next deployment.
+ */
 import type { ApiClient, FunctionMessage } from '../../../api/client/client.ts';
 import { isBatonError } from '../../../lib/errors.ts';
 import { PROJECT_VARIABLE, projectFactsIn, type ProjectFacts } from '../../../lib/formats.ts';
@@ -8,7 +12,7 @@ import { storedOf, type Stored } from '../layers/stored.ts';
 import { keysAtDeployment } from '../project/required-secrets.ts';
 
 export interface Existing extends Stored {
-  /** Undefined: it is not from a project's file. */
+  /** The stored facts about its project. They are undefined if the function is not from a Lambda project. */
   readonly facts: ProjectFacts | undefined;
   /** The names of its secrets. */
   readonly secrets: readonly string[];
@@ -16,7 +20,7 @@ export interface Existing extends Stored {
   readonly tags?: Readonly<Record<string, number>> | undefined;
 }
 
-/** Gives undefined for a new function. */
+/** Reads a deployed function by its name. The result is undefined for a new function. */
 export type LookUp = (name: string) => Promise<Existing | undefined>;
 
 export function lookUpIn(
@@ -41,12 +45,12 @@ export function lookUpIn(
       });
 }
 
-/** Undefined: the function is not from a project's file, or is a preview. */
+/** Returns the name of a function's Lambda project, or undefined if it has none or is a preview. */
 export function projectOf({ spec }: Pick<FunctionMessage, 'spec'>): string | undefined {
   return spec?.settings?.['preview'] === undefined ? factsOf(spec?.env)?.name : undefined;
 }
 
-/** The deployed functions of a project, without their previews. */
+/** Returns the names of a project's deployed functions, without their previews. */
 export async function deployedNames(client: ApiClient, project: string): Promise<readonly string[]> {
   const { rows } = await client.call('listFunctions', { project });
   return rows.map(({ name }) => name);

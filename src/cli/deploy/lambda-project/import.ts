@@ -1,4 +1,12 @@
-/** Decides whether a command is about a Lambda project, and describes the functions of that project. */
+/**
+ * Decides whether a command is about a Lambda project, and describes the functions of that project. A Lambda
+ * project is a directory with a SAM template or a serverless.yml. `baton deploy`, its previews and `baton
+ * dev` call `importProject`.
+ *
+ * layout.ts maps the project to functions of baton, its members: handlers, and gateways that pass requests to
+ * them. The project's address is the member that has the project's name. This file also decides to which
+ * members each flag applies.
+ */
 import { dirname, extname, resolve } from 'node:path';
 import { settingsWithEffect } from '../../../api/client/client.ts';
 import { functionName } from '../../../lib/ids.ts';
@@ -26,23 +34,23 @@ import { hasProtectedRoute } from './protection.ts';
 
 export interface Imported {
   readonly file: string;
-  /** Of the project. */
+  /** The name of the project. */
   readonly name: string;
-  /** Of all its functions, also those that `--name` leaves out. */
+  /** The names of all functions of the project, also of those that `--name` leaves out. */
   readonly names: readonly string[];
   readonly functions: readonly Described[];
-  /** Complete lines. */
+  /** The lines to print. Each already starts with the name of its file or function. */
   readonly notices: readonly string[];
 }
 
-/** These belong to the project's address. */
+/** The settings that belong to the project's address, and not to its handlers. */
 const OF_ADDRESS = new Set<string>(
   settingsWithEffect('restricts-callers', 'restricts-requests', 'shapes-http'),
 );
-/** These make no sense for all functions at once. */
+/** The keys that make no sense for all functions at once. */
 const OF_ONE = new Set(['triggers', 'traffic', 'tag', 'volumes', 'release', 'processes', 'web']);
 
-/** The file that a path names, unless baton's own project file outranks it. */
+/** Returns the Lambda project's file that a path names, unless baton's own project file outranks it. */
 export function lambdaFileAt(path: string | undefined): string | undefined {
   if (path === undefined) return findAbove(projectFileIn) === undefined ? lambdaFileIn('.') : undefined;
   if (statOf(path)?.isDirectory() === true) return projectFileIn(path) ? undefined : lambdaFileIn(path);
@@ -50,10 +58,12 @@ export function lambdaFileAt(path: string | undefined): string | undefined {
 }
 
 /**
- * A directory keeps deploying as one function if flags choose its code, if it was deployed that
- * way, or if it has an application of its own. The path of the file always selects the project.
- * @param lookUp undefined: the functions are for `baton dev`
- * @returns undefined if it is no Lambda project
+ * Describes the functions of the Lambda project at a path.
+ *
+ * A directory is still deployed as one function if flags choose its code, if it was deployed that way before,
+ * or if it has an application of its own. The path of the file itself always selects the project.
+ * @param lookUp undefined if the functions are for `baton dev`
+ * @returns undefined if the path is not to be deployed as a Lambda project
  * @throws BatonError `invalid-argument`
  */
 export async function importProject(
@@ -82,7 +92,7 @@ export async function importProject(
 }
 
 interface Request {
-  /** Of the project. */
+  /** The name of the project. */
   readonly name: string;
   /** The project's name, or that of one of its functions. */
   readonly given: string;
@@ -132,14 +142,17 @@ function flagValue({ changes }: Overrides, name: string): unknown {
   return changes.findLast(({ key }) => key === name)?.value;
 }
 
-/** The flag with which the user has chosen how the directory runs. */
+/** Returns the flag with which the user has chosen how the directory runs, if there is one. */
 function codeChoiceOf({ command, changes, buildKeys }: Overrides): string | undefined {
   if (command.length > 0) return 'command';
   if (buildKeys?.kind !== undefined) return '--kind';
   return buildKeys?.dockerfile === undefined ? changes.find(isFormatChange)?.key : '--dockerfile';
 }
 
-/** A mistake in the file does not stop an application that runs without it. */
+/**
+ * Reads the project. Unless it is certain that the project is meant, an application of the directory's own
+ * outranks it, even if the file has a mistake.
+ */
 async function projectIn(file: string, isCertain: boolean): Promise<LambdaProject | undefined> {
   if (isCertain) return readLambdaProject(file);
   const { hasOwnApplication } = await import('../../../packaging/lambda-projects/own-application.ts');
@@ -152,7 +165,9 @@ async function projectIn(file: string, isCertain: boolean): Promise<LambdaProjec
   }
 }
 
-/** `--name` selects one of the project's functions, or else renames the project. */
+/**
+ * Returns the project's name. `--name` selects one of the project's functions, or else renames the project.
+ */
 function projectNameOf(project: LambdaProject, given: string): string {
   try {
     const usual = defaultName(resolve(dirname(project.file)));
@@ -163,7 +178,10 @@ function projectNameOf(project: LambdaProject, given: string): string {
   }
 }
 
-/** @throws BatonError `invalid-argument` if the flag does not say which function it is for */
+/**
+ * Whether a flag's change applies to a member.
+ * @throws BatonError `invalid-argument` if the flag is for one function, and `--name` does not select one
+ */
 function appliesTo(
   member: Member,
   chosen: readonly Member[],
@@ -179,9 +197,11 @@ function appliesTo(
       `missing: ${key} is for one function`,
       `choose one of ${chosen.map(({ name }) => name).join(', ')}`,
     );
-  // Otherwise the gateway of a further API would be a way around the rules of the project's address. A host has only one function.
+  // The open gateway of a further API gets the settings of the project's address too, or it would be a way
+  // around their rules. `routes` is excepted, because a host has only one function.
   const isBeside = member.isFurther === true && member.reach === 'open' && key !== 'routes';
   if (OF_ADDRESS.has(key)) return member.name === project || isBeside;
+  // A variable goes to the handlers that declare it, or to all handlers if none does.
   const declaring = handlers.filter(({ handler }) => key === 'env' && handler?.declared.env.has(inner ?? ''));
   return (declaring.length > 0 ? declaring : handlers).includes(member);
 }

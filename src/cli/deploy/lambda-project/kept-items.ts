@@ -1,16 +1,22 @@
-/** Decides which schedules or routes in force stand for those of a file whose values baton cannot determine. They have no names to match. */
+/**
+ * Decides which deployed schedules or routes of a Lambda project stand for those whose values baton cannot
+ * determine from the project's file. These items have no names by which they could be matched. So the
+ * candidates are the deployed items that equal no known one, and each deployment records them for the next.
+ * declared-keys.ts calls this for schedules, and kept-routes.ts for routes.
+ */
 import type { UnknownItems } from '../../../lib/formats.ts';
 
-/** Each item is a text. */
+/** The schedules or routes that the file declares for one function. Each known item is given as a text. */
 export interface DeclaredItems {
   readonly known: readonly string[];
-  /** At most this many are unknown. */
+  /** The largest number of items that may be unknown. */
   readonly count: number;
 }
 
 /**
+ * Returns the deployed items (`inForce`) that stand for unknown ones, and must therefore stay.
  * @param earlier the record of the last deployment
- * @returns undefined if there are too many candidates, because the file has changed or removed one of them too
+ * @returns undefined if there are too many candidates, because the file has also changed or removed an item
  */
 export function keptItems(
   { known, count }: DeclaredItems,
@@ -23,7 +29,7 @@ export function keptItems(
   return kept.length <= count ? kept : undefined;
 }
 
-/** The record for the next deployment. It needs none if all items are known, or none is. */
+/** Returns the record for the next deployment. That needs none if all items are known, or none is. */
 export function recordOf(
   { known, count }: DeclaredItems,
   deployed: readonly string[],

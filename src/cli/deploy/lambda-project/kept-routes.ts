@@ -1,4 +1,8 @@
-/** A route whose path or method baton cannot determine keeps the one in force. */
+/**
+ * Preserves the deployed routes of a Lambda project that stand for routes whose path or method baton cannot
+ * determine from the project's file. import.ts adds them to the project before it lays out the functions.
+ * kept-items.ts decides which deployed routes those are.
+ */
 import type { LambdaRoute, UnknownItems } from '../../../lib/formats.ts';
 import { isRunnable } from '../../../packaging/lambda-projects/code.ts';
 import {
@@ -13,15 +17,17 @@ import type { LookUp } from './existing.ts';
 import { keptItems, recordOf } from './kept-items.ts';
 import { routeText } from './protection.ts';
 
+/** The deployed routes that one function retains, and the record of them for the next deployment. */
 export interface KeptRoutes {
   readonly texts: readonly string[];
   readonly record: UnknownItems | undefined;
 }
 
 /**
- * @param name of the project
- * @returns the project with those routes, and the kept ones by the name of their function
- * @throws BatonError `invalid-argument` if a route in force can be neither kept nor removed with certainty
+ * Adds the retained routes to the functions of a project.
+ * @param name the name of the project
+ * @returns the project with those routes, and the routes themselves by the name of their function
+ * @throws BatonError `invalid-argument` if it is uncertain whether a deployed route must stay or go
  */
 export async function withKeptRoutes(
   project: LambdaProject,
@@ -48,7 +54,10 @@ export async function withKeptRoutes(
   return { project: { ...project, functions }, kept };
 }
 
-/** The gateway would no longer pass requests to a function that is not deployed. */
+/**
+ * Refuses a function that has deployed routes, but whose code baton cannot determine. It would not be
+ * deployed, so the gateway would no longer pass requests to it.
+ */
 function demandKnownCode(declared: DeclaredFunction, name: string, inForce: readonly LambdaRoute[]): void {
   if (declared.unknownCode === undefined || inForce.length === 0 || isRunnable(declared)) return;
   throw declared.unknownCode.error(
@@ -80,7 +89,10 @@ function countOf(routes: readonly DeclaredRoute[]): number {
   return routes.reduce((sum, one) => sum + (one.undetermined?.count ?? 0), 0);
 }
 
-/** A kept route stays protected, and gets the protection of any route that it may stand for. */
+/**
+ * Adds the retained routes to the declared ones. A retained route stays protected, and also gets the
+ * protection of any route that it may stand for.
+ */
 function withRoutes(
   declared: readonly DeclaredRoute[],
   kept: readonly LambdaRoute[],
@@ -98,7 +110,8 @@ function withRoutes(
     cors: UNKNOWN_CORS,
     unread: [],
   }));
-  // An unknown route closes others, because its requests could fall to them. An open one that is served need not.
+  // An unknown route closes other routes, because its requests could fall to them. That is unnecessary if all
+  // unknown routes are open and have a deployed one in their place, so they are then dropped.
   const isServed = !isProtected && kept.length === countOf(declared);
   return [...declared.filter((one) => !isServed || one.undetermined === undefined), ...added];
 }

@@ -1,4 +1,9 @@
-/** Describes one function of a Lambda project: the layer of its file, and the notices about its variables. */
+/**
+ * Describes one member of a Lambda project for import.ts. A member is a function of baton: either a handler,
+ * or a gateway that passes requests to handlers. Its description has the keys of the project's file as a
+ * layer (merge.ts), the facts that it stores for its next deployment, and notices for the user. The end of
+ * this file formats a member for `--plan`.
+ */
 import { dirname, resolve } from 'node:path';
 import { isSettingName } from '../../../api/client/client.ts';
 import { parseFunctionDocument } from '../../../api/resources/spec.ts';
@@ -28,15 +33,19 @@ interface Deployment extends Protection {
   readonly keptRoutes: KeptRoutes | undefined;
 }
 
+/** The keys that describe a function's code. A member does not inherit them from its stored function. */
 const CODE_KEYS = new Set([
   ...['runtime', 'entry', 'command', 'args', 'user', 'port', 'interpreter', 'image'],
   ...['artifact', 'artifactBytes', 'packaging'],
 ]);
 
-/** The function behind a gateway has the timeout that counts. */
+/** A gateway's timeout is long, because the timeout that counts is that of the function behind it. */
 const GATEWAY_TIMEOUT_MS = 3_600_000;
 
-/** @throws BatonError `invalid-argument` with the function's line in the file */
+/**
+ * Returns the description of a member, and the notices to print about it.
+ * @throws BatonError `invalid-argument` with the function's line in the file
+ */
 export function describeMember(
   member: Member,
   deployment: Deployment,
@@ -45,6 +54,7 @@ export function describeMember(
   const { file, changes, existing, keptRoutes } = deployment;
   const isGiven = (path: string): boolean => changes.some((one) => [path, keyOf(path)].includes(pathOf(one)));
   const { values: declared, kept } = declaredKeysOf(member, existing, isGiven('triggers'));
+  // The keys that the file declared last time are reset first, so that a key which it has dropped goes away.
   const removed = (existing?.facts?.declared ?? []).map((key) => changeOf(key, undefined));
   const layers: Layers = {
     defaults: handler === undefined ? { timeoutMs: GATEWAY_TIMEOUT_MS } : {},
@@ -81,7 +91,8 @@ export function describeMember(
     ...(command ? [changeOf('command', command)] : []),
   ];
   const { document } = merge({ ...layers, identity });
-  // A mistake shows in a plan, and before any build.
+  // The document is validated with a placeholder for the code, so that a mistake shows in a plan and before
+  // any build.
   parseFunctionDocument(
     { ...withoutFormatKeys(document), artifact: '0'.repeat(64), entry: 'index.mjs' },
     where,
@@ -106,9 +117,11 @@ export function describeMember(
   };
 }
 
+/** Whether a member inherits a key from its stored function. */
 function keepsStored({ handler }: Member, { existing }: Deployment, key: string): boolean {
   if ((existing?.facts?.isGateway === true) === (handler === undefined)) return !CODE_KEYS.has(key);
-  // A handler becomes a gateway, or the reverse, when the number of functions changes. Only its address stays the same.
+  // A handler becomes a gateway, or the reverse, when the number of functions changes. It then inherits only
+  // the settings, without the triggers, because only its address stays the same.
   return isSettingName(key) && key !== 'triggers';
 }
 

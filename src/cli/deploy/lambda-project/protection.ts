@@ -1,4 +1,10 @@
-/** Decides who may call the protected routes of one function of a Lambda project, and explains that to the user. */
+/**
+ * Decides who may call one function of a Lambda project, and explains that to the user. member.ts calls it.
+ *
+ * A route is protected if the project's file restricts its callers, for example with an authorizer. A public
+ * function responds to such a route with 403, unless the user has opened it (`isOpenedBy`). Earlier revisions
+ * may lack a protection, so a project with a protected route also gets `oldRevisions=internal`.
+ */
 import type { LambdaRoute, ProjectFacts } from '../../../lib/formats.ts';
 import type { Member } from '../../../packaging/lambda-projects/layout.ts';
 import { closedNotices, type Access, type Closed } from '../layers/access.ts';
@@ -13,14 +19,17 @@ export interface Protection {
   readonly members: readonly Member[];
   /** The flags for this function. */
   readonly changes: readonly Change[];
-  /** Repeats this deployment, without its flags. */
+  /** The command line that repeats this deployment, without its flags. */
   readonly command: string;
   readonly existing: Existing | undefined;
-  /** The access of the project's address. Undefined: no flag sets it, or it is new or public. */
+  /**
+   * The access of the project's address. `given` is undefined unless a flag sets it, and `stored` if that
+   * function is new or public.
+   */
   readonly projectAccess: { readonly given: unknown; readonly stored: unknown };
-  /** The project has a protected route. */
+  /** Whether the project has a protected route. */
   readonly closesOldRevisions: boolean;
-  /** `baton dev` cannot call an internal function, but prints a key. */
+  /** Whether the function is for `baton dev`, which cannot call an internal function, but prints a key. */
   readonly isLocal: boolean;
 }
 
@@ -28,6 +37,10 @@ export function hasProtectedRoute({ routes }: Pick<Member, 'routes'>): boolean {
   return routes.some(({ isProtected }) => isProtected);
 }
 
+/**
+ * Returns why a function should not be public, and its access if it is new. The result is undefined if it may
+ * be public.
+ */
 export function closedOf(
   { reach, routes, isFurther }: Member,
   { file, project, projectAccess, isLocal }: Protection,
@@ -42,13 +55,17 @@ export function closedOf(
   return { because, access: isLocal && reach === 'closed' ? 'key' : 'internal' };
 }
 
-/** A function that has had `internal`, and lacks it now, has lost it by the user's change. */
+/**
+ * Whether the deployment sets `oldRevisions=internal`. It does not if the function got that setting earlier
+ * and lacks it now, because then the user has changed it.
+ */
 export function getsInternalRevisions({ closesOldRevisions, existing }: Protection): boolean {
   const isRemoved =
     existing?.facts?.gotOldRevisions === true && existing.settings['oldRevisions'] !== 'internal';
   return closesOldRevisions && !isRemoved;
 }
 
+/** Returns the facts about access that the function stores, including its routes with their protection. */
 export function accessFacts(
   member: Member,
   protection: Protection,
@@ -68,7 +85,10 @@ export function accessFacts(
   };
 }
 
-/** Anonymous callers get a protected route only at an address without open ones, which the user has made public. */
+/**
+ * Whether anonymous callers may use the protected routes. They may only at an address that has no open
+ * routes, and that the user has made public.
+ */
 function isOpenedBy({ routes, reach }: Member, protection: Protection, mode: string): boolean {
   const { changes, existing, members, project, projectAccess } = protection;
   const wasOpened = existing?.facts?.isOpened === true;
@@ -101,7 +121,10 @@ export function accessNotices(member: Member, protection: Protection, access: Ac
   ];
 }
 
-/** @param oldRevisions the setting after this deployment */
+/**
+ * Returns the notices about access to the earlier revisions of a public function.
+ * @param oldRevisions the value of that setting after this deployment
+ */
 export function revisionNotices(
   { name }: Member,
   { members, existing, command }: Protection,
@@ -120,7 +143,10 @@ export function revisionNotices(
     : [];
 }
 
-/** `oldRevisions` does not close a revision with a tag or traffic, and that lacks the protections which this deployment adds. */
+/**
+ * Warns of revisions with a tag or with traffic. `oldRevisions` does not close those, and they lack the
+ * protections that this deployment adds.
+ */
 export function stillOpenNotices(
   { name, routes }: Member,
   { existing }: Protection,

@@ -1,21 +1,33 @@
-/** Closed unless declared open: a function that another platform's file protects is internal when it is new. An existing one keeps its access. */
+/**
+ * Decides a function's key `access`, as the last step of merge.ts, and creates the notices about it.
+ *
+ * A function that another platform's file protects is closed when it is new, unless a flag or baton.yaml
+ * declares its access. An existing function keeps its access, and gets a warning if that is public.
+ */
 import { withKeys, type Draft } from './draft.ts';
 import type { Stored } from './stored.ts';
 
+/** The reason why a function should not be public. */
 export interface Closed {
   readonly because: string;
-  /** Of a new function. */
+  /** The access that the function gets if it is new. */
   readonly access: 'internal' | 'key';
 }
 
 export interface Access {
-  /** After this deployment. The cluster keeps a stored one that the document omits. */
+  /** The access after this deployment. If the document omits the key, the cluster keeps the stored value. */
   readonly mode: string;
-  /** Why it should not be public. Undefined: there is no reason, or this deployment declares its access. */
+  /**
+   * The reason why the function should not be public. It is undefined if there is none, or if this deployment
+   * declares the access.
+   */
   readonly closedBecause: string | undefined;
 }
 
-/** @param isNew for a preview: production has no such function */
+/**
+ * Closes a new function if there is a reason, and adds the resulting access to the draft.
+ * @param isNew whether the function is new; for a preview, whether production has no such function
+ */
 export function withAccess(
   draft: Draft,
   closed: Closed | undefined,
@@ -29,7 +41,10 @@ export function withAccess(
   return { ...next, access: { mode, closedBecause: isDeclared ? undefined : closed?.because } };
 }
 
-/** @param again the command that deploys this function again */
+/**
+ * Returns the notices about a function that should not be public.
+ * @param again the command that deploys this function again
+ */
 export function closedNotices(
   name: string,
   { mode, closedBecause }: Access,

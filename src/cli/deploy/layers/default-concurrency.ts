@@ -1,6 +1,8 @@
 /**
- * Limits the concurrency of a function to the capacity of the gunicorn that baton chose for it. Without a limit, the autoscaler waits for 70
- * requests while the server handles one. Threads would help too, but only the user knows whether the application is thread-safe.
+ * Limits the concurrency of a function to the capacity of the gunicorn that baton chose for it, which is the
+ * number of requests that it serves at once. Without a limit, the autoscaler waits for 70 requests while the
+ * server handles one. Threads would help too, but only the user knows whether the application is thread-safe.
+ * detected.ts applies the limit, and warnings/hints.ts prints the advice.
  */
 import { defaultFlagsIn, gunicornCapacity } from '../../../packaging/python/gunicorn.ts';
 
@@ -8,11 +10,13 @@ type Document = Readonly<Record<string, unknown>>;
 
 export interface Deployment {
   readonly document: Document;
-  /** The function's present document; undefined: it is new. */
+  /** The document of the deployed function, or undefined if the function is new. */
   readonly inForce: Document | undefined;
-  /** The user has set `concurrency`. Otherwise the document may have inherited a detected limit. */
+  /**
+   * Whether the user has set `concurrency`. If not, the document may still have inherited a detected limit.
+   */
   readonly isGiven: boolean;
-  /** Its configuration file chooses the number of workers. */
+  /** Whether gunicorn's configuration file chooses the number of workers. */
   readonly isConfigured: boolean;
 }
 
@@ -21,10 +25,11 @@ export interface Limited {
   readonly notices: readonly string[];
 }
 
+/** Sets, updates or removes the detected limit. A limit or a `target` of the user's stays as it is. */
 export function withDefaultConcurrency({ document, inForce, isGiven, isConfigured }: Deployment): Limited {
   const unchanged = (...notices: string[]): Limited => ({ document, notices });
   const before = Number(inForce?.['concurrency'] ?? 0);
-  // Any other limit was not detected for this gunicorn.
+  // The deployed limit counts as detected only if it equals the capacity of the deployed gunicorn.
   const wasDefault = inForce !== undefined && before === gunicornCapacity(inForce);
   const isLimited = Number(document['concurrency'] ?? 0) > 0;
   if (isGiven || document['target'] !== undefined || (isLimited && !wasDefault)) return unchanged();
@@ -36,13 +41,17 @@ export function withDefaultConcurrency({ document, inForce, isGiven, isConfigure
     const notice = `concurrency=${before} was the limit for gunicorn, and is no longer set`;
     return { document: { ...document, concurrency: 0 }, notices: [notice] };
   }
-  // It may keep state in its one sandbox, or its limit was removed on purpose.
+  // A deployed gunicorn without a limit gets none: it may keep state in its one sandbox, or its limit was
+  // removed on purpose.
   if (inForce !== undefined && before === 0 && runsGunicorn(inForce)) return unchanged();
   const notices = capacity === before ? [] : [`${serves(capacity)}, so it gets concurrency=${capacity}`];
   return { document: { ...document, concurrency: capacity }, notices };
 }
 
-/** @param document as it was deployed */
+/**
+ * Returns advice about the concurrency of a function that runs gunicorn.
+ * @param document the document as it was deployed
+ */
 export function concurrencyHint(document: Document, path: string | undefined): string | undefined {
   const capacity = gunicornCapacity(document, path);
   const limit = Number(document['concurrency'] ?? 0);

@@ -1,21 +1,29 @@
-/** A document that is being merged, with the source of each key. */
+/**
+ * Defines the draft, on which merge.ts works: a function's document while its layers are being merged,
+ * together with the source of each key. The sources distinguish the user's values from defaults, and `--plan`
+ * shows them.
+ *
+ * A path names a key, such as `max`, or a key inside a map, such as `env.TABLE`.
+ */
 import { isMap } from '../../../lib/objects.ts';
 import { changedSettings, type Change } from '../project/settings.ts';
 
 export type Document = Readonly<Record<string, unknown>>;
 
-/** `imported`: another platform's file. `file`: baton's own. */
+/** The origin of a value. `file` is baton's own project file, and `imported` is another platform's. */
 export type Source = 'default' | 'detected' | 'stored' | 'imported' | 'file' | 'preview' | 'flag';
 
 export interface Draft {
   readonly document: Document;
-  /** By path, such as `max` or `env.TABLE`. */
+  /** The source of each key, by its path. */
   readonly sources: ReadonlyMap<string, Source>;
 }
 
 export const EMPTY: Draft = { document: {}, sources: new Map() };
 
-/** A key gets the source even if its value stays the same. */
+/**
+ * Applies the changes of one source. A key that they name gets that source even if its value stays the same.
+ */
 export function withChanges(draft: Draft, source: Source, changes: readonly Change[] = []): Draft {
   const next = rewritten(draft, source, changedSettings(draft.document, changes));
   const named = new Set(changes.map(pathOf));
@@ -31,7 +39,7 @@ export function withKeys(draft: Draft, source: Source, keys: Document = {}): Dra
   );
 }
 
-/** Only the keys that differ get the source. */
+/** Replaces the draft's document. Only the keys whose values differ get the new source. */
 export function rewritten(draft: Draft, source: Source, document: Document): Draft {
   const before = leavesOf(draft.document);
   const sources = [...leavesOf(document)].map(([path, value]) => {
@@ -53,7 +61,7 @@ export function isSetByUser({ sources }: Draft, path: string): boolean {
   return source !== 'default' && source !== 'detected';
 }
 
-/** The values by path. */
+/** Returns the values of a document by their paths. Maps are opened one level deep. */
 export function leavesOf(document: Document): ReadonlyMap<string, unknown> {
   const leaves = Object.entries(document).flatMap(([key, value]): [string, unknown][] =>
     isMap(value) ? Object.entries(value).map(([inner, leaf]) => [`${key}.${inner}`, leaf]) : [[key, value]],

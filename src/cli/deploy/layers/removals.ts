@@ -1,4 +1,8 @@
-/** The values in force that a deployment would remove, as `--plan` shows them. */
+/**
+ * Lists the values of a deployed function that a deployment would remove, so that `--plan` (plan.ts) can show
+ * them. It compares the stored document with the planned one, and leaves out the values that the cluster or a
+ * build would bring back.
+ */
 import { FILLED_KEYS, isSettingName, settingsAfter } from '../../../api/client/client.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/spec.ts';
 import {
@@ -14,18 +18,24 @@ import { isOfCode } from './shown-sources.ts';
 import { unsetKeys } from './stored.ts';
 
 export interface Removal {
-  /** Such as `max` or `env.TABLE`. `route`: a route of a Lambda project. */
+  /** The path of the key, such as `max` or `env.TABLE`. `route` stands for a route of a Lambda project. */
   readonly key: string;
-  /** In a list that stays, one item. A variable may hold a password, so it has none. */
+  /**
+   * The removed value, or one removed item of a list. It is omitted for a variable, which may hold a
+   * password.
+   */
   readonly value?: unknown;
 }
 
-/** The cluster keeps these, or the code may bring them back. */
+/** The keys that never count as removed, because the cluster keeps them or the code may bring them back. */
 const DERIVED = /^(?:defaults|env\.AWS_LAMBDA_FUNCTION_(?:TIMEOUT|MEMORY_SIZE))$/;
-/** Lists whose items are independent of each other. */
+/** The lists whose items are independent of each other, and are therefore compared one by one. */
 const LISTS = new Set(['routes', 'triggers', 'secrets', 'volumes', 'hostPorts']);
 
-/** @param planned its valid document */
+/**
+ * Returns the values that the function would lose.
+ * @param planned the valid document that the deployment would send
+ */
 export function removalsOf(one: Layered, planned: Document): readonly Removal[] {
   const { stored } = one.layers;
   if (stored === undefined) return [];
@@ -54,7 +64,10 @@ export function removalsOf(one: Layered, planned: Document): readonly Removal[] 
   ];
 }
 
-/** A plan knows neither the port of an image, the downloaded Node, nor the schedules of a Worker that is built first. */
+/**
+ * Whether the real deployment may still detect the value. A plan knows neither the port of an image, the
+ * downloaded Node, nor the schedules of a Cloudflare Worker that is built first.
+ */
 function mayBeDetected({ key, value }: Removal, { layers, merged }: Layered, planned: Document): boolean {
   if (key === 'port') return planned['runtime'] === 'image';
   if (key === 'interpreter')

@@ -1,11 +1,14 @@
-/** The source of each key, as `--plan` shows it. */
+/**
+ * Formats the source of each key of a function for `baton deploy --plan` (plan.ts). The source is the layer
+ * from which the key's value comes (merge.ts), such as a flag, the project file or the stored function.
+ */
 import { basename } from 'node:path';
 import { FILLED_KEYS, settingsAfter } from '../../../api/client/client.ts';
 import { PROJECT_VARIABLE } from '../../../lib/formats.ts';
 import type { Layered } from './described.ts';
 import { keyOf, leavesOf, rewritten, type Draft } from './draft.ts';
 
-/** Other lines of the plan describe the code. */
+/** The keys that describe the code. They are left out here, because other lines of the plan describe it. */
 const OF_CODE = new Set([
   'name',
   'kind',
@@ -22,7 +25,10 @@ export function isOfCode(path: string): boolean {
   return OF_CODE.has(keyOf(path)) || path === `env.${PROJECT_VARIABLE}`;
 }
 
-/** By path. A file is shown by its name. */
+/**
+ * Returns the source of each key by its path, such as `max` or `env.TABLE`. If the source is a file, it is
+ * given as that file's name.
+ */
 export function shownSources(one: Layered): Readonly<Record<string, string>> {
   const file = basename(one.file ?? 'file');
   const own = [...afterDeployment(one).sources]
@@ -31,7 +37,10 @@ export function shownSources(one: Layered): Readonly<Record<string, string>> {
   return Object.fromEntries([...['access', ...FILLED_KEYS].map((key) => [key, 'default'] as const), ...own]);
 }
 
-/** One line for each key that is not a default. A variable may hold a password, so it has no value. */
+/**
+ * Returns one line for each key whose source is not the default. A variable's value is not shown, because it
+ * may be a password.
+ */
 export function sourceLines(one: Layered): readonly string[] {
   const values = leavesOf(afterDeployment(one).document);
   return Object.entries(shownSources(one))
@@ -43,7 +52,10 @@ export function sourceLines(one: Layered): readonly string[] {
     });
 }
 
-/** With the settings that the cluster keeps although the document omits them. */
+/**
+ * Returns the merged draft, together with the settings that the cluster keeps although the document omits
+ * them.
+ */
 function afterDeployment({ merged, layers }: Layered): Draft {
   const percent = Number(merged.document['traffic'] ?? 100);
   const settings = settingsAfter(layers.stored?.settings, { settings: merged.document, percent });

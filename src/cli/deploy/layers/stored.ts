@@ -1,4 +1,10 @@
-/** The layer of the function as the cluster has it. */
+/**
+ * Applies the stored layer for merge.ts: the keys of the function as the cluster has it.
+ *
+ * The cluster fills in the defaults of some keys (`FILLED_KEYS`), so a stored value does not show whether the
+ * user chose it. A revision therefore lists the keys that the user set. Filled-in defaults are not inherited,
+ * because they would pass for the user's values.
+ */
 import {
   differsFromDefault,
   documentFromWire,
@@ -12,9 +18,9 @@ import { changedSettings } from '../project/settings.ts';
 import { changeOf, relabeled, withKeys, type Document, type Draft } from './draft.ts';
 
 export interface Stored {
-  /** Its document, with all defaults filled in. */
+  /** The function's document, with all defaults filled in. */
   readonly settings: Document;
-  /** The filled keys that the user set. Undefined: its revision has no such list. */
+  /** The filled keys that the user set. It is undefined if the revision has no such list. */
   readonly setKeys?: readonly string[] | undefined;
 }
 
@@ -25,11 +31,15 @@ export function storedOf(current: FunctionMessage | undefined): Stored | undefin
   return current?.spec && { settings: documentFromWire(current.spec), setKeys: current.setKeys?.keys };
 }
 
+/** Returns the filled keys that the user did not set. */
 export function unsetKeys({ settings, setKeys = comparedKeys(settings) }: Stored): readonly string[] {
   return FILLED_KEYS.filter((key) => !setKeys.includes(key));
 }
 
-/** In a revision without the list, a value is the user's unless baton would have chosen it. */
+/**
+ * Infers the keys that the user set, for a revision without that list. A value is the user's unless baton
+ * would have chosen it.
+ */
 function comparedKeys(settings: Document): readonly string[] {
   const detected: Document = { ...WSGI_DEFAULTS, concurrency: gunicornCapacity(settings) };
   const keys = FILLED_KEYS.filter(
@@ -40,7 +50,10 @@ function comparedKeys(settings: Document): readonly string[] {
   return isImported && settings['concurrency'] === 0 ? [...keys, 'concurrency'] : keys;
 }
 
-/** The keys that the user set, and those that were detected: a limit may protect state that the new code no longer shows. */
+/**
+ * Returns the stored document without its filled-in defaults. Detected values stay, because a limit may
+ * protect state that the new code no longer shows.
+ */
 export function withoutDefaults(stored: Stored): Document {
   const { settings } = stored;
   const defaults = unsetKeys(stored).filter((key) => !DETECTED_KEYS.has(key) || settings[key] === 0);
@@ -51,7 +64,10 @@ export function withoutDefaults(stored: Stored): Document {
   return Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined));
 }
 
-/** @param keeps whether the deployment inherits a key */
+/**
+ * Adds the inherited keys to a draft. Those that the user did not set get the source `detected`.
+ * @param keeps whether the deployment inherits a key
+ */
 export function withStored(draft: Draft, stored: Stored, keeps: (key: string) => boolean): Draft {
   const kept = Object.entries(withoutDefaults(stored)).filter(([key]) => keeps(key));
   const unset = unsetKeys(stored);
@@ -62,13 +78,13 @@ export function withStored(draft: Draft, stored: Stored, keeps: (key: string) =>
 
 /**
  * Whether a stored key also applies to the new code.
- * @param hasCommand the user has given the new code a command
+ * @param hasCommand whether the user has given the new code a command
  */
 export function fitsCode(stored: Stored, key: string, runtime: string, hasCommand: boolean): boolean {
   // Earlier arguments belong to an image's earlier command.
   if (key === 'args') return runtime === 'image' && !hasCommand;
   if (key === 'user') return runtime === 'image';
-  // That Node is in the earlier artifact.
+  // A downloaded Node is part of the earlier artifact, so its path is not inherited.
   if (key === 'interpreter') return !String(stored.settings[key]).startsWith(INTERPRETER_DIRECTORY);
   return !(
     key === 'bufferBodyMiB' &&

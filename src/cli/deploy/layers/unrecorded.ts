@@ -1,10 +1,15 @@
-/** A revision from before 0.10 does not record which keys were set, and an unchanged file must not replace it. */
+/**
+ * Warns that keys of a project file are not in effect yet. put-functions.ts prints the warning.
+ *
+ * A revision from before 0.10 does not record which keys were set, and deploying an unchanged file must not
+ * replace it. In such a revision, a key that the file sets to its default value counts as unset.
+ */
 import { type FILLED_KEYS, isReadBack, presentKeys } from '../../../api/client/client.ts';
 import type { Layered } from './described.ts';
 import { leavesOf } from './draft.ts';
 import { unsetKeys } from './stored.ts';
 
-/** Setting one of these to its default changes how the function runs. */
+/** The keys for which setting the default value changes how the function runs. */
 const EFFECTIVE_KEYS: ReadonlySet<string> = new Set<(typeof FILLED_KEYS)[number]>([
   'queueTimeoutMs',
   'resources.cpuMillis',
@@ -13,7 +18,10 @@ const EFFECTIVE_KEYS: ReadonlySet<string> = new Set<(typeof FILLED_KEYS)[number]
   'scaleToZeroGraceMs',
 ]);
 
-/** For a deployment that has added no revision. It names the keys of the file that are therefore not in effect. */
+/**
+ * Returns a warning that names the keys which are not in effect. Call it after a deployment that has added no
+ * revision.
+ */
 export function unrecordedKeyWarnings({ merged, layers: { stored, file = {} } }: Layered): readonly string[] {
   if (stored === undefined || stored.setKeys !== undefined || isReadBack(presentKeys(file))) return [];
   const values = leavesOf(merged.document);

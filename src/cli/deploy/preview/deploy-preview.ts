@@ -1,4 +1,12 @@
-/** `baton deploy --preview` deploys a project, or one function, beside production (docs/functions/ci.md#previews). */
+/**
+ * Implements `baton deploy --preview`, which deploys a copy of a project, or of one function, beside
+ * production (docs/functions/ci.md#previews). stages.ts and plan.ts call it.
+ *
+ * A function becomes its copy in two steps. Before the build, production's hosts in its keys are replaced by
+ * the preview's, which is called moving them. After the build, the function is separated: it is renamed to
+ * FUNCTION--PREVIEW, and loses its triggers and, unless flags ask for them, its release command and
+ * processes.
+ */
 import { resolve } from 'node:path';
 import { settingsWithEffect } from '../../../api/client/client.ts';
 import type { ApiClient } from '../../../api/client/client.ts';
@@ -43,6 +51,10 @@ import { demandOwnVariables } from './preview-variables.ts';
 import { inheritedKeys, secretValues, withSecrets, type Member } from './preview-secrets.ts';
 import { documentsTarget, putFunctions, type Target } from '../put-functions.ts';
 
+/**
+ * Moves the hosts in a document, and prints the keys that changed. `original` is the function's name in
+ * production.
+ */
 type Move = (original: string, document: Document) => Document;
 
 export async function previewTarget(
@@ -80,13 +92,16 @@ export async function previewTarget(
 }
 
 interface DescribedPreview {
-  /** Under the names of production, but with the preview's hosts: a build may write variables into pages. */
+  /**
+   * The functions, still under the names of production. They already have the preview's hosts, because a
+   * build may write variables into pages.
+   */
   readonly functions: readonly Described[];
-  /** Of the secrets that flags set. */
+  /** The values of the secrets that flags set, by name. */
   readonly values: ReadonlyMap<string, string>;
-  /** For a deployment at this moment. */
+  /** Returns the time at which the preview expires if it is deployed at this moment. */
   readonly expiry: () => number;
-  /** Completes the preview's layer, once the function has that of its code. */
+  /** Separates a function from production. Call it once the function has the layer of its code. */
   readonly separated: <One extends Layered>(one: One, expiresMs?: number) => Promise<One>;
 }
 
@@ -101,7 +116,8 @@ export async function describePreview(
   for (const { document } of given) nameInPreview(String(document.name), name);
   const hostsFor = (client: ApiClient, texts: unknown): Promise<PreviewHosts> =>
     previewHostsOf(client, name, [...all, ...given], flags.keepHost ?? [], texts);
-  // Beside a project file, flags are meant for the preview. Without one, they repeat production's settings.
+  // With a project file, flags are meant for the preview, so their hosts do not move. Without one, they
+  // repeat production's settings.
   const literal = new Set(all.length === 0 ? [] : overrides.changes.map(pathOf));
   const moverOf =
     (hosts: PreviewHosts): Move =>
@@ -145,14 +161,19 @@ export async function describePreview(
   }, flags.replica);
 }
 
-/** An omitted flag never shortens the life of a preview. */
+/**
+ * Returns the time at which the preview expires. Without `--expires`, a deployment never shortens its life.
+ */
 function expiryOf(functions: readonly Layered[], { expires }: PreviewFlags): number {
   if (expires !== undefined) return Date.now() + expires;
   const stored = functions.map(({ layers }) => layers.stored?.settings['preview'] as Preview | undefined);
   return Math.max(Date.now() + DEFAULT_LIFETIME_MS, ...stored.map((preview) => preview?.expiresMs ?? 0));
 }
 
-/** A preview may share production's database and queues. */
+/**
+ * Removes the release command and the processes unless flags ask for them, because a preview may share
+ * production's database and queues.
+ */
 function withAskedCommands(
   given: Document,
   { withRelease = false, withProcesses = false }: PreviewFlags,
@@ -161,7 +182,7 @@ function withAskedCommands(
   const processes = withProcesses ? [] : Object.entries(processesOf(given));
   const left = processes.map(([name]) => taskLabel(name));
   const flags = processes.length > 0 ? ['--with-processes'] : [];
-  // A function without a web process must have another one.
+  // A function without a web process must have another one, so its processes stay, with no instances.
   const stopped = given['web'] === false ? processes.map(([name, one]) => [name, { ...one, count: 0 }]) : [];
   if (processes.length > 0)
     document['processes'] = stopped.length > 0 ? Object.fromEntries(stopped) : undefined;
@@ -174,7 +195,10 @@ function withAskedCommands(
   return { document, notices: left.length > 0 ? [notice] : [] };
 }
 
-/** Variables of flags apply to all functions. Those that the project lists as secrets become secrets. */
+/**
+ * Reads the functions to deploy, and all functions of their project (`all`). Variables from flags apply to
+ * every function. Those that the project lists as secrets become secrets (`values`).
+ */
 async function describe(
   context: Context,
   path: string | undefined,
@@ -239,7 +263,10 @@ function isPlainIn({ document, withheld }: Described, { inner = '' }: Change): b
   return Object.hasOwn(document['env'] ?? {}, inner) || withheld?.names.includes(inner) === true;
 }
 
-/** A preview gets production's access, but none of the variables and settings that flags have given production. */
+/**
+ * Reduces a deployed function's settings to those about access. A preview gets production's access, but none
+ * of the variables and settings that flags have given production.
+ */
 function withoutSettings(lookUp: LookUp): LookUp {
   return async (name) => {
     const existing = await lookUp(name);
@@ -250,7 +277,10 @@ function withoutSettings(lookUp: LookUp): LookUp {
   };
 }
 
-/** @param path undefined: the function is the image */
+/**
+ * Describes a function that has no project file.
+ * @param path undefined if the function is the image
+ */
 function withoutFile(path: string | undefined, image: string, name: string | undefined): Described {
   const place = { base: undefined, where: '' };
   if (path === undefined)
@@ -258,7 +288,10 @@ function withoutFile(path: string | undefined, image: string, name: string | und
   return { ...place, path: resolve(path), document: { name: name ?? defaultName(path) } };
 }
 
-/** The `vars` of a Worker that name a moved host. They are part of its code, so the preview overrides them. */
+/**
+ * Returns the `vars` of a Cloudflare Worker that name a moved host, with their new values. They are part of
+ * its code, so the preview overrides them with variables.
+ */
 function movedDefaults({ document, layers }: Layered, move: Move): Record<string, unknown> {
   const defaults = Object.fromEntries(
     Object.entries(layers.detected?.implied?.variables ?? {}).filter(
@@ -291,6 +324,7 @@ function withSeparation<One extends Layered>(
   return withLayers(one, { preview: { ...layer, separate } });
 }
 
+/** Refuses to replace a function that is not a preview, or to send keys that the cluster does not support. */
 async function demandPreview(context: Context, client: ApiClient, { document }: Member): Promise<void> {
   const name = String(document.name);
   const current = await currentFunction(client, name);

@@ -1,4 +1,7 @@
-/** The flags of `baton deploy --preview`. */
+/**
+ * Defines and checks the flags of `baton deploy` for previews. A preview is a copy of a project that is
+ * deployed beside production, and expires (deploy-preview.ts).
+ */
 import { previewName } from '../../../api/client/preview-document.ts';
 import { functionName } from '../../../lib/ids.ts';
 import { collect, duration, usage } from '../../arguments/flags.ts';
@@ -12,6 +15,7 @@ export const DEFAULT_LIFETIME_MS: number = DEFAULT_DAYS * DAY_MS;
 
 export interface PreviewFlags {
   readonly preview?: string;
+  /** The preview's lifetime in milliseconds. */
   readonly expires?: number;
   readonly inheritSecret?: readonly string[];
   readonly allowCall?: readonly string[];
@@ -50,7 +54,10 @@ function lifetime(text: string): number {
   throw usage('--expires', `${text} is out of range`, `use a duration from 1s to ${MAX_DAYS}d`);
 }
 
-/** @throws BatonError `invalid-argument` for a flag that would have no effect */
+/**
+ * Checks the flags for previews.
+ * @throws BatonError `invalid-argument` for an invalid value, or a flag that would have no effect
+ */
 export function demandPreviewFlags(flags: PreviewFlags): void {
   const { preview, expires, inheritSecret, allowCall, keepHost } = flags;
   const given = Object.entries({

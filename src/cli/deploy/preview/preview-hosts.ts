@@ -1,4 +1,8 @@
-/** Finds the hosts of production that move with a preview, and reports the keys that name them. */
+/**
+ * Finds the hosts of production that a preview replaces by its own, and reports the keys that name them. A
+ * variable with the project's URL would otherwise lead from the preview to production. deploy-preview.ts
+ * calls this, and the class `PreviewHosts` decides from the routes that are read here.
+ */
 import type { ApiClient } from '../../../api/client/client.ts';
 import { routesIn, withMovedHosts } from '../../../api/client/preview-document.ts';
 import { hostsIn, PreviewHosts } from '../../../api/client/preview-hosts.ts';
@@ -10,8 +14,10 @@ import { keysText } from '../../commands/answers.ts';
 type Document = Described['document'];
 
 /**
+ * Reads the routes and data planes from which the preview's hosts follow.
  * @param project all functions of the project, also those that are not deployed now
- * @param texts has all values that the result is used for. Only the routes of their hosts are read
+ * @param kept the hosts of `--keep-host`, which are not replaced
+ * @param texts all values that the result will be used for, because only the routes of their hosts are read
  */
 export async function previewHostsOf(
   client: ApiClient,
@@ -37,7 +43,11 @@ export async function previewHostsOf(
   });
 }
 
-/** Prints no value: a variable may hold a password. */
+/**
+ * Replaces production's hosts in a document, and prints which keys changed and which still lead to
+ * production. It prints no whole value, because a variable may hold a password.
+ * @param literal the paths of the keys that stay as they are
+ */
 export function moveHosts(
   context: Context,
   name: string,

@@ -1,4 +1,8 @@
-/** A preview takes nothing from the key `envFile`, so its command must supply those variables. */
+/**
+ * Checks, for deploy-preview.ts, that a preview has the variables that production gets from the key
+ * `envFile`. Those files have production's values, so a preview takes nothing from them, and its command line
+ * must supply the variables.
+ */
 import type { ApiClient } from '../../../api/client/client.ts';
 import { assert } from '../../../lib/assert.ts';
 import { BatonError } from '../../../lib/errors.ts';
@@ -8,15 +12,20 @@ import { keysAtDeployment } from '../project/required-secrets.ts';
 import { tellNotices } from '../../commands/answers.ts';
 import type { DeployFlags } from '../flags.ts';
 
+/**
+ * The variables that one function of the preview lacks, and the files whose variables are unknown because
+ * they are not on this machine.
+ */
 interface Gap {
-  /** Of the preview's function. */
+  /** The name of the preview's function. */
   readonly name: string;
   readonly unset: readonly string[];
   readonly missingFiles: readonly string[];
 }
 
 /**
- * With `--env-file`, the user has chosen the preview's variables, so the others are only listed.
+ * Refuses a preview that lacks variables. With `--env-file`, the user has chosen the preview's variables, so
+ * the missing ones are only listed.
  * @throws BatonError `invalid-argument` that names all variables without a value
  */
 export async function demandOwnVariables(

@@ -1,4 +1,7 @@
-/** The default name of a function: that of its file or directory, converted to valid characters. */
+/**
+ * Derives the name of a function that neither `--name` nor a project file names. It is the name of the
+ * function's file, directory or image, converted to valid characters.
+ */
 import { realpathSync } from 'node:fs';
 import { basename, extname, normalize } from 'node:path';
 import { isLabel } from '../../../lib/ids.ts';
@@ -7,10 +10,16 @@ import { locate } from '../../../packaging/files/source.ts';
 
 /** In `api.v2` and `serve-1.4` the last part is a version and not a file extension. */
 const VERSION = /^\.v?\d/i;
-/** Letters of other alphabets are kept and make the name invalid, because without them it would be a different name. */
+/**
+ * Matches the characters that are trimmed from a name. Letters of other alphabets stay and make the name
+ * invalid, because without them it would be a different name.
+ */
 const PUNCTUATION_AT_THE_ENDS = /^[^\p{L}\p{M}\p{N}]+|[^\p{L}\p{M}\p{N}]+$/gu;
 
-/** @throws BatonError `invalid-argument` if there is no such file, or its name gives no valid function name */
+/**
+ * Returns the default name for the code at a path.
+ * @throws BatonError `invalid-argument` if there is no such file, or its name gives no valid function name
+ */
 export function defaultName(path: string): string {
   const { path: source, stat } = locate(path);
   const base = basename(isHere(path) ? workingDirectory() : source);
@@ -18,7 +27,10 @@ export function defaultName(path: string): string {
   return nameFrom(base, basename(base, extension));
 }
 
-/** The last part of the image's name, without tag and digest; of a directory or archive, its own name. */
+/**
+ * Returns the default name for an image: the last part of its name, without tag and digest. An image in a
+ * directory or an archive is named after that.
+ */
 export function imageFunctionName(image: string): string {
   const [last = ''] = basename(image.replace(/^(?:docker|oci|oci-archive|docker-archive):/, '')).split(
     /[:@]/,
@@ -43,7 +55,10 @@ function isHere(path: string): boolean {
   return ['.', './'].includes(normalize(path));
 }
 
-/** The shell's name for the working directory: through a link it is the link's name, the same as in a deployment from outside. */
+/**
+ * Returns the shell's name for the working directory. If that was entered through a link, the function is
+ * thus named after the link, as in a deployment from outside.
+ */
 function workingDirectory(): string {
   const actual = process.cwd();
   const { PWD: named = '' } = process.env;

@@ -1,4 +1,7 @@
-/** `.env` files beside a function: `dev` reads them, `deploy` only says what they have. */
+/**
+ * Finds and reads the `.env` files beside a function. `baton dev` sets their variables (dev-plan.ts). `baton
+ * deploy` does not, and only prints a hint with the names of those that are not set (report.ts).
+ */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { readTextFile } from '../../../config/text.ts';
@@ -11,24 +14,33 @@ type Variables = Readonly<Record<string, string>>;
 type Deployed = Described & { readonly packaged?: Packaged | undefined };
 
 const MANIFESTS = ['package.json', 'requirements.txt', 'pyproject.toml', 'Pipfile', 'go.mod', 'Procfile'];
-/** Libraries that load `.env`, and the flag of Node and uvicorn. */
+/** Matches the libraries that load `.env`, and the flag with which Node and uvicorn do. */
 const LOADER =
   /dotenv|python.decouple|django.environ|\benvirons\b|pydantic.settings|@nestjs\/config|--env-file/i;
 
-/** Where the `.env` files of a function may be: beside the project file, then beside the code. The last one counts most. */
+/**
+ * Returns the places where a function's `.env` files may be: beside the project file, then beside the code.
+ * The last one has the highest rank.
+ */
 export function dotenvFiles({ path, base }: Pick<Described, 'path' | 'base'>): readonly string[] {
   const code = path !== undefined && existsSync(path) && !statSync(path).isDirectory() ? dirname(path) : path;
   const directories = [base, code].filter((directory) => directory !== undefined);
   return [...new Set(directories)].map((directory) => join(directory, '.env'));
 }
 
-/** Undefined: there is none. @throws BatonError `invalid-argument` */
+/**
+ * Returns the variables of a file, or undefined if there is no such file.
+ * @throws BatonError `invalid-argument`
+ */
 export function readDotenv(file: string): Variables | undefined {
   const shown = relative('.', file);
   return existsSync(file) && statSync(file).isFile() ? parseVariables(readTextFile(shown), shown) : undefined;
 }
 
-/** Variables in `.env` files that none of the functions beside them has, by file. */
+/**
+ * Returns, for each `.env` file, the variables that none of the functions beside it has. A file that an
+ * application loads itself is skipped.
+ */
 export function untakenVariables(functions: readonly Deployed[]): ReadonlyMap<string, readonly string[]> {
   const files = new Set(functions.flatMap(dotenvFiles));
   for (const { path = '' } of functions.filter(loadsDotenv)) files.delete(join(path, '.env'));
@@ -46,6 +58,7 @@ export function untakenVariables(functions: readonly Deployed[]): ReadonlyMap<st
   return new Map(untaken.filter(([, names]) => names.length > 0));
 }
 
+/** Whether the artifact has a `.env` file, and the application seems to load it. */
 function loadsDotenv({ path, packaged }: Deployed): boolean {
   if (path === undefined || packaged?.hasDotenv !== true) return false;
   const manifests = MANIFESTS.map((name) => join(path, name)).filter(
@@ -56,7 +69,10 @@ function loadsDotenv({ path, packaged }: Deployed): boolean {
   );
 }
 
-/** Nobody asked for the file, so a mistake in it is no error. */
+/**
+ * Reads a file, and treats an invalid one as empty. Nobody asked for the file, so a mistake in it is no
+ * error.
+ */
 function readIfValid(file: string): Variables {
   try {
     return readDotenv(file) ?? {};

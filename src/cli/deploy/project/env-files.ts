@@ -1,4 +1,8 @@
-/** The key `envFile` of a project file. Its files hold production's values, so a preview gets only their names. */
+/**
+ * Resolves the key `envFile` of a project file for functions-file.ts: the variables of the files that it
+ * names are added to the function's `env`. Those files have production's values, so for a preview only the
+ * names of the variables are taken.
+ */
 import { statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { readTextFile } from '../../../config/text.ts';
@@ -10,24 +14,30 @@ import type { Document } from '../layers/draft.ts';
 interface Withheld {
   /** The variables that production gets from the files. */
   readonly names: readonly string[];
-  /** Files that this checkout lacks, as is usual in CI. Their names are unknown. */
+  /** The files that this checkout lacks, as is usual in CI. The names of their variables are unknown. */
   readonly missingFiles: readonly string[];
 }
 
+/** The fields that the key `envFile` adds to a function's description. */
 export interface FromEnvFiles {
-  /** Absolute paths of the files that its key `envFile` names. The document has their variables, unless it is a preview's. */
+  /**
+   * The absolute paths of the files that the key names. The document has their variables, unless it is a
+   * preview's.
+   */
   readonly envFiles?: readonly string[];
-  /** The variables in those files, with the listed secrets, which the document omits. */
+  /** All variables in those files, including the listed secrets, which the document omits. */
   readonly fileVariables?: Readonly<Record<string, string>>;
-  /** The variables that it has from those files, and that are in single quotes there. */
+  /** The variables that the function gets from those files, and that are in single quotes there. */
   readonly literalVariables?: readonly string[];
-  /** Set for a preview of a function with that key. */
+  /** This is set only for a preview. */
   readonly withheld?: Withheld;
 }
 
 /**
- * Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env` overrides all.
- * @param secrets the names that any function lists. A function that lists its secrets gets none of them as a variable, as under `baton dev`
+ * Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env`
+ * overrides all.
+ * @param secrets the names that any function lists under `secrets`. A function that has such a list gets none
+ * of them as a variable, as under `baton dev`.
  */
 export function withEnvFiles<One extends { readonly document: Document; readonly where: string }>(
   described: One,

@@ -1,4 +1,11 @@
-/** The keys `assets` and `lambda`, which only the client reads, and the keys that a function's format adds to its document. */
+/**
+ * Handles the keys that concern a function's format, such as a static site, a Lambda handler or a Cloudflare
+ * Worker.
+ *
+ * The format keys are `assets` and `lambda`. They direct packaging, so only the client reads them, and they
+ * are removed from the document before it is sent. In the other direction, packaging finds facts that imply
+ * further keys, such as `concurrency=1` for a Lambda handler. `withImplied` adds those.
+ */
 import { z } from 'zod';
 import { SCHEDULED_PATH } from '../../../lib/formats.ts';
 import { isMap } from '../../../lib/objects.ts';
@@ -8,7 +15,10 @@ import { usage } from '../../arguments/flags.ts';
 type Document = Readonly<Record<string, unknown>>;
 type Change = { readonly key: string; readonly inner: string | undefined };
 
-/** Each with the inner key that a plain text sets. */
+/**
+ * The format keys, each with the inner key that a plain text sets: `assets: public` is short for
+ * `assets.directory`.
+ */
 export const SHORT_FORMS: Readonly<Record<string, string>> = { assets: 'directory', lambda: 'handler' };
 export const FORMAT_KEYS: readonly string[] = Object.keys(SHORT_FORMS);
 
@@ -78,6 +88,7 @@ export function withoutFormatKeys({ assets: _assets, lambda: _lambda, ...documen
 }
 
 /**
+ * Parses the format keys of a document.
  * @param from the directory that paths are relative to
  * @throws BatonError `invalid-argument` that names the key
  */
@@ -98,8 +109,9 @@ export function formatKeysOf(document: Document, where: string, from: string): F
 }
 
 /**
- * Without a project file a function keeps its settings, but a revision without the key `packaging` does not store these.
- * @throws BatonError `invalid-argument` if this deployment would drop one unasked
+ * Refuses a deployment that would drop a format key unasked. Without a project file a function keeps its
+ * settings, but a revision without the key `packaging` does not store its format keys.
+ * @throws BatonError `invalid-argument`
  */
 export function demandRepeatedKeys(
   inForce: Document | undefined,
@@ -126,7 +138,11 @@ export function demandRepeatedKeys(
     throw refusal('lambda.event', before.event);
 }
 
-/** @param isGiven whether the user has set a key */
+/**
+ * Adds the keys that the code implies: limits for a Lambda handler, `max=1` for an application with sessions,
+ * and the schedules of a Cloudflare Worker. `stopFirst` also implies `max=1`.
+ * @param isGiven whether the user has set a key
+ */
 export function withImplied(
   document: Document,
   implied: Implied | undefined,
@@ -144,7 +160,7 @@ export function withImplied(
   const isList = Array.isArray(before) && before.every(isMap);
   if (implied?.schedules !== undefined && isList && (before.length > 0 || !isGiven('triggers'))) {
     const own = before.filter(({ path }) => !String(path).startsWith(`${SCHEDULED_PATH}?`));
-    // Such a schedule calls the same handler, so it replaces the file's crons.
+    // A schedule without a path calls the same handler, so it replaces the crons of the Worker's own file.
     const isReplaced = own.some(({ path, source }) => path === undefined && source === undefined);
     if (before.length + implied.schedules.length > 0)
       complete['triggers'] = [...own, ...(isReplaced ? [] : implied.schedules)];
@@ -161,7 +177,10 @@ function wantsSeveral(document: Document): boolean {
   return hasAffinity(document) || ['min', 'initial', 'activation'].some((key) => Number(document[key]) > 1);
 }
 
-/** The handler's context reports these limits. The adapters assume baton's defaults. */
+/**
+ * Returns the variables, with those from which a Lambda handler's context reports its limits. A default limit
+ * is omitted, because the adapters assume baton's defaults.
+ */
 function withLambdaLimits({ env, timeoutMs = 60_000, memoryLimitMiB = 1_024 }: Document): Document {
   const {
     AWS_LAMBDA_FUNCTION_TIMEOUT: _timeout,

@@ -1,4 +1,8 @@
-/** Records where a function is deployed from, so that a function of the same name from another folder does not replace it unnoticed. */
+/**
+ * Protects a function from being replaced unnoticed by one of the same name from another folder. Each
+ * revision records its origin, the place from which it was deployed, and put-code.ts and put-functions.ts
+ * compare that with the new origin before they deploy.
+ */
 import { realpathSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -8,7 +12,10 @@ import { BatonError } from '../../../lib/errors.ts';
 import { parseImageName } from '../../../images/image-name.ts';
 import type { Context } from '../../context.ts';
 
-/** Host name and path, with links resolved. */
+/**
+ * Returns the origin of the code at a path: this machine's host name and the path, with the links among its
+ * directories resolved.
+ */
 export function originOf(path: string): string {
   const source = resolve(path);
   const real = statSync(source).isDirectory()
@@ -17,7 +24,10 @@ export function originOf(path: string): string {
   return `${hostname()}:${real}`;
 }
 
-/** The tags of one repository are versions of one application. */
+/**
+ * Returns the part of an origin that is compared. For an image it is the repository, whose tags are versions
+ * of one application.
+ */
 const placeOf = (origin: string): string => parseImageName(origin)?.repository ?? origin;
 
 /**

@@ -1,4 +1,7 @@
-/** The functions that `deploy` and `dev` are about: those of a project file, or the code at a path. Flags override what the file says. */
+/**
+ * Finds the functions that `baton deploy` and `baton dev` are about: those of a project file (baton.yaml), or
+ * the code at a path. Flags override the values of the file. functions-file.ts parses the file itself.
+ */
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative } from 'node:path';
 import type { Command } from 'commander';
@@ -14,18 +17,19 @@ import { originOf } from './origin.ts';
 import { removedCommands } from './process-keys.ts';
 import type { Change } from './settings.ts';
 
-/** What the command line says. */
+/** The values from the command line, which override those of a project file. */
 export interface Overrides {
   readonly name: string | undefined;
-  /** argv of a program; empty: not given. */
+  /** The words of the command that starts a program. The list is empty if none was given. */
   readonly command: readonly string[];
   readonly changes: readonly Change[];
   readonly buildKeys?: GivenBuildKeys;
 }
 
 /**
- * The words of `COMMAND [path] -- [command...]`. Commander does not tell them apart if there is no path. Its `rawArgs` are what was parsed:
- * node_modules/commander/lib/command.js, _prepareUserArgs.
+ * Splits the words of `COMMAND [path] -- [command...]`. Commander does not distinguish the two parts if there
+ * is no path, so this reads its `rawArgs`, the words that it has parsed
+ * (node_modules/commander/lib/command.js, _prepareUserArgs).
  */
 export function pathAndCommand(of: Command): { path: string | undefined; command: readonly string[] } {
   const { rawArgs } = (of.parent ?? of) as Command & { readonly rawArgs: readonly string[] };
@@ -45,7 +49,8 @@ export type Target =
   { readonly kind: 'project'; readonly file: string } | { readonly kind: 'code'; readonly path: string };
 
 /**
- * @param path undefined: search the working directory and those above it for a project file
+ * Decides whether a path means a project file or plain code.
+ * @param path undefined to search the working directory and those above it for a project file
  * @throws BatonError `invalid-argument` if there is neither a path nor a project file
  */
 export function targetOf(path: string | undefined): Target {
@@ -65,7 +70,10 @@ function projectFileAt(path: string): string | undefined {
   return YAML_EXTENSIONS.includes(extname(path)) ? path : undefined;
 }
 
-/** @throws BatonError `invalid-argument` if the flags do not say which function they are about */
+/**
+ * Returns the functions of a project file that the command selects, with the flags applied.
+ * @throws BatonError `invalid-argument` if it is unclear which function the flags are for
+ */
 export async function projectFunctions(
   file: string,
   overrides: Overrides,
@@ -94,6 +102,7 @@ export function overridden(described: Described, overrides: Overrides): Describe
   };
 }
 
+/** Returns the layer of the name and the command, which outranks all settings (merge.ts). */
 export function identityOf({ name, command }: Overrides): readonly Change[] {
   return [
     ...(name === undefined ? [] : [changeOf('name', functionName(name, '--name'))]),
@@ -105,7 +114,10 @@ export function withSettingFiles(described: Described, files: readonly string[] 
   return { ...described, settingFiles: [...(described.settingFiles ?? []), ...files] };
 }
 
-/** Functions that were deployed from the project's directory, and are not described any more. */
+/**
+ * Returns the names of the functions that were deployed from the project's directory, and that its file no
+ * longer describes.
+ */
 export async function undescribed(
   client: ApiClient,
   file: string,

@@ -1,14 +1,23 @@
-/** The key `secrets` of function documents, on the client's side. */
+/**
+ * Handles the key `secrets` on the client's side. That key lists the secrets which a function requires, and a
+ * deployment is refused while one of them is not set in the cluster.
+ */
 import { missingSecrets, type ApiClient } from '../../../api/client/client.ts';
 import type { Described } from './functions-file.ts';
 
-/** Undefined: the document has no such key, which differs from an empty list under `baton dev`. */
+/**
+ * Returns the listed names, or undefined if the document has no such key. Under `baton dev`, that differs
+ * from an empty list.
+ */
 export function listedSecrets(document: Described['document']): readonly string[] | undefined {
   const { secrets } = document;
   return Array.isArray(secrets) ? secrets.map(String) : undefined;
 }
 
-/** The leader checks each deployment too. This names all that are missing, before the first function of a project is changed. */
+/**
+ * Refuses functions whose required secrets are not set. The leader checks each deployment too, but this names
+ * all that are missing, before the first function of a project is changed.
+ */
 export async function demandSecrets(client: ApiClient, functions: readonly Described[]): Promise<void> {
   const missing = new Map<string, { name: string; key: string }>();
   for (const { document } of functions) {
@@ -20,6 +29,7 @@ export async function demandSecrets(client: ApiClient, functions: readonly Descr
   if (missing.size > 0) throw missingSecrets([...missing.values()]);
 }
 
+/** Returns the names of the secrets that a function has once a deployment has applied its staged changes. */
 export async function keysAtDeployment(client: ApiClient, name: string): Promise<readonly string[]> {
   const { rows } = await client.call('listSecrets', { name });
   const deleted = new Set(rows.filter(({ state }) => state === 'staged-delete').map(({ key }) => key));

@@ -1,4 +1,7 @@
-/** The flags for settings, which `deploy` and `dev` share. Apart from `settings.ts`, because every process loads the definitions of `dev`. */
+/**
+ * Defines the flags for a function's settings, which `baton deploy` and `baton dev` share. settings.ts
+ * interprets them. The two files are separate because every process loads the definitions of `baton dev`.
+ */
 import type { Command } from 'commander';
 import { collect, milliseconds, wholeNumber } from '../../arguments/flags.ts';
 

@@ -1,4 +1,8 @@
-/** Settings given as flags, for `deploy` and `dev`. Settings of an existing function stay unless a flag changes one or resets it. */
+/**
+ * Translates the flags for settings (setting-flags.ts) into changes, for `baton deploy` and `baton dev`, and
+ * applies changes to a document. Flags are changes rather than a document of their own, because the settings
+ * of an existing function stay unless a flag changes or resets one.
+ */
 import { existsSync, statSync } from 'node:fs';
 import {
   canonicalDocument,
@@ -19,19 +23,22 @@ import { processChange } from './process-keys.ts';
 import type { SettingFlags } from './setting-flags.ts';
 import { yamlDocuments } from '../../files/yaml.ts';
 
+/** The change of one key of a function's document. */
 export interface Change {
   readonly key: string;
   /** A key inside `key`, such as a variable in `env`. */
   readonly inner: string | undefined;
-  /** Undefined: reset to the default. */
+  /** The new value. Undefined resets the key to its default. */
   readonly value: unknown;
-  /** It applies to all functions of a project, as a file of variables does. */
+  /** Whether the change applies to all functions of a project, as a file of variables does. */
   readonly isShared?: true;
   /** The file of `--env-file` in which the value is only a placeholder, and is not in single quotes. */
   readonly placeholderIn?: string;
 }
 
-/** Keys that other flags and arguments set, with the way to do it. */
+/**
+ * The keys that `--set` refuses because other flags and arguments set them, each with the hint for its error.
+ */
 const DERIVED: Readonly<Record<string, string>> = {
   name: 'use --name',
   traffic: 'use --traffic',
@@ -54,7 +61,10 @@ const DERIVED: Readonly<Record<string, string>> = {
   entry: 'omit it: it is derived from the path',
 };
 
-/** @throws BatonError `invalid-argument` that names the flag, or the line of a file */
+/**
+ * Returns the changes that the flags make. Of two changes of one key, the later one wins.
+ * @throws BatonError `invalid-argument` that names the flag, or the line of a file
+ */
 export function changesOf(flags: SettingFlags): readonly Change[] {
   const direct = {
     concurrency: flags.concurrency,
@@ -107,7 +117,10 @@ function processFlagChanges({ release, process = [], scale = [], web }: SettingF
   ];
 }
 
-/** Each one changes the mount of one volume, so that a further volume does not unmount the others. */
+/**
+ * Returns the changes of `--volume`. Each changes the mounts of one volume, so that a further volume does not
+ * unmount the others.
+ */
 function volumeChanges(texts: readonly string[]): readonly Change[] {
   const nameOf = (text: string): string => text.replace(/:.*|-$/s, '');
   return texts.map(nameOf).map((inner) => ({
@@ -135,6 +148,7 @@ function variableChange(inner: string, value: string): Change {
   return { key: 'env', inner, value, isShared: true };
 }
 
+/** Returns the changes of one `--set KEY=VALUE` or `--set KEY-`. */
 function settingOf(text: string): readonly Change[] {
   const [path, value] = pairOf('--set', text);
   // Label names may contain dots, so split at the first one.
@@ -151,7 +165,8 @@ function settingOf(text: string): readonly Change[] {
   if (outer === 'processes' && inner !== '') return [processChange(inner, value)];
   if (isSettingName(outer)) return [functionSetting(outer, inner, value)];
   if (value === undefined) {
-    // Also `resources.memory`, but not a variable of that name.
+    // A short key may also follow `resources`, as in `resources.memory`. A variable of that name is no short
+    // key.
     const short = outer === 'resources' ? inner : path;
     const [key = outer, name = inner] = Object.hasOwn(SHORT_KEYS, short) ? (SHORT_KEYS[short] ?? []) : [];
     return [{ key, inner: name === '' ? undefined : name, value }];
@@ -168,7 +183,10 @@ function settingOf(text: string): readonly Change[] {
   );
 }
 
-/** A list or a map is written as in YAML. An unset setting gets its default, because a sticky one would stay if it were omitted. */
+/**
+ * Returns the change of one setting. A list or a map is written as in YAML. An unset setting gets its default
+ * explicitly, because the cluster keeps some settings when a document omits them.
+ */
 function functionSetting(key: SettingName, inner: string, text: string | undefined): Change {
   const isYaml = text !== undefined && /^\s*[[{]/.test(text);
   const value = isYaml ? yamlDocuments(text, `--set ${key}`)[0]?.content : text;
@@ -181,7 +199,7 @@ function hasKeys(key: string): boolean {
   return Object.hasOwn(properties, key) && properties[key]?.type === 'object';
 }
 
-/** The value of `KEY-` is undefined. */
+/** Splits `KEY=VALUE`. For `KEY-`, the value is undefined. */
 function pairOf(flag: string, text: string): readonly [key: string, value: string | undefined] {
   const at = text.indexOf('=');
   if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
@@ -219,7 +237,7 @@ export function changedSettings(
   return settings;
 }
 
-/** The settings that belong to one mode of access. */
+/** The settings that belong to one mode of access, each with that mode. Choosing another mode resets them. */
 const ACCESS_RULES = { jwt: 'jwt', callers: 'internal' } as const;
 
 function withNestedKey(map: unknown, path: string, value: unknown): Record<string, unknown> {
