@@ -1,4 +1,9 @@
-/** Reads one state of this replica for a backup, and proposes the entries of a restore (docs/operate/backup.md). */
+/**
+ * The part of the API's backend for backups and restores (docs/operate/backup.md). Any replica can read a
+ * backup, which is one state of its metadata as a list of entries, together with the artifacts that those
+ * name. For a restore, the leader commits the entries one by one. An entry whose object already exists in the
+ * same form succeeds without a change, so a restore can be repeated.
+ */
 import type { BackupBackend, BackupPart } from '../api/server/backend.ts';
 import { canonical } from '../core/metadata/canonical.ts';
 import { hasEntry } from '../core/metadata/restore.ts';
@@ -45,7 +50,8 @@ export class Backups implements BackupBackend {
       throw new BatonError('not-leader', 'this replica is behind the leader', {
         hint: 'use another replica',
       });
-    // Only this replica keeps the archives of a function that is deleted during the backup, so it needs them all first.
+    // This replica fetches all archives first, because only its own copies are protected if a function is
+    // deleted during the backup.
     await this.#artifacts.holdAll(this.#replica.driver().state.artifacts());
     const unpin = this.#artifacts.pin(this.#replica.driver().state.artifacts());
     try {
@@ -58,7 +64,7 @@ export class Backups implements BackupBackend {
   async *#contents(): AsyncGenerator<BackupPart> {
     const { state } = this.#replica.driver();
     const sent = new Set<Digest>();
-    // A preview could expire in the middle of a restore.
+    // Previews are left out, because one could expire in the middle of a restore.
     const previews = new Set<string>(
       state.tables.functions.records().flatMap(({ name, settings }) => (settings?.preview ? [name] : [])),
     );
@@ -88,7 +94,10 @@ export class Backups implements BackupBackend {
     return { kind: 'artifact', digest, bytes: artifacts.bytesOf(digest), content: artifacts.read(digest) };
   }
 
-  /** Damage that is found while the archive is sent would end the backup. */
+  /**
+   * Reads the archive once before it is sent, because damage that is found during the sending would end the
+   * backup.
+   */
   async #isIntact(digest: Digest): Promise<boolean> {
     try {
       for await (const piece of this.#artifacts.read(digest)) void piece;
@@ -147,7 +156,10 @@ export class Backups implements BackupBackend {
       throw refusal(outcome, name);
   }
 
-  /** @throws BatonError `already-exists` if the function is there, and not as in the backup */
+  /**
+   * Whether the cluster already has the entry's revision.
+   * @throws BatonError `already-exists` if the function exists, but not as in the backup
+   */
   #isThere(entry: RestoreRevision): boolean {
     const record = this.#replica.driver().state.get(entry.name);
     if (record === undefined) return false;
@@ -162,7 +174,7 @@ export class Backups implements BackupBackend {
   }
 }
 
-/** Empty: the entry belongs to no function. */
+/** Returns the name of the entry's function, or an empty text if it belongs to none. */
 function functionOf(entry: BackupEntry): string {
   if (entry.kind === 'create-key') return entry.function;
   return entry.kind === 'restore-revision' || entry.kind === 'restore-secrets' ? entry.name : '';

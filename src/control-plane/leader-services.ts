@@ -57,9 +57,10 @@ export function leaderServices(
   const certificates = new CertificateFeed(term);
   const edits = new UpkeepEdits(term, replica);
   return [
-    // Before the publisher: a deployment that makes staged secrets live must start its sandboxes with them.
+    // Secrets come before the publisher, because a deployment that makes staged secrets live must start its
+    // sandboxes with them.
     secrets,
-    // Before the publisher, whose first beacon asks every process for a report.
+    // The inbox comes before the publisher, whose first beacon asks every process for a report.
     new Inbox(term, publisher, calls, certificates),
     publisher,
     new RouteSettler(term),

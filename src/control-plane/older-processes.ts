@@ -1,6 +1,7 @@
 /**
- * The replicas, workers and data planes that a replica refuses because they are older than the last release
- * (docs/internals/adr/0015-two-versions-side-by-side.md).
+ * Tracks the replicas, workers and data planes that a replica refuses because they are older than the last
+ * release (docs/internals/adr/0015-two-versions-side-by-side.md). The Raft driver and the leader's inbox
+ * consult it for the messages that they receive.
  *
  *   OG1  Only the version in a message leads to a refusal. From then on, the replica drops the process's
  *        messages and sends it none, until it announces a supported version.
@@ -14,13 +15,13 @@ type Role = VersionedProcess['role'];
 
 /** A process that is silent for this long has stopped. */
 const RUNNING_MS = 5_000;
-/** Beyond this number, the first is forgotten until its next message with a version. */
+/** Beyond this number of refused processes, the first is forgotten until its next message with a version. */
 const MAX_REFUSED = 10_000;
 
 export class OlderProcesses {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #logger: Pick<Logger, 'error'>;
-  /** The time of the last message, by a name such as `worker w1`. */
+  /** The time of each refused process's last message, by a name such as `worker w1`. */
   readonly #refused = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'now'>, logger: Pick<Logger, 'error'>) {
@@ -29,8 +30,8 @@ export class OlderProcesses {
   }
 
   /**
-   * Call this for each message. False: drop it.
-   * @param version undefined: this kind of message has none
+   * Whether a message of this process may be handled. Call this for each message, and drop it otherwise.
+   * @param version is undefined if this kind of message has none
    */
   admits(role: Role, id: string, version?: number): boolean {
     const isSupported = version === undefined ? !this.isRefused(role, id) : version >= OLDEST_PEER_VERSION;
@@ -43,7 +44,7 @@ export class OlderProcesses {
     return this.#refused.size > 0 && this.#refused.has(nameOf(role, id));
   }
 
-  /** The names of the refused processes that are running. */
+  /** Returns the names of the refused processes that are running. */
   running(): string[] {
     const sinceMs = this.#clock.now() - RUNNING_MS;
     return [...this.#refused].filter(([, heardMs]) => heardMs > sinceMs).map(([name]) => name);

@@ -1,4 +1,8 @@
-/** A replica's findings for `baton status`. A follower checks the files that only a leader reads, because it may lead next. */
+/**
+ * The checks that a replica runs on itself for `baton status`: whether it can read its key files, and the
+ * files for the sources of stream triggers. Only a leader needs those files, but a follower checks them too,
+ * because it may lead next.
+ */
 import type { MetadataState } from '../core/metadata/metadata-state.ts';
 import { explain } from '../lib/errors.ts';
 import type { Problem, ReplicaChecks } from '../wire/gen/baton/api/v1/api.ts';
@@ -47,7 +51,7 @@ export function checkReplica(
   };
 }
 
-/** Undefined: the key file opens everything that the state has encrypted. */
+/** Returns why the key file cannot open the data keys in the state, or undefined if it can. */
 export function secretsKeyFault({ tables }: MetadataState, { cipher }: Ports): string | undefined {
   const { dataKeys } = tables.secrets;
   if (dataKeys.length === 0 || cipher === undefined) return undefined;

@@ -1,6 +1,8 @@
 /**
- * Writes the audit list (docs/internals/adr/0047-audit.md). The record of a mutation travels in its command. Other changes get a command
- * of their own once they are made.
+ * Writes the audit list, the replicated record of changes made through the API
+ * (docs/internals/adr/0047-audit.md). The API announces a mutation with `begin`, and `Replica.commit` then
+ * attaches the record to the command with that request id. So the change and its record are committed
+ * together. Other changes get a command of their own once they are made.
  */
 import { clipped } from '../../api/resources/audit.ts';
 import { auditedKeys } from '../../api/resources/audited-keys.ts';
@@ -14,12 +16,16 @@ import type { ControlPlanePorts } from '../config.ts';
 import { refusal } from '../raft/refusals.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
 
-/** A call that its client repeats gets one record within this time, among this many latest ones. */
+/**
+ * A call that its client repeats gets only one record, if the earlier one is this recent and among this many
+ * latest records.
+ */
 const REPEATS = { withinMs: 600_000, records: 200 } as const;
 
+/** The record of a running mutation, which its command will carry. */
 interface Expected {
   readonly change: AuditedChange;
-  /** Attempts with this request id that are running. */
+  /** The number of running attempts with this request id. */
   calls: number;
   isProposed: boolean;
 }
@@ -37,7 +43,7 @@ export class Audit implements AuditBackend {
   readonly #replica: Replica;
   readonly #ports: Ports;
   readonly #expected = new Map<string, Expected>();
-  /** Records that are proposed, and not applied yet. */
+  /** The records that are proposed, and not applied yet. */
   readonly #adding = new Set<AuditedChange>();
   #proposals = 0;
 
@@ -49,7 +55,7 @@ export class Audit implements AuditBackend {
   begin(requestId: RequestId, change: AuditedChange): AuditedCall {
     const key = keyOf(requestId);
     const expected = this.#expected.get(key) ?? { change, calls: 0, isProposed: false };
-    // Otherwise one call could commit under the record of another.
+    // The id must not be reused for another change, or one call could commit under the record of another.
     if (!isSameChange(expected.change, change)) throw refusal({ kind: 'request-id-reused' }, change.object);
     expected.calls++;
     this.#expected.set(key, expected);
@@ -61,7 +67,7 @@ export class Audit implements AuditBackend {
     };
   }
 
-  /** The record for a command that is about to be proposed. */
+  /** Returns the record to attach to a command that is about to be proposed, if a call has announced one. */
   of(command: ProposedCommand): Audited {
     const expected = this.#expected.get(keyOf(command.requestId));
     if (expected === undefined) return {};

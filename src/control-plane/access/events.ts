@@ -1,4 +1,7 @@
-/** Records the changes of callers' keys, API tokens and quotas in the event log. */
+/**
+ * A service of the leader (leader-services.ts) that adds an event for each applied change of a caller's key,
+ * an API token or a quota. `baton events` shows them.
+ */
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import { limitsText } from '../../core/model/quota.ts';
 import type { Leadership } from '../leader/leadership.ts';

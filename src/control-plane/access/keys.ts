@@ -1,4 +1,8 @@
-/** Creates and revokes the keys of callers, and signs vouchers for API tokens. */
+/**
+ * The part of the API's backend for the credentials of a function's callers. It creates and revokes keys, and
+ * then waits for the data planes, which check them. It also signs vouchers, with which the holder of an API
+ * token calls internal functions.
+ */
 import type { KeyBackend } from '../../api/server/backend.ts';
 import type { CreateKey, MetadataOutcome, RevokeKey } from '../../core/model/metadata.ts';
 import type { ApiToken } from '../../core/model/token.ts';
@@ -34,6 +38,7 @@ export class Keys implements KeyBackend {
     return { laggards, silent: this.#silent() };
   }
 
+  /** Returns the data planes that do not report, and so may still serve without the change. */
   #silent(): string[] {
     const { specIndex } = this.#replica.driver().state;
     return this.#replica.leading().leader.silentDataPlanes({ uid: functionUid(0), specIndex });
@@ -45,20 +50,21 @@ export class Keys implements KeyBackend {
     return vouchers.sign('token', name, prefix, clock.wall());
   }
 
-  /** @returns the live data planes that have not applied the change in time */
+  /** Commits the change, and returns the live data planes that have not applied it in time. */
   async #change(command: CreateKey | RevokeKey, by: ApiToken): Promise<readonly string[]> {
     const leadership = this.#replica.leading();
     const outcome = await this.#replica.commit(command, by);
     if (outcome.kind !== 'done') throw keyRefusal(outcome, command);
     // No function has uid 0, so this does not wait for a rollout.
     const laggards = await leadership.waitForRoutes(functionUid(0), this.#replica.driver().state.specIndex);
-    // The client retries with the same request id, and the next leader waits for the data planes.
+    // If the leader has changed, the client retries with the same request id, and the next leader waits for
+    // the data planes.
     leadership.demandLeading();
     return laggards;
   }
 }
 
-/** For a backup's entry. A key that is there already is left as it is. */
+/** Restores a key from a backup. One that already exists is left as it is. */
 export async function restoreKey(replica: Replica, entry: CreateKey, by: ApiToken): Promise<void> {
   const outcome = await replica.commit(entry, by);
   const { state } = replica.driver();

@@ -1,4 +1,7 @@
-/** Creates, finds and revokes API tokens. */
+/**
+ * The part of the API's backend that creates, finds and revokes named API tokens. The replicated state has
+ * only the hash of each token's secret, by which the API's service looks it up.
+ */
 import { demandNoLaterExpiry, demandUnexpired } from '../../api/resources/rights.ts';
 import type { NewToken, TokenBackend } from '../../api/server/backend.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
@@ -47,7 +50,7 @@ export class Tokens implements TokenBackend {
     demandNoLaterExpiry(by, `token ${token.name}`, token.expiresMs);
     const outcome = await this.#replica.commit({ kind: 'create-token', requestId, token }, by);
     if (outcome.kind !== 'done') throw refusal(outcome, token.name);
-    // After a retry, the first attempt's token is stored.
+    // After a retry, the stored token is that of the first attempt, so its expiry is returned.
     return (this.#replica.driver().state.tokens.byHash(token.hash) ?? token).expiresMs;
   }
 

@@ -1,12 +1,15 @@
 /**
- * Artifacts beside the log: an artifact is acknowledged when a majority of replicas, the leader included, holds it durably,
- * and only then may a registration name it. Each part of a larger artifact is stored as an artifact of its own.
+ * Stores artifacts, the code of functions, on the replicas. They are copied over HTTP, outside Raft's log,
+ * and identified by their digest. An upload is acknowledged when a majority of replicas, the leader included,
+ * stores it durably. Only then may a registration, the command of a deployment, name it. Each part of a
+ * larger artifact is stored as an artifact of its own.
  *
- *   AR1  nothing is proposed that names an artifact which fewer than a majority hold;
- *   AR2  a replica takes an artifact only with a matching SHA-256, fsynced, under its final name;
- *   AR4  during a change of the membership, "a majority" means one of the voters before it and one of those after it.
+ *   AR1  Nothing is proposed that names an artifact which fewer than a majority store.
+ *   AR2  A replica takes an artifact only with a matching SHA-256, fsynced, under its final name.
+ *   AR4  During a change of the membership, "a majority" means one of the voters before it and one of
+ *        those after it.
  *
- * {@link ./sweeper.ts} removes artifacts.
+ * Every replica runs this class. intake.ts calls it for uploads, and sweeper.ts removes unused artifacts.
  */
 import { assert } from '../../lib/assert.ts';
 import { majorityOf } from '../../core/raft/membership.ts';
@@ -24,7 +27,7 @@ import { ArtifactSweeper, type SweeperOptions, type SweeperPorts, type SweeperVi
 
 export interface Member {
   readonly id: ReplicaId;
-  /** Base URL, "http://host:port". */
+  /** The base URL of the replica's HTTP server, such as `http://host:port`. */
   readonly http: string;
   readonly isLearner?: boolean;
 }
@@ -39,11 +42,11 @@ export interface ArtifactsOptions extends SweeperOptions {
 export interface ArtifactsView extends SweeperView, MissedView {
   readonly term: () => number;
   readonly members: () => readonly Member[];
-  /** Raft has had no message from it lately. */
+  /** Whether Raft has had no recent message from this replica. */
   readonly isSilent?: (id: ReplicaId) => boolean;
-  /** A hint, if this replica is the likely cause of the others' silence. */
+  /** Returns a hint for errors, if this replica is the likely cause of the others' silence. */
   readonly ownFault?: () => string | undefined;
-  /** The sets of voters of which each needs a majority (AR4). */
+  /** Returns the sets of voters in each of which an artifact needs a majority (AR4). */
   readonly electorates: () => readonly (readonly ReplicaId[])[];
 }
 
@@ -51,13 +54,19 @@ export interface ArtifactsPorts extends SweeperPorts {
   readonly peers: ArtifactPeers;
 }
 
-/** 1 MB a second: all followers fetch from the leader at once. A transfer that stalls fails earlier. */
+/**
+ * The slowest transfer that the timeouts allow for, 1 MB a second, because all followers fetch from the
+ * leader at once. A transfer that stalls fails earlier.
+ */
 const SLOWEST_BYTES_PER_MS = 1_000;
-/** Digests named in one log line. */
+/** The most digests that one log line names. */
 const MAX_NAMED = 100;
 const WATCH_EVERY_MS = 2_000;
 const FETCH_EVERY_MS = 500;
-/** After a majority has responded. Another response may save the client an upload. */
+/**
+ * How long a reservation waits for the other members after a majority has responded. Another response may
+ * save the client an upload.
+ */
 const STRAGGLER_MS = 100;
 
 export class Artifacts {
@@ -65,12 +74,18 @@ export class Artifacts {
   readonly #ports: ArtifactsPorts;
   readonly #view: ArtifactsView;
   readonly #confirmations: ArtifactConfirmations;
-  /** By digest and source, so that nobody waits for a pull from a replica that has gone silent. */
+  /**
+   * The running pulls, by digest and source. The source is in the key so that nobody waits for a pull from a
+   * replica that has gone silent.
+   */
   readonly #pulls = new Map<string, Promise<void>>();
   readonly #sweeper: ArtifactSweeper;
   readonly #timers = new Set<Timer>();
   #isStopped = false;
-  /** Their last transfer failed. They are asked last, so that a silent one costs one timeout, and not one for each part. */
+  /**
+   * The replicas whose last transfer failed. They are asked last, so that a silent one costs one timeout, and
+   * not one for each part.
+   */
   readonly #failing = new Set<ReplicaId>();
   /** The last list of lost artifacts that was logged. */
   #reportedLost = '';
@@ -91,7 +106,8 @@ export class Artifacts {
     this.#repeat(WATCH_EVERY_MS, () => this.#sweeper.watch());
     const missed = new MissedArtifacts(this.#ports.clock, this.#view, (digests) => this.holdAll(digests));
     this.#repeat(FETCH_EVERY_MS, () => missed.fetch());
-    // A copy may have been damaged or deleted.
+    // The sweep returns the named artifacts that are missing, as after damage or a deletion, and those are
+    // fetched again.
     this.#repeat(this.#options.sweepEveryMs, async () => this.holdAll(await this.#sweeper.sweep()));
   }
 
@@ -126,7 +142,7 @@ export class Artifacts {
     return this.#ports.store.bytesOf(digest);
   }
 
-  /** A damaged copy fails the read, and is replaced from another replica. */
+  /** Yields an artifact's bytes. A damaged copy fails the read, and is replaced from another replica. */
   async *read(digest: Digest): AsyncIterable<Uint8Array> {
     try {
       yield* this.#ports.store.read(digest);
@@ -147,7 +163,10 @@ export class Artifacts {
     return this.#sweeper.pin(digests);
   }
 
-  /** Protects the parts of one artifact from removal during its deployment. @returns those that this replica holds */
+  /**
+   * Protects the parts of one artifact from removal during its deployment, and returns those that this
+   * replica has.
+   */
   reserve(parts: readonly Digest[]): readonly Digest[] {
     this.#sweeper.reserve(parts);
     const held = parts.filter((part) => this.has(part));
@@ -156,8 +175,9 @@ export class Artifacts {
   }
 
   /**
-   * On the leader: reserves the parts with one request to each member. A member that fails, is late or does not know the request, holds none.
-   * @returns those that are not known to be on this replica and on a majority
+   * Reserves the parts on all members, with one request to each. Call this on the leader. A member that
+   * fails, is late or does not know the request counts as having no part.
+   * @returns the parts that are not known to be on this replica and on a majority
    */
   async reserveOnMajority(parts: readonly Digest[]): Promise<readonly Digest[]> {
     const { self } = this.#options;
@@ -207,7 +227,11 @@ export class Artifacts {
     }
   }
 
-  /** Holds the artifact durably, pulling it from `sourceHttp` when it is not here (AR2). @param isLast no other source will be tried */
+  /**
+   * Makes sure that this replica stores the artifact durably, by pulling it from `sourceHttp` if it is
+   * missing (AR2).
+   * @param isLast whether no other source will be tried
+   */
   async hold(digest: Digest, sourceHttp: string, isLast = true): Promise<void> {
     this.#sweeper.onRequested(digest);
     if (this.#ports.store.has(digest)) return;
@@ -222,8 +246,9 @@ export class Artifacts {
   }
 
   /**
-   * Holds whatever is missing of these, from whichever member has it; resolves with the missing ones that a member may still have.
-   * Artifacts that no member has are logged as lost, and not waited for.
+   * Fetches each of these artifacts that is missing, from any voter that has it. Those that no voter has are
+   * logged as lost.
+   * @returns the artifacts that are still missing, and that a member may have
    */
   async holdAll(digests: Iterable<Digest>): Promise<readonly Digest[]> {
     const missing: Digest[] = [];
@@ -241,7 +266,7 @@ export class Artifacts {
     return missing;
   }
 
-  /** Logs each list once. */
+  /** Logs the lost artifacts that functions name, unless the list is the same as the last time. */
   #reportLost(lost: readonly Digest[]): void {
     const named = lost.filter((digest) => this.#view.isNamed(digest));
     const artifacts = named.slice(0, MAX_NAMED);
@@ -255,7 +280,7 @@ export class Artifacts {
     );
   }
 
-  /** Asks the members one after the other until one provides it. @returns the failures */
+  /** Asks the other voters in turn until one provides the artifact, and returns the failures. */
   async #holdFromAny(digest: Digest): Promise<readonly Failure[]> {
     const failed: Failure[] = [];
     const rank = ({ id }: Member): number =>
@@ -279,16 +304,17 @@ export class Artifacts {
     return failed;
   }
 
-  /** An unreadable copy counts again once a read succeeds. */
+  /** Reads a copy that could not be read before. It counts as stored again once a read succeeds. */
   async #readAgain(digest: Digest): Promise<void> {
     for await (const piece of this.#ports.store.read(digest)) void piece;
   }
 
   /**
-   * On the leader, before a registration that names it (AR1). Asks no member when a function names it already, or when its majority was
-   * counted recently in this term.
-   * @throws BatonError `not-found` when a majority does not have it, so that no upload of it was acknowledged;
-   *   `no-quorum` as `replicate`
+   * Makes sure that a majority stores the artifact. The leader calls this before a registration that names it
+   * (AR1). No member is asked if a function names it already, or if its majority was counted recently in this
+   * term.
+   * @throws BatonError `not-found` when a majority does not have it, so that no upload of it was
+   * acknowledged; `no-quorum` as {@link replicate}
    */
   async secure(digest: Digest): Promise<void> {
     const { store, clock } = this.#ports;
@@ -308,10 +334,13 @@ export class Artifacts {
     await this.replicate(digest, this.#options.self.http);
   }
 
-  /** {@link secure} for all parts of an artifact. @throws BatonError also `too-large` */
+  /**
+   * Does {@link secure} for all parts of an artifact.
+   * @throws BatonError as that does, and `too-large`
+   */
   async secureAll(parts: readonly Digest[]): Promise<void> {
     if (parts.length < 2) return parts[0] && this.secure(parts[0]);
-    // The reservation also keeps the first parts while the last ones are copied.
+    // The reservation also protects the first parts from removal while the last ones are copied.
     for (const part of await this.reserveOnMajority(parts)) await this.#copyToMajority(part);
     if (parts.reduce((sum, part) => sum + this.bytesOf(part), 0) > limits.artifactBytes)
       throw new BatonError(
@@ -325,8 +354,10 @@ export class Artifacts {
   }
 
   /**
-   * On the leader: resolves when a majority, itself included, holds the artifact; the other replicas continue in the background (AR1).
-   * @throws BatonError `no-quorum` whose `fields.missing` names the replicas that did not answer; the message quotes refusals
+   * Copies the artifact to the leader, on which this runs, and from there to the other members. It resolves
+   * when a majority stores it, and the rest continue in the background (AR1).
+   * @throws BatonError `no-quorum`, whose `fields.missing` names the replicas that did not respond, and whose
+   * message quotes refusals
    */
   async replicate(digest: Digest, sourceHttp: string): Promise<void> {
     const term = this.#view.term();
@@ -336,7 +367,10 @@ export class Artifacts {
     this.#confirmations.add(digest, term, askedMs);
   }
 
-  /** Members and majorities are read after each response, because the membership may change during a transfer (AR4). */
+  /**
+   * Asks all members to fetch the artifact, and resolves once a majority has. Members and majorities are read
+   * after each response, because the membership may change during a transfer (AR4).
+   */
   #majorityHolds(digest: Digest): Promise<void> {
     const { self } = this.#options;
     const timeoutMs = this.#options.pullTimeoutMs + transferMs(this.#ports.store.bytesOf(digest));
@@ -375,7 +409,9 @@ export class Artifacts {
   }
 }
 
-/** What an artifact of this size takes at most between replicas, beside the time that any takes. */
+/**
+ * Returns the time that a transfer of this size may take between replicas, in addition to a fixed timeout.
+ */
 export function transferMs(bytes: number): number {
   return bytes / SLOWEST_BYTES_PER_MS;
 }

@@ -1,9 +1,11 @@
 /**
- * Which artifacts this leader knows to be on a majority, so that a registration right after an upload need not ask the members again.
+ * The leader's cache of the artifacts that it has recently confirmed to be on a majority of replicas.
+ * artifacts.ts uses it, so that a deployment right after an upload need not ask the members again.
  *
- *   AC1  confirmations of another term do not count: members may have lost their disks since;
- *   AC2  a confirmation is valid for `keepMs`, far shorter than members keep an artifact that no function names (sweeper.ts);
- *   AC3  at most `digests` confirmations are kept; without one, the members are asked again.
+ *   AC1  Confirmations of another term do not count, because members may have lost their disks since.
+ *   AC2  A confirmation is valid for `keepMs`, far shorter than members keep an artifact that no function
+ *        names (sweeper.ts).
+ *   AC3  The cache has at most `digests` confirmations. Without one, the members are asked again.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Digest } from '../../lib/ids.ts';
@@ -15,7 +17,7 @@ export interface ConfirmationLimits {
 
 export class ArtifactConfirmations {
   readonly #limits: ConfirmationLimits;
-  /** When each was confirmed, monotonic ms; insertion order is age. */
+  /** The monotonic time of each confirmation. The map's order is that of their addition. */
   readonly #confirmedMs = new Map<Digest, number>();
   #term = 0;
 
@@ -24,7 +26,10 @@ export class ArtifactConfirmations {
     this.#limits = limits;
   }
 
-  /** @param askedMs when the members were asked, not when they had answered (AC2) */
+  /**
+   * Records a confirmation.
+   * @param askedMs the time at which the members were asked, not that of their responses (AC2)
+   */
   add(digest: Digest, term: number, askedMs: number): void {
     if (term < this.#term) return;
     this.#enter(term);

@@ -1,4 +1,8 @@
-/** The errors of an artifact that too few replicas hold. */
+/**
+ * Creates the errors for an artifact that too few replicas store, for artifacts.ts and parts.ts. They
+ * distinguish an artifact that was never uploaded (`not-found`) from replicas that do not respond or cannot
+ * store it (`no-quorum`).
+ */
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import type { Digest, ReplicaId } from '../../lib/ids.ts';
 
@@ -7,9 +11,10 @@ export interface Failure {
   readonly error: unknown;
 }
 
+/** Returns the error for an artifact that this replica lacks, and that none of the others has provided. */
 export function notStored(digest: Digest, failed: readonly Failure[], members: number): BatonError {
   const unclear = failed.filter(({ error }) => !isBatonError(error, 'not-found'));
-  // This replica does not have it either; members that did not answer may.
+  // Unless a majority is known to lack the artifact, the members that did not respond may have it.
   if (2 * (members - unclear.length) <= members) return tooFew(unclear);
   return unknownArtifact(digest);
 }

@@ -1,9 +1,14 @@
 /**
- * A replica's part in an upload. Two sound replicas complete it, whichever the third is:
+ * Handles an upload on the replica that receives it. That replica, the source, stores the artifact, and then
+ * has the leader copy it to a majority (upload.ts). Two sound replicas complete an upload, whatever is wrong
+ * with the third:
  *
- *   AI1  a fault of the receiving replica is an `io` error that names it, and the client then tries its next replica;
- *   AI2  a leader hands over if it cannot store an artifact that a follower has stored, or if no follower can fetch one from it;
- *   AI3  a replica whose disk is sick, lacks room for an upload or has just failed to store one relays it, so one address is enough.
+ *   AI1  A fault of the receiving replica is an `io` error that names it, and the client then tries its
+ *        next replica.
+ *   AI2  A leader hands over if it cannot store an artifact that a follower has stored, or if no follower
+ *        can fetch one from it.
+ *   AI3  A replica whose disk is sick, lacks room for an upload or has just failed to store one relays it
+ *        to another, so one address is enough.
  */
 import type { LeaderView, MemberView, RelayUpload } from '../../api/server/backend.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -16,7 +21,10 @@ import { transferMs, type Artifacts } from './artifacts.ts';
 import { replicateByLeader, unless } from './upload.ts';
 
 export const ARTIFACT_TIMEOUT_MS = 30_000;
-/** After a failed write. A disk with room for its probe may have none for an artifact. */
+/**
+ * The time for which a replica relays uploads after a failed write. A disk with room for its probe may have
+ * none for an artifact.
+ */
 const RELAY_FOR_MS = 60_000;
 
 interface UploadParts {
@@ -48,7 +56,7 @@ export class ArtifactIntake {
     const substitute = this.#canStore(expectedBytes) ? undefined : this.#substitute();
     if (relay === undefined || substitute === undefined) return this.#store(content, expected);
     return relay(substitute, content, expected).catch((error: unknown) => {
-      // This disk may be the better one by now.
+      // The other replica has failed too, so this disk may be the better one by now.
       if (isBatonError(error, 'io')) this.#relaysUntilMs = 0;
       throw error;
     });
@@ -61,6 +69,7 @@ export class ArtifactIntake {
     return bytes === 0 || bytes < (artifacts.space()?.freeBytes ?? Number.POSITIVE_INFINITY);
   }
 
+  /** Returns the replica to relay to: the leader, or else another reachable replica. */
   #substitute(): MemberView | undefined {
     const { replica, self } = this.#parts;
     const leader = this.#parts.leader();
@@ -72,7 +81,8 @@ export class ArtifactIntake {
   async #store(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact> {
     const { clock, peers } = this.#ports;
     const { self, artifacts, leader, noLeader } = this.#parts;
-    // Without a digest, the client is not baton's, and may not retry.
+    // An upload without a digest is not from baton's client, which may not retry, so a sick disk does not
+    // refuse it.
     const refusal = (): BatonError | undefined => (expected === undefined ? undefined : this.#sickDisk());
     const stored = await unless(clock, () => artifacts.put(content, expected), refusal).catch(
       (error: unknown) => {
@@ -81,7 +91,7 @@ export class ArtifactIntake {
         throw this.#ownFault(error.message);
       },
     );
-    // The leader fetches it, and then another replica does.
+    // The timeout covers two transfers: the leader fetches the artifact, and then another replica does.
     const timeoutMs = ARTIFACT_TIMEOUT_MS + 2 * transferMs(stored.bytes);
     await replicateByLeader(clock, this.#config.commitTimeoutMs, {
       leader,
@@ -96,7 +106,7 @@ export class ArtifactIntake {
     return stored;
   }
 
-  /** On the leader. */
+  /** Copies an artifact from its source to a majority. Only the leader may call this. */
   async replicate(digest: Digest, sourceHttp: string): Promise<void> {
     const { replica, artifacts } = this.#parts;
     replica.leading();
@@ -108,7 +118,10 @@ export class ArtifactIntake {
     await replica.driver().readIndex();
   }
 
-  /** AI2. After `not-leader`, the source asks the next leader. */
+  /**
+   * Hands leadership to the source if possible, and returns the error (AI2). After `not-leader`, the source
+   * asks the next leader.
+   */
   #afterFailedWrite({ message }: BatonError, sourceHttp: string): BatonError {
     const raft = this.#parts.replica.driver();
     const source = raft.members.filter(({ http }) => http === sourceHttp).map(({ id }) => id);
@@ -116,7 +129,10 @@ export class ArtifactIntake {
     return this.#ownFault(message, isReplaced ? 'not-leader' : 'io');
   }
 
-  /** AI2. The leader is the likely cause if transfers have failed to several replicas that respond to its heartbeats. */
+  /**
+   * Hands leadership over if transfers have failed to several replicas that respond to heartbeats, because
+   * the leader is then the likely cause (AI2). It returns the error for the client.
+   */
   #afterFailedCopies(error: BatonError): BatonError {
     const raft = this.#parts.replica.driver();
     const silent = error.fields['missing'] as readonly ReplicaId[];
@@ -125,7 +141,7 @@ export class ArtifactIntake {
     return this.#ownFault(`the artifact cannot be sent to ${live.join(' and ')}`);
   }
 
-  /** An error that names this replica, after which the client tries its next one (AI1). */
+  /** Returns an error that names this replica, after which the client tries its next one (AI1). */
   #ownFault(message: string, code: 'io' | 'not-leader' = 'io'): BatonError {
     const { replica, self } = this.#parts;
     return new BatonError(code, `${placeOf(replica.driver(), self.id)}: ${message}`, {
@@ -133,7 +149,10 @@ export class ArtifactIntake {
     });
   }
 
-  /** A leader keeps its uploads, so one replica accepts them even if all disks are slow. */
+  /**
+   * Returns the refusal of a follower whose disk is slow or has failed. A leader never refuses, so one
+   * replica accepts uploads even if all disks are slow.
+   */
   #sickDisk(): BatonError | undefined {
     const { disk } = this.#ports;
     const { replica, self, leader } = this.#parts;

@@ -1,26 +1,36 @@
-/** Fetches the artifacts of deployments that a replica has missed: it was down or cut off, or its disk was full. */
+/**
+ * Fetches the artifacts of deployments that a replica has missed, because it was down or cut off, or its disk
+ * was full. artifacts.ts calls it periodically on every replica. It does work only if a function has changed,
+ * or an artifact is still missing.
+ */
 import type { Digest } from '../../lib/ids.ts';
 import { Slices } from '../../lib/slices.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { SweeperView } from './sweeper.ts';
 
-/** After a failure. An artifact that does not fit would otherwise be transferred without end. */
+/**
+ * The range of the pause after a failure, which doubles each time. An artifact that does not fit would
+ * otherwise be transferred without end.
+ */
 const PAUSE_MS = { first: 1_000, longest: 60_000 } as const;
 
 export interface MissedView extends Pick<SweeperView, 'named' | 'specIndex' | 'isCurrent'> {
   readonly hasFailedDisk?: () => boolean;
 }
 
-/** @returns those that are still missing, and that another replica may have */
+/** Fetches artifacts, and returns those that are still missing and that another replica may have. */
 type HoldAll = (digests: readonly Digest[]) => Promise<readonly Digest[]>;
 
 export class MissedArtifacts {
   readonly #clock: Clock;
   readonly #view: MissedView;
   readonly #holdAll: HoldAll;
-  /** Named, and held or lost at the last look. Only the sweep looks for them on the disk again. */
+  /**
+   * The named artifacts that were present, or lost for good, at the last look. Only the sweep looks for them
+   * on the disk again.
+   */
   #settled: ReadonlySet<Digest> = new Set();
-  /** Of the last look that left nothing missing. */
+  /** The index of the functions' last change, as of the last look that left nothing missing. */
   #specIndex = -1;
   #pauseMs = 0;
   #triedMs = Number.NEGATIVE_INFINITY;
@@ -31,7 +41,7 @@ export class MissedArtifacts {
     this.#holdAll = holdAll;
   }
 
-  /** One call at a time. */
+  /** Fetches the missing artifacts, if that is due. Calls must not overlap. */
   async fetch(): Promise<void> {
     const view = this.#view;
     if (!view.isCurrent() || view.hasFailedDisk?.() === true) {

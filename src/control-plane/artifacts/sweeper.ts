@@ -1,12 +1,15 @@
 /**
- * Removes the artifacts that no revision names from a replica's disk.
+ * Removes the artifacts that no revision names from a replica's disk. artifacts.ts runs it on every replica.
+ * The rules keep it from removing an artifact that a deployment is about to name. A disk is short if it has
+ * little free space.
  *
- *   AR3  an artifact is removed only when for an hour no function has named it and nobody has stored it or asked for it. The hour begins
- *        anew when this process starts, so that a majority that was just counted stays one. It also begins anew when this replica could not
- *        know which functions exist;
- *   AR5  on a short disk, `keepRetiredMs` replaces the hour for an artifact that a revision has named since it was last stored or asked
- *        for. Right before a leader proposes a registration, the artifact is named, or was counted within a far shorter time (confirmations.ts);
- *   AR6  nothing is removed that a deployment in progress has reserved, or that a running backup reads.
+ *   AR3  An artifact is removed only when for an hour no function has named it and nobody has stored it or
+ *        asked for it. The hour begins anew when this process starts, so that a majority that was just
+ *        counted stays one. It also begins anew when this replica could not know which functions exist.
+ *   AR5  On a short disk, `keepRetiredMs` replaces the hour for a retired artifact: one that a revision has
+ *        named since it was last stored or asked for. Right before a leader proposes a registration, the
+ *        artifact is named, or was counted within a far shorter time (confirmations.ts).
+ *   AR6  Nothing is removed that a deployment in progress has reserved, or that a running backup reads.
  */
 import {
   ArtifactRetention,
@@ -33,14 +36,14 @@ export interface SweeperPorts {
 }
 
 export interface SweeperView {
-  /** The digests that the applied state names. They may change during an iteration. */
+  /** Returns the digests that the applied state names. They may change during an iteration. */
   readonly named: () => Iterable<Digest>;
   readonly isNamed: (digest: Digest) => boolean;
-  /** Changes whenever a function does. */
+  /** Returns an index that changes whenever a function does. */
   readonly specIndex: () => number;
-  /** This replica has a vote and a leader, so its state is recent. */
+  /** Whether this replica has a vote and a leader, so that its state is recent. */
   readonly isCurrent: () => boolean;
-  /** Every possible leader keeps to AR5, and this replica has applied its whole log. */
+  /** Whether AR5 may apply, which requires that this replica has applied its whole log. */
   readonly mayRemoveEarly: () => boolean;
 }
 
@@ -51,10 +54,10 @@ export class ArtifactSweeper {
   readonly #retention: ArtifactRetention;
   readonly #reservations = new PartReservations();
   readonly #pinned = new Set<ReadonlySet<Digest>>();
-  /** As of the last sweep. */
+  /** This index and the size of the named artifacts are those of the last sweep. */
   #specIndex = -1;
   #namedBytes = 0;
-  /** Monotonic ms. */
+  /** The monotonic time since which this replica's state has been recent. */
   #currentSinceMs: number;
 
   constructor(options: SweeperOptions, ports: SweeperPorts, view: SweeperView) {
@@ -69,7 +72,7 @@ export class ArtifactSweeper {
     this.#retention.onRequested(digest, this.#ports.clock.now());
   }
 
-  /** @param parts all of one artifact */
+  /** Protects all parts of one artifact during its deployment (AR6). */
   reserve(parts: readonly Digest[]): void {
     this.#reservations.add(parts, this.#ports.clock.now() + limits.reservedPartsMs);
   }
@@ -99,7 +102,7 @@ export class ArtifactSweeper {
     if (hasWork && this.#isShort()) await this.sweep();
   }
 
-  /** @returns the named artifacts that this replica lacks */
+  /** Removes the artifacts that are due, and returns the named ones that this replica lacks. */
   async sweep(): Promise<readonly Digest[]> {
     const { clock, store } = this.#ports;
     const { named, isNamed } = this.#view;
@@ -127,7 +130,8 @@ export class ArtifactSweeper {
       if (slices.count()) await slices.pause();
     }
     for (const digest of stored.keys()) {
-      // Decided for each artifact: it may have been requested while the one before was removed.
+      // Each artifact is judged at its turn, because it may have been requested while the one before was
+      // removed.
       if (this.#isDue(digest)) await this.#remove(digest);
       if (slices.count()) await slices.pause();
     }
@@ -160,7 +164,10 @@ export class ArtifactSweeper {
     }
   }
 
-  /** The bytes of each artifact. Undefined: the folder cannot be read now, for example because descriptors ran out. The next sweep tries again. */
+  /**
+   * Returns the size of each stored artifact. It returns undefined if the folder cannot be read now, for
+   * example because descriptors ran out, and the next sweep tries again.
+   */
   async #list(slices: Slices): Promise<Map<Digest, number> | undefined> {
     const stored = new Map<Digest, number>();
     try {

@@ -1,23 +1,32 @@
-/** An upload is acknowledged once a majority holds it. The leader arranges that, also after a change of leadership. */
+/**
+ * Gets the leader to copy an uploaded artifact to a majority, for intake.ts on the replica that received it.
+ * If leadership changes meanwhile, the next leader is asked, so the client need not repeat the upload.
+ */
 import type { LeaderView, MemberView } from '../../api/server/backend.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 
 const RETRY_MS = 20;
-/** Long enough for a former leader's own refusal to arrive first. */
+/**
+ * The interval at which `unless` checks for an obstacle. It is long enough for a former leader's own refusal
+ * to arrive first.
+ */
 const LOOK_EVERY_MS = 100;
 
-/** What this needs of the replica that has the upload. */
+/** The operations of the replica that has the upload. */
 export interface UploadedReplica {
   readonly leader: () => LeaderView;
   readonly noLeader: () => BatonError;
-  /** As the leader. */
+  /** Copies the artifact to a majority, if this replica is the leader. */
   readonly replicate: () => Promise<void>;
   readonly ask: (leader: MemberView) => Promise<void>;
 }
 
-/** @param timeoutMs how long to wait for an unknown or lost leader */
+/**
+ * Resolves once a leader has copied the artifact to a majority.
+ * @param timeoutMs how long to wait for an unknown or lost leader
+ */
 export async function replicateByLeader(
   clock: Clock,
   timeoutMs: number,
@@ -31,7 +40,7 @@ export async function replicateByLeader(
       await unless(clock, replicate, () => successionOf(leader, replica.leader()));
       return true;
     } catch (error) {
-      // Narrower than `isTransient`: the leader's own `no-quorum` is final.
+      // This test is narrower than `isTransient`, because the leader's own `no-quorum` is final.
       const isLost = (['no-leader', 'not-leader', 'disconnected', 'timeout'] as const).some((code) =>
         isBatonError(error, code),
       );
@@ -44,13 +53,16 @@ export async function replicateByLeader(
 
 const idOf = (leader: LeaderView): string => (leader.kind === 'other' ? leader.member.id : '');
 
-/** A leader on a host without power, or with a hung disk, never responds. */
+/**
+ * Returns an error once another replica leads. A leader on a host without power, or with a hung disk, never
+ * responds.
+ */
 function successionOf(asked: LeaderView, present: LeaderView): BatonError | undefined {
   if (present.kind === 'none' || idOf(present) === idOf(asked)) return undefined;
   return new BatonError('disconnected', 'the leader changed during the upload');
 }
 
-/** Stops waiting for the work once there is an obstacle, and rejects with that. */
+/** Waits for the work, but stops waiting once there is an obstacle, and rejects with that. */
 export async function unless<T>(
   clock: Clock,
   work: () => Promise<T>,

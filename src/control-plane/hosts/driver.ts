@@ -1,4 +1,10 @@
-/** Carries out the steps of core/hosts on the leader: joins, removals, the queue's servers, and the replacement of the authority. */
+/**
+ * The leader's service that advances all changes of the hosts that `baton host` manages: joins, removals,
+ * moving the queue between NATS servers, and the replacement of the certificate authority. Each tick asks
+ * core/hosts for the next step of each change, and carries it out. A step is an edit of the replicated table
+ * of hosts, or a wait with an action such as a drain. The progress is in that table, so the next leader
+ * continues from it.
+ */
 import {
   authorityWaitsFor,
   beginReplacement,
@@ -34,14 +40,23 @@ import { endRestart } from './restarts.ts';
 import { clusterOf, type HostsTerm } from './term.ts';
 
 const TICK_MS = { busy: 100, resting: 1_000 } as const;
-/** Between two attempts of an action. */
+/** The pause between two attempts of an action. */
 const REPEAT_MS = 500;
 const QUEUE_AT_REST_MS = 30_000;
-/** Processes read changed certificates within 2 s. A busy one takes longer. */
+/**
+ * The wait after each phase of a new authority. Processes read changed certificates within 2 s, and a busy
+ * one takes longer.
+ */
 const CERTIFICATE_RELOAD_MS = 5_000;
-/** They close the connections of a revoked key within 0.8 s. */
+/**
+ * The wait after the hosts have applied a removal. Processes close the connections of a revoked key within
+ * 0.8 s.
+ */
 const PEERS_RELOAD_MS = 1_000;
-/** A clock that is years ahead for less than this does not create an authority from the future. */
+/**
+ * How long a replacement of the authority must be due before it begins. So a clock that is briefly years
+ * ahead does not create an authority from the future.
+ */
 const REPLACEMENT_DUE_MS = 3_600_000;
 
 const processesOf = (host: RemovedHost): string[] => [workerOf(host), ...dataPlanesOf(host)];
@@ -49,21 +64,21 @@ const processesOf = (host: RemovedHost): string[] => [workerOf(host), ...dataPla
 interface Attempt {
   isRunning: boolean;
   endedMs: number;
-  /** Its progress or its error. */
+  /** The progress or the error of the last attempt. */
   result: string;
 }
 
 export class HostsDriver implements LeaderService {
   readonly term: HostsTerm;
-  /** Actions take seconds, so they run beside the ticks. */
+  /** The last attempt of each action. Actions take seconds, so they run beside the ticks. */
   readonly #attempts = new Map<string, Attempt>();
-  /** When all hosts had completed the phase of the authority that began at this version. */
+  /** The time at which all hosts had completed the authority's phase that began at this version. */
   #phaseDone: { readonly version: number; readonly atMs: number } | undefined;
-  /** Since when the wall clock has shown that the authority must be replaced. */
+  /** The time since which the wall clock has shown that the authority must be replaced. */
   #dueSinceMs: number | undefined;
-  /** By removed host: when all live hosts had applied its removal. */
+  /** For each removed host, the time at which all live hosts had applied its removal. */
   readonly #revokedMs = new Map<number, number>();
-  /** Undefined while a tick runs. */
+  /** The timer of the next tick, which is undefined while a tick runs. */
   #timer: Timer | undefined;
   #lastProblem = '';
 
@@ -71,7 +86,7 @@ export class HostsDriver implements LeaderService {
     this.term = term;
   }
 
-  /** Not at once: the first cold starts of a term go first. */
+  /** Delays the first tick, so that the first cold starts of a term go first. */
   start(): void {
     this.#tickAfter(TICK_MS.busy);
   }
@@ -82,7 +97,7 @@ export class HostsDriver implements LeaderService {
     this.term.polls.close();
   }
 
-  /** Does nothing while a tick runs, and after the term. */
+  /** Runs the next tick at once. It does nothing while a tick runs, or after the term. */
   tickNow(): void {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
@@ -111,7 +126,7 @@ export class HostsDriver implements LeaderService {
     this.#tickAfter(isBusy ? TICK_MS.busy : TICK_MS.resting);
   }
 
-  /** @returns whether a change is in progress */
+  /** Takes the next step of each change, and returns whether one is in progress. */
   async #advanceAll(): Promise<boolean> {
     const term = this.term;
     const { table } = term;
@@ -135,7 +150,10 @@ export class HostsDriver implements LeaderService {
     return changing.length > 0 || table.cluster.authorities.phase !== 'stable';
   }
 
-  /** `facts` and `laggards` are from the start of the tick, so a row that has changed since waits for the next one. */
+  /**
+   * Takes the next step of one host's join or removal. `facts` and `laggards` are from the start of the tick,
+   * so a row that has changed since waits for the next one.
+   */
   async #advance(facts: Facts, host: Host, laggards: Laggards): Promise<void> {
     const term = this.term;
     const stepBy = (present: Facts): Step | undefined =>
@@ -160,11 +178,11 @@ export class HostsDriver implements LeaderService {
     // All hosts use the same ports.
     const at = (own: string): string => joinHostPort(host.address, hostAndPort(own).port);
     const { waitsFor } = await replicas.add({ id, grpc: at(self.grpc), http: at(self.http) }, ROOT);
-    // The advice on starting a replica is for clusters without agents.
+    // The hint is dropped, because its advice on starting a replica is for clusters without agents.
     return withoutHint(waitsFor);
   }
 
-  /** Starts the action unless it runs or has just ended. @returns the result of its last attempt */
+  /** Starts the action, unless it runs or has just ended, and returns the result of its last attempt. */
   #attempt(key: string, act: () => Promise<string | undefined>, pauseMs = REPEAT_MS): string {
     const { clock } = this.term.parts;
     const attempt = this.#attempts.get(key) ?? { isRunning: false, endedMs: -Infinity, result: '' };
@@ -196,7 +214,7 @@ export class HostsDriver implements LeaderService {
     this.#attempt('queue', step, isDone ? QUEUE_AT_REST_MS : REPEAT_MS);
   }
 
-  /** Does nothing while a replacement is in progress. */
+  /** Begins to replace the authority, unless a replacement is in progress. */
   async replaceAuthority(by: ApiToken): Promise<void> {
     const term = this.term;
     const before = clusterOf(term.table);
@@ -232,7 +250,10 @@ export class HostsDriver implements LeaderService {
     });
   }
 
-  /** Undefined: the host is cut off, and its processes have left the leader's lists. */
+  /**
+   * Returns the condition that a removal still waits for. It returns undefined once the host is cut off, and
+   * its processes have left the leader's lists.
+   */
   revocationWaitsFor(host: RemovedHost): string | undefined {
     const term = this.term;
     const nowMs = term.parts.clock.now();

@@ -1,10 +1,19 @@
-/** Gives core/hosts/ephemeral.ts its observations, and commits its decisions. */
+/**
+ * Connects the leader to the rules for ephemeral hosts, which are removed automatically after they have been
+ * dead for their stated time. This file observes which hosts are dead, and commits the decisions of
+ * core/hosts/ephemeral.ts. driver.ts calls it in its ticks, and hosts.ts when a new host wants the address of
+ * an existing one.
+ */
 import { decideVolumes } from '../../core/hosts/ephemeral.ts';
 import type { Decision, Facts } from '../../core/hosts/facts.ts';
 import { dataPlanesOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
 import { ROOT } from '../../core/model/token.ts';
 import type { HostsTerm } from './term.ts';
 
+/**
+ * Records which hosts are dead: neither their agent, their worker nor a data plane is live, although the
+ * leader's bus is up.
+ */
 export function observeDeadHosts({ table, agents, leader, leadership, parts, dead }: HostsTerm): void {
   const nowMs = parts.clock.now();
   const { up: isBusUp } = leadership.ports.bus.status();
@@ -18,7 +27,9 @@ export function observeDeadHosts({ table, agents, leader, leadership, parts, dea
   dead.observe(others, isDead, nowMs);
 }
 
-/** Call this in each tick in which the leader may act. */
+/**
+ * Commits the decisions that are due for ephemeral hosts. Call this in each tick in which the leader may act.
+ */
 export async function reviewEphemeralHosts(term: HostsTerm, facts: Facts): Promise<void> {
   const hosts = term.table.list().filter(({ ephemeralMs }) => ephemeralMs !== undefined);
   if (hosts.length > 0) observeDeadHosts(term);

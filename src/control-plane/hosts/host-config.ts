@@ -1,4 +1,8 @@
-/** Builds the configuration of a host. A host without a replica receives only the secrets of its own two processes. */
+/**
+ * Builds the configuration that sync.ts sends to a host's agent, the program that runs the host's processes.
+ * It has the addresses, keys and passwords that those need. A host without a replica receives only the
+ * secrets of its own data planes and worker.
+ */
 import { layoutOf, unitsOf, type Layout } from '../../core/hosts/layout.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
 import type { Host, HostsCluster } from '../../core/model/host.ts';
@@ -10,10 +14,10 @@ const placeOf = ({ address, number }: Host): api.HostPlace => ({ address, number
 export class HostConfigs {
   readonly #name: string;
   readonly #vault: Vault;
-  /** A shared change is sent to all hosts, and is computed once. */
+  /** The layout of the cluster at one version of the table. All hosts share it, so it is computed once. */
   #cached: { readonly version: number; readonly layout: Layout } | undefined;
 
-  /** @param name of the cluster */
+  /** @param name the name of the cluster */
   constructor(name: string, vault: Vault) {
     this.#name = name;
     this.#vault = vault;

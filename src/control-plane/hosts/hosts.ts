@@ -1,4 +1,11 @@
-/** The backend of the API's calls for hosts (docs/internals/adr/0044-hosts.md). Without a cluster key it runs nothing. */
+/**
+ * The part of the API's backend for the hosts that `baton host` manages (docs/internals/adr/0044-hosts.md).
+ * Each host runs an agent, which authenticates with its host secret and fetches its configuration (sync.ts).
+ *
+ * A call commits the first edit of the replicated table of hosts, and driver.ts takes the further steps. The
+ * table's confidential fields are sealed with the cluster key. A replica without that key refuses the calls,
+ * and runs no driver.
+ */
 import { newJoinToken, parseJoinToken } from '../../api/resources/join-token.ts';
 import { demandNoLaterExpiry } from '../../api/resources/rights.ts';
 import { hashOfSecret } from '../../api/resources/token-secret.ts';
@@ -49,7 +56,7 @@ import {
   stateOf,
 } from './views.ts';
 
-/** The removal of a dead host takes two commits. */
+/** How long a join waits for the removal of a dead host at its address, which takes two commits. */
 const REPLACEMENT_MS = 5_000;
 
 function knownHost({ table }: HostsTerm, secretHash: string): Host {
@@ -68,7 +75,7 @@ export class Hosts implements HostsBackend {
     this.#managed = vault && { vault, sync: new HostSync(parts, vault) };
   }
 
-  /** The leader's service for a new term. Undefined without a cluster key. */
+  /** Creates the leader's service for a new term. There is none without a cluster key. */
   newDriver(leadership: Leadership): HostsDriver | undefined {
     return this.#managed && new HostsDriver(new HostsTerm(this.#parts, this.#managed.vault, leadership));
   }
@@ -80,20 +87,23 @@ export class Hosts implements HostsBackend {
     });
   }
 
-  /** @throws BatonError `not-leader` */
+  /**
+   * Returns the present term's driver.
+   * @throws BatonError `not-leader`
+   */
   #lead(): HostsDriver {
     this.#demandManaged();
     return this.#parts.replica.leading().service(HostsDriver);
   }
 
-  /** The term of a cluster that has a table. */
+  /** Returns the term's state about hosts, and throws if the cluster has no table of hosts yet. */
   #term(): HostsTerm {
     const { term } = this.#lead();
     clusterOf(term.table);
     return term;
   }
 
-  /** Its table has every edit that was acknowledged before this call. */
+  /** Acts as `#term`, but waits until the table has every edit that was acknowledged before this call. */
   async #readTerm(): Promise<HostsTerm> {
     this.#demandManaged();
     await this.#parts.replica.driver().readIndex();
@@ -176,7 +186,8 @@ export class Hosts implements HostsBackend {
       );
     };
     await term.edit(ROOT, decide);
-    // The edit has only begun the removal of a dead host at this address.
+    // If the host is not in the table now, the edit has only begun the removal of a dead host at this
+    // address.
     if (!isDryRun && term.table.numberOf(request.secretHash) === undefined) {
       await this.#untilVacant(term, request.address);
       await term.edit(ROOT, decide);
@@ -249,7 +260,7 @@ export class Hosts implements HostsBackend {
 
   removal(receipt: string): api.HostProgress {
     const number = Number.parseInt(receipt, 10);
-    // Comparing hashes takes no time that depends on the secret.
+    // The hashes are compared, so that the time of the comparison does not depend on the secret.
     if (hashOfSecret(receipt) === hashOfSecret(this.#term().vault.receiptOf(number)))
       return this.#removalOf(number);
     throw new BatonError('unauthorized', 'the receipt is not of a removal in this cluster', {
@@ -308,7 +319,10 @@ export class Hosts implements HostsBackend {
     return this.#progressOf(term, host, laggardsOf(term.facts())(host.version));
   }
 
-  /** A copy of a host must not remove or move the original. */
+  /**
+   * Refuses a change while two machines run as this host. A copy of a host must not remove or move the
+   * original.
+   */
   #demandSingle({ agents, table }: HostsTerm, number: number): void {
     if (!agents.isDuplicated(number, this.#parts.clock.now())) return;
     throw new BatonError('conflict', `two machines run as the host ${table.get(number)?.address}`, {

@@ -1,14 +1,21 @@
-/** The open calls of agents at one leader. */
+/**
+ * Keeps the long polls of the hosts' agents open at one leader, for sync.ts. A poll ends when its host's
+ * configuration changes, or its time is up. Each host, identified by its number, has at most one: a newer
+ * poll supersedes the older.
+ */
 import { configVersionOf } from '../../core/hosts/layout.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
 import type { Host } from '../../core/model/host.ts';
 import type { Clock } from '../../ports/system.ts';
 
-/** A host gets its next configuration no sooner than this times the number of hosts, so that many joins share few replies. */
+/**
+ * The least time between two configurations for one host, per host in the cluster. So many joins share few
+ * replies.
+ */
 const PACE_MS_PER_HOST = 3;
 
 interface Poll {
-  /** A higher version of the host's configuration ends it. */
+  /** The poll ends when the host's configuration has a higher version than this. */
   readonly version: number;
   readonly end: (isSuperseded: boolean) => void;
 }
@@ -16,7 +23,7 @@ interface Poll {
 export class Polls {
   readonly #clock: Clock;
   readonly #open = new Map<number, Poll>();
-  /** By host: when it last got a configuration. */
+  /** The time at which each host last got a configuration. */
   readonly #sentMs = new Map<number, number>();
   #isClosed = false;
 
@@ -26,8 +33,8 @@ export class Polls {
 
   /**
    * Resolves when the host's configuration has changed and may be sent, or after `waitMs`.
-   * @param isChanged it has changed already
-   * @returns false if the same agent has called again
+   * @param isChanged whether it has changed already
+   * @returns false if the poll was superseded, or ended by {@link endAll}
    */
   async wait(table: HostsView, host: Host, isChanged: boolean, waitMs: number): Promise<boolean> {
     const { number } = host;
@@ -38,7 +45,7 @@ export class Polls {
     return !(await this.#hold(number, Infinity, Math.min(pacedMs, deadline)));
   }
 
-  /** @returns whether it was superseded */
+  /** Waits until the time or a higher version, and returns whether the poll was superseded. */
   #hold(number: number, version: number, untilMs: number): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(true);
     const waitMs = untilMs - this.#clock.now();
@@ -70,7 +77,7 @@ export class Polls {
     }
   }
 
-  /** Ends the open calls, and later ones at once. */
+  /** Ends the open polls, and makes later ones end at once. */
   close(): void {
     this.#isClosed = true;
     this.endAll();

@@ -1,4 +1,11 @@
-/** Prepares and ends the restart of a host. Each function takes one step, and returns the condition that it waits for; undefined: done. */
+/**
+ * Prepares and ends the restart of a host, as for its upgrade. Before it, the leader drains the host's worker
+ * and gives up leadership if it runs there. After it, the leader restores the worker's earlier cordon, and
+ * waits for the host's processes.
+ *
+ * The host repeats its call (hosts.ts) until it is done. So both exported functions do what is possible now,
+ * and return the condition that they wait for, or undefined when they are done.
+ */
 import { demandSafeRestart, isRestarting } from '../../core/hosts/restart.ts';
 import { drainWait, queueServersOf } from '../../core/hosts/steps.ts';
 import { dataPlanesOf, natsServerOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
@@ -16,7 +23,10 @@ const LAG_SAMPLE_MS = 250;
 const laggingServers = async ({ parts, table }: HostsTerm): Promise<readonly string[]> =>
   (await parts.queue?.lagging(queueServersOf(table))) ?? [];
 
-/** Under load a copy is often behind for a moment, so only a server that lags in every sample counts. */
+/**
+ * Returns the NATS servers whose copy of the queue is behind. Under load a copy is often behind for a moment,
+ * so only a server that lags in every sample counts.
+ */
 async function persistentlyLagging(term: HostsTerm): Promise<readonly string[]> {
   const { clock } = term.parts;
   const deadline = clock.now() + LAG_PATIENCE_MS;
@@ -29,7 +39,7 @@ async function persistentlyLagging(term: HostsTerm): Promise<readonly string[]> 
   return lagging;
 }
 
-/** @returns false: the step failed for a reason that may pass */
+/** Returns false if the step fails for a reason that may pass. `not-leader` and bugs are thrown. */
 function succeeds(step: Promise<unknown>): Promise<boolean> {
   return step.then(
     () => true,
@@ -60,6 +70,10 @@ export async function prepareRestart(
   return (await succeeds(transfer)) ? undefined : 'another replica to take over leadership';
 }
 
+/**
+ * Records the restart in the host's row, with the worker's present cordon if there is another worker to drain
+ * to.
+ */
 async function beginRestart(term: HostsTerm, asking: Host): Promise<void> {
   const { leader } = term;
   const lagging = isRestarting(asking, term.parts.clock.wall()) ? [] : await persistentlyLagging(term);
@@ -102,7 +116,7 @@ export async function endRestart(term: HostsTerm, host: Host): Promise<string | 
   const isRestored = cordon === undefined || (now?.on === cordon.on && now.drain === cordon.drain);
   if (!isRestored && !(await succeeds(parts.cordons.set(worker, cordon))))
     return `worker ${worker} to end its drain`;
-  // An abandoned restart ends here. The other hosts' restarts make these checks again.
+  // An abandoned restart ends without these checks. The other hosts' restarts make them again.
   if (isRestarting(host, parts.clock.wall())) {
     const heard = leader.dataPlanes();
     const silent = dataPlanesOf(host).find((own) => !heard.some(({ id, live }) => live && id === own));

@@ -1,4 +1,8 @@
-/** Creates the table of hosts, and adds keys for secrets to it. */
+/**
+ * Two changes of the table of hosts that concern the whole cluster, for hosts.ts. `initHosts` creates the
+ * table. `addSecretsKey` adds a new key for secrets, which the agents of the replica hosts then write to
+ * their key files.
+ */
 import type { InitialHosts } from '../../api/server/hosts-backend.ts';
 import { replicaOf, type HostsCluster } from '../../core/model/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
@@ -7,11 +11,14 @@ import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { clusterOf, type HostsTerm } from './term.ts';
 
-/** A row has less than 2 KiB, so that these fit one command. */
+/** The rows in one command. A row has less than 2 KiB, so that these fit. */
 const ROWS_PER_EDIT = 100;
 const DISTRIBUTION_MS = 20_000;
 
-/** The rows come first, and count only once the last edit has added the cluster. */
+/**
+ * Creates the table, and can be repeated. The hosts' rows come first, and count only once the last edit has
+ * added the cluster.
+ */
 export async function initHosts(term: HostsTerm, initial: InitialHosts, by: ApiToken): Promise<void> {
   const { vault } = term;
   const authority = vault.sealAuthority(initial.authority, []);
@@ -77,7 +84,10 @@ function demandMembers({ parts }: HostsTerm, { hosts }: InitialHosts): void {
   });
 }
 
-/** Returns once the live replica hosts have the key, or after a time. The rotation then checks each replica's file. */
+/**
+ * Adds a key, once per request id. It returns when the live replica hosts have the key, or after a timeout.
+ * The rotation then checks each replica's file.
+ */
 export async function addSecretsKey(term: HostsTerm, requestId: RequestId, by: ApiToken): Promise<void> {
   const { vault, parts } = term;
   const secretsKeyRequest = `${requestId.base}-${requestId.nonce}`;

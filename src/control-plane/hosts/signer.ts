@@ -1,6 +1,6 @@
 /**
- * Signs the certificates of hosts, one host at a time. All hosts ask at once when the authority changes, and signing for all of them
- * together would stop the replica for seconds.
+ * Signs the certificates of hosts for sync.ts, one host at a time. All hosts ask at once when the authority
+ * changes, and signing for all of them together would stop the replica for seconds.
  */
 import type { Host, HostsCluster } from '../../core/model/host.ts';
 import { within } from '../../lib/waiting.ts';
@@ -8,7 +8,7 @@ import type { HostCertificates } from '../../ports/host-crypto.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { Vault } from './vault.ts';
 
-/** Below the time in which an agent expects a reply. */
+/** How long one call waits for its certificates. It is below the time in which an agent expects a reply. */
 const REPLY_MS = 1_000;
 /** Certificates that no call has fetched are dropped after this time. */
 const KEEP_MS = 10_000;
@@ -16,7 +16,7 @@ const KEEP_MS = 10_000;
 export class Signer {
   readonly #vault: Vault;
   readonly #clock: Clock;
-  /** By issuer, host and addresses. */
+  /** The certificates that are being signed or wait to be fetched, by issuer, host and addresses. */
   readonly #ordered = new Map<string, Promise<HostCertificates>>();
   #last: Promise<unknown> = Promise.resolve();
 
@@ -25,7 +25,7 @@ export class Signer {
     this.#clock = clock;
   }
 
-  /** Undefined: they are not ready yet, and a later call gets them. */
+  /** Returns the host's certificates, or undefined if they are not ready yet. A later call then gets them. */
   async certificatesOf(cluster: HostsCluster, host: Host): Promise<HostCertificates | undefined> {
     const key = `${cluster.authorities.issuer.fingerprint} ${host.number} ${host.address} ${host.publicAddress}`;
     const signed = this.#ordered.get(key) ?? this.#order(key, cluster, host);

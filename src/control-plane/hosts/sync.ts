@@ -1,4 +1,8 @@
-/** Serves the long polls of agents. */
+/**
+ * Serves `syncHost`, the long poll of an agent, which is the program that runs a host's processes. The agent
+ * reports its state, and the reply brings it a new configuration or new certificates once they are due. The
+ * leader serves these polls. While there is none, any replica does, from its own copy of the table of hosts.
+ */
 import { hostWithSecret, unknownHost } from '../../core/hosts/admission.ts';
 import { compareVersions, versionText, type AgentReport } from '../../core/hosts/agents.ts';
 import { renewalMs } from '../../core/hosts/authority.ts';
@@ -15,17 +19,23 @@ import { clusterOf, type HostsParts, type HostsTerm } from './term.ts';
 import type { Vault } from './vault.ts';
 import { hostView } from './views.ts';
 
-/** While a host joins or leaves, its agent shows progress. Without a leader, it must report to the next one soon. */
+/**
+ * The length of a short poll. A host that joins or leaves gets those, because its agent shows progress. So do
+ * all hosts without a leader, because they must report to the next one soon.
+ */
 const SHORT_WAIT_MS = 1_000;
 
 interface Due {
-  /** Undefined: the agent has this configuration, or a newer one. */
+  /** The version of the configuration to send, or undefined if the agent has that or a newer one. */
   readonly version: string | undefined;
-  /** When its certificates are due. */
+  /** The time at which the host's certificates are due. */
   readonly renewalMs: number;
 }
 
-/** The leader keeps an agent's texts, and operators' terminals show some of them. */
+/**
+ * Shortens an agent's text, and replaces unprintable characters. The leader stores these texts, and
+ * operators' terminals show some of them.
+ */
 const plain = (text: string): string => text.slice(0, limits.agentReportChars).replaceAll(/[^ -~]/g, '?');
 
 function reportOf(request: api.SyncHostRequest): AgentReport {
@@ -53,14 +63,17 @@ export class HostSync {
     return this.#parts.replica.driver().state.tables.hosts;
   }
 
-  /** @param term undefined: there is no leader */
+  /**
+   * Serves one poll.
+   * @param term is undefined if there is no leader
+   */
   async serve(
     secretHash: string,
     request: api.SyncHostRequest,
     term: HostsTerm | undefined,
   ): Promise<api.SyncHostReply> {
     const { clock, replica } = this.#parts;
-    // Only a current leader may call a host unknown.
+    // A host is reported as unknown only after the leader has confirmed that its state is current.
     if (term !== undefined && this.#table.numberOf(secretHash) === undefined)
       await replica.driver().readIndex();
     const host = this.#hostOf(secretHash, term);
@@ -87,7 +100,7 @@ export class HostSync {
       clock.now(),
     );
     const isWanted = await term.polls.wait(this.#table, host, isChanged, waitMs);
-    // The calls of two agents would end each other without a pause.
+    // Without this pause, the polls of two agents for one host would end each other in a tight loop.
     if (!isWanted && term.agents.isDuplicated(host.number, clock.now())) await sleep(clock, SHORT_WAIT_MS);
     ended(clock.now());
     const present = this.#hostOf(secretHash, term);
@@ -108,7 +121,7 @@ export class HostSync {
     const cluster = clusterOf(table);
     const version = versionText(this.#parts.replica.driver().epoch, configVersionOf(table, host));
     const order = compareVersions(version, request.knownVersion);
-    // A replica that is behind the agent may hold an authority that was replaced since.
+    // A replica that is behind the agent may have an authority that was replaced since.
     const isOutdated = order < 0 && request.certificateIssuer !== cluster.authorities.issuer.fingerprint;
     return {
       version: order > 0 ? version : undefined,
@@ -128,7 +141,7 @@ export class HostSync {
     const view = hostView(host, wallMs, term);
     const config = version === undefined ? undefined : this.#configs.configOf(table, cluster, host, version);
     const certificates = dueMs <= wallMs ? await this.#signer.certificatesOf(cluster, host) : undefined;
-    // The configuration waits for them, so that its applied version covers both.
+    // The configuration waits for the certificates, so that its applied version covers both.
     if (dueMs <= wallMs && certificates === undefined) return { host: view };
     if (config !== undefined) term?.polls.sent(host.number);
     return { host: view, config, certificates };

@@ -1,4 +1,8 @@
-/** The state about hosts that one leader holds: the agents' reports and open calls. It also commits the edits of the table, one at a time. */
+/**
+ * The state about managed hosts that lasts for one term of leadership, such as the reports and open polls of
+ * their agents. The other files of this folder share it. It also commits the edits of the replicated table of
+ * hosts, one at a time, because each is decided from the table that the last one left.
+ */
 import type { ReplicasBackend } from '../../api/server/backend.ts';
 import { Agents } from '../../core/hosts/agents.ts';
 import { DeadHosts } from '../../core/hosts/ephemeral.ts';
@@ -44,7 +48,7 @@ export class HostsTerm {
   readonly agents: Agents;
   readonly polls: Polls;
   readonly dead: DeadHosts = new DeadHosts();
-  /** By host: the condition for the next step of its join or removal. */
+  /** For each host, by its number, the condition for the next step of its join or removal. */
   readonly waits: Map<number, string> = new Map();
   /** The last result of moving the queue, and the servers that it is for. */
   queue: { readonly servers: string; readonly progress: QueueProgress } | undefined;
@@ -67,6 +71,7 @@ export class HostsTerm {
     return this.leadership.leader;
   }
 
+  /** Returns the facts from which core/hosts decides. */
   facts(): Facts {
     const { replica, replicas, clock } = this.parts;
     const { table, leader } = this;
@@ -97,7 +102,11 @@ export class HostsTerm {
     };
   }
 
-  /** @param decide runs after all earlier edits were applied, and again if one that had timed out was applied first */
+  /**
+   * Commits the edit that `decide` returns, if any.
+   * @param decide runs after all earlier edits were applied, and again if one that had timed out was applied
+   * first
+   */
   edit(by: ApiToken, decide: () => Decision | undefined): Promise<void> {
     const done = this.#edits.then(() => this.#commit(by, decide));
     this.#edits = done.catch(() => undefined);

@@ -1,4 +1,8 @@
-/** Seals and opens the confidential fields of the table of hosts. */
+/**
+ * Seals and opens the confidential fields of the table of hosts: the cluster's credentials, each host's
+ * passwords, and the private key of the certificate authority. They are encrypted with the cluster key, so
+ * that Raft's log does not have them in clear. Each is sealed under a text that names its purpose.
+ */
 import type { Credentials } from '../../api/server/hosts-backend.ts';
 import type { Authority, Host, HostsCluster, Sealed } from '../../core/model/host.ts';
 import type { AuthorityText, HostCrypto, HostIssuer } from '../../ports/host-crypto.ts';
@@ -61,7 +65,7 @@ export class Vault {
     };
   }
 
-  /** The credential for reading the progress of one host's removal. */
+  /** Returns the credential for reading the progress of one host's removal. */
   receiptOf(number: number): string {
     return `${number}.${this.crypto.sign(`the removal of host ${number}`)}`;
   }

@@ -1,4 +1,8 @@
-/** Hosts and the authority as the API shows them. */
+/**
+ * Converts hosts, join tokens and the certificate authority to the API's messages, and finds the hosts'
+ * problems for `baton status`. A host's row comes from the replicated table, and its liveness from the
+ * reports of its agent to the leader.
+ */
 import { joinTokenId, roleOf } from '../../core/hosts/admission.ts';
 import { authorityWaitsFor } from '../../core/hosts/authority.ts';
 import { isRestarting } from '../../core/hosts/restart.ts';
@@ -31,13 +35,17 @@ export function joinTokenView(token: JoinToken): api.JoinToken {
   };
 }
 
+/** Returns the state to show. A host is `unclaimed` while it has no host secret. */
 export function stateOf(host: Host, wallMs: number): string {
   if (host.state !== 'active') return host.state;
   if (host.secretHash === '') return 'unclaimed';
   return isRestarting(host, wallMs) ? 'restarting' : 'active';
 }
 
-/** @param term undefined: this replica is not the leader */
+/**
+ * Returns a host's message.
+ * @param term the leader's state. Without it, the host is shown as not live
+ */
 export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined): api.Host {
   const { address, number } = host;
   const report = term?.agents.reportOf(number);
@@ -62,7 +70,10 @@ export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined
   };
 }
 
-/** The processes of such a host may all report that they are well. */
+/**
+ * Returns the problem of a host that runs twice, or whose agent is silent. The processes of such a host may
+ * all report that they are well.
+ */
 export function hostProblems(host: Host, { agents, parts: { clock } }: HostsTerm): api.Problem[] {
   const { address, number } = host;
   if (agents.isDuplicated(number, clock.now())) {

@@ -1,4 +1,8 @@
-/** Sends each data plane the certificates that it lacks, sealed for its process. A beacon's digest tells it when to ask. */
+/**
+ * The leader's service that gives data planes the certificates for callers. A data plane pulls when the
+ * digest in the beacon differs from its own, and lists the certificates that it has. inbox.ts responds with a
+ * page of those that it lacks, each sealed so that only that process can read its private key.
+ */
 import type { CertificatePage, CertificatePull, ServedCertificate } from '../../core/model/https.ts';
 import { explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -8,14 +12,16 @@ import { PrivateKeys } from './keys.ts';
 
 /** A page ends with the certificate that passes this size, which leaves room for the largest one. */
 const PAGE_BYTES = limits.chunkBytes - 2 * limits.chainBytes;
-/** Sealing a page must not delay Raft's heartbeats. */
+/** The most certificates in a page, because sealing them must not delay Raft's heartbeats. */
 const PAGE_ROWS = 100;
 
 export class CertificateFeed implements LeaderService {
   readonly #term: Leadership;
-  /** By data plane: the log index up to which it has all certificates. */
+  /** For each data plane, the log index up to which it has all certificates. */
   readonly #confirmed = new Map<string, number>();
-  /** Why a key cannot be decrypted; empty if the last complete pull had no such key. */
+  /**
+   * The reason why a private key cannot be decrypted. It is empty if the last complete pull had no such key.
+   */
   problem = '';
 
   constructor(term: Leadership) {
@@ -30,7 +36,10 @@ export class CertificateFeed implements LeaderService {
     return (this.#confirmed.get(dataPlane) ?? 0) >= index;
   }
 
-  /** Removals come with the last page, so that a host is never without its certificate. */
+  /**
+   * Returns the next page of a pull. Removals come with the last page, so that a host is never without its
+   * certificate.
+   */
   page({ sealingKey, held }: CertificatePull, dataPlane: string): CertificatePage {
     const { raft, ports } = this.#term;
     const { certificates, thumbprint, digest } = raft.state.tables.https;

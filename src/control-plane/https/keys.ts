@@ -1,4 +1,8 @@
-/** Encrypts the private keys of certificates and of the ACME account, the URLs of receivers and the key for a bucket with the data keys of secrets. */
+/**
+ * Encrypts and decrypts the cluster's own secrets in the replicated state, with the same data keys as the
+ * secrets of functions. They are the private keys of certificates and of the ACME account, the URLs of
+ * receivers of alerts, and the key for the bucket of backups.
+ */
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { AcmeAccount, Certificate, Encrypted } from '../../core/model/https.ts';
 import { assert } from '../../lib/assert.ts';
@@ -7,7 +11,10 @@ import type { AcmeLogin } from '../../ports/acme.ts';
 import type { ControlPlanePorts } from '../config.ts';
 import { cipherOf } from '../secrets/delivery.ts';
 
-/** Binds a ciphertext to its use: a key of the account never reaches a data plane as that of a certificate. */
+/**
+ * The use to which a ciphertext is bound. So a key of the account never reaches a data plane as that of a
+ * certificate.
+ */
 type Purpose = 'certificate key' | 'account key' | 'account binding' | 'receiver URL' | `key for ${string}`;
 
 export class PrivateKeys {
@@ -35,7 +42,7 @@ export class PrivateKeys {
     return Buffer.from(cipherOf(this.#ports).decrypt(dataKey, purpose, ciphertext)).toString();
   }
 
-  /** False: the key file lacks the key. */
+  /** Whether the text can be decrypted. It cannot if the key file lacks the key. */
   canDecrypt(purpose: Purpose, encrypted: Encrypted): boolean {
     try {
       this.decrypt(purpose, encrypted);
@@ -57,7 +64,7 @@ export class PrivateKeys {
     };
   }
 
-  /** The key and the chain, for the one data plane that announced this public key. */
+  /** Returns the private key and the chain, encrypted for the one data plane that announced `sealingKey`. */
   seal({ fingerprint, key, chain }: Certificate, sealingKey: string): Uint8Array {
     const pem = Buffer.from(this.decrypt('certificate key', key) + chain);
     return cipherOf(this.#ports).seal(sealingKey, fingerprint, pem);

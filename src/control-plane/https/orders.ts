@@ -1,4 +1,9 @@
-/** The leader's loop for certificates: it plans with core/https/steps.ts after each change, and starts the steps that are due. */
+/**
+ * The leader's service that orders and renews certificates for the hosts of routes. After each change, and on
+ * a timer, it makes a plan with core/https/steps.ts, and starts the steps that are due. A step is a check
+ * that the host leads to the cluster, or a request to the ACME authority (requests.ts). Orders are in the
+ * replicated state, so the next leader continues them.
+ */
 import { afterCheck, type HostCheck } from '../../core/https/checks.ts';
 import { earlyRenewal } from '../../core/https/early-renewal.ts';
 import { certificateRows, servedRows, type CertificateRow } from '../../core/https/states.ts';
@@ -18,12 +23,17 @@ import type { Leadership } from '../leader/leadership.ts';
 import type { LeaderService } from '../leader/service.ts';
 import { AuthorityRequests, committerOf, type Commit } from './requests.ts';
 
-/** The pause between two plans: at least this, and a multiple of the last plan's duration. */
+/**
+ * The pause between two plans is at least this long, and at least `PLAN_REST` times the last plan's duration.
+ */
 const PLAN_MS = 20;
 const PLAN_REST = 10;
-/** The wall clock may jump, and data planes may change their domain. */
+/**
+ * The interval of plans while nothing is due. The wall clock may jump, and data planes may change their
+ * domain.
+ */
 const IDLE_MS = 10_000;
-/** After a failure that could not be stored, and while the leader reconstructs its state. */
+/** The pause after a failure that could not be stored, and while the leader reconstructs its state. */
 const RETRY_MS = 500;
 
 export class CertificateOrders implements LeaderService {
@@ -32,9 +42,15 @@ export class CertificateOrders implements LeaderService {
   readonly #stopped = new AbortController();
   readonly #checks = new Map<string, HostCheck>();
   readonly #running = new Map<string, Action>();
-  /** Built on first use: most clusters never need it. */
+  /**
+   * The index of the hosts that need a certificate. It is built on first use, because most clusters never
+   * need it.
+   */
   #wanted: WantedHosts | undefined;
-  /** Plans consume it in steps, and a caller that cannot wait consumes the rest. */
+  /**
+   * The functions that are not in that index yet. Plans add them in steps, and a caller that cannot wait adds
+   * the rest.
+   */
   #unindexed: IterableIterator<FunctionRecord> = [].values();
   #acme: Acme | undefined;
   #requests: AuthorityRequests | undefined;
@@ -63,25 +79,29 @@ export class CertificateOrders implements LeaderService {
   applied({ change, isHttpsChanged }: Applied): void {
     if (change !== undefined) {
       this.#wanted?.put(change.uid, change.record);
-      // Whoever deploys again may just have created the DNS record.
+      // The function's hosts are checked anew, because whoever deploys again may just have created the DNS
+      // record.
       for (const { host } of this.#wanted?.of(change.uid) ?? []) this.#checks.delete(host);
     }
     if (change !== undefined || isHttpsChanged === true) this.#planSoon();
   }
 
-  /** @param uid undefined: of the whole cluster */
+  /** Returns the certificates and waiting hosts of one function, or without `uid` of the whole cluster. */
   rows(uid?: FunctionUid): CertificateRow[] {
     if (!this.#table.isInUse) return [];
     const facts = this.#facts();
     return certificateRows(facts, uid === undefined ? undefined : facts.wanted.of(uid));
   }
 
-  /** The certificates that callers of these hosts and wildcards get. */
+  /** Returns the certificates that callers of these hosts and wildcards get. */
   served(names: readonly string[]): CertificateRow[] {
     return servedRows(this.#facts(), names);
   }
 
-  /** @throws BatonError if the host is not ordered */
+  /**
+   * Returns the edit that makes the host's renewal due.
+   * @throws BatonError if the host is not ordered
+   */
   renewalOf(host: string): HttpsEdit {
     return earlyRenewal(this.#facts(), host);
   }
@@ -94,13 +114,19 @@ export class CertificateOrders implements LeaderService {
     return facts.wanted.of(uid).some((one) => !this.#checks.has(one.host) && steps.of(one).kind === 'check');
   }
 
-  /** Of all data planes that this leader knows, so that a restart changes nothing. */
+  /**
+   * Returns the domains of all data planes that this leader knows. Those that are down count too, so that a
+   * restart changes nothing.
+   */
   domains(): string[] {
     const all = this.#term.leader.dataPlanes().map(({ domain }) => domain);
     return [...new Set(all)].filter(Boolean).sort();
   }
 
-  /** It is complete once all of `#unindexed` are added. */
+  /**
+   * Returns the index of wanted hosts, and begins a new one if the domains have changed. It is complete once
+   * all of `#unindexed` are added.
+   */
   #index(): WantedHosts {
     const domains = this.domains();
     if (this.#wanted?.domains.join() === domains.join()) return this.#wanted;
@@ -167,7 +193,8 @@ export class CertificateOrders implements LeaderService {
     for (const [host, action] of start) void this.#run(host, action, account);
     for (const host of this.#checks.keys())
       if (facts.wanted.get(host) === undefined) this.#checks.delete(host);
-    // A new leader does not know all data planes yet, and would take their tags for unused.
+    // The sweep waits for reconstruction, because a new leader does not know all data planes yet, and would
+    // take their tags for unused.
     if (this.#running.size === 0 && leader.isReconstructed) void this.#sweep(steps);
     this.#planTookMs = ports.clock.now() - beganMs;
     this.#planIn(Math.min(IDLE_MS, nextMs - facts.wallMs));
@@ -221,7 +248,7 @@ export class CertificateOrders implements LeaderService {
     const edit = this.#isSweeping ? undefined : steps.sweep();
     if (edit === undefined) return;
     this.#isSweeping = true;
-    // The next plan repeats a failure.
+    // After a failure, the next plan tries again.
     await this.#commit(edit).catch(() => undefined);
     this.#isSweeping = false;
   }

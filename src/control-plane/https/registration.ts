@@ -1,15 +1,22 @@
-/** Registers the account of `baton https enable`. */
+/**
+ * Registers the cluster's account at an ACME authority, when https.ts handles `baton https enable`. It turns
+ * the authority's refusals into errors with a hint.
+ */
 import { BatonError, explain } from '../../lib/errors.ts';
 import { isAcmeError, type Acme, type AcmeLogin } from '../../ports/acme.ts';
 
 interface Registered {
   readonly url: string;
   readonly terms: string;
-  /** PEM. */
+  /** The account's private key, as PEM. */
   readonly key: string;
 }
 
-/** @param knownKey of an earlier account at this authority. It is replaced if that account is deactivated */
+/**
+ * Registers an account.
+ * @param knownKey the key of an earlier account at this authority. It is replaced if that account is
+ * deactivated
+ */
 export async function register(
   acme: Acme,
   login: Omit<AcmeLogin, 'key'>,
@@ -22,7 +29,7 @@ export async function register(
     if (knownKey !== undefined && isAcmeError(error) && error.failure.kind === 'deactivated')
       return register(acme, login);
     const reason = explain(error);
-    // Not `unavailable`: the client would repeat the call at once.
+    // The code is not `unavailable`, on which the client would repeat the call at once.
     throw new BatonError('invalid-argument', `cannot register the account: ${reason}`, {
       hint: hintFor(reason),
     });

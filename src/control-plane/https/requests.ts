@@ -1,4 +1,8 @@
-/** Carries out one step of core/https/steps.ts at the authority, and stores its result. */
+/**
+ * Carries out one step of a certificate's order at the ACME authority, for orders.ts. A step registers the
+ * account, places an order, completes it, or asks when to renew. Its result or its failure is committed to
+ * the replicated state, from which core/https/steps.ts plans the next step.
+ */
 import { charged } from '../../core/https/budgets.ts';
 import {
   afterAdviceFailure,
@@ -22,7 +26,10 @@ const LAST_POLL_MS = 3_000;
 /** After this long, an open order gives its place to others. */
 const ORDER_MS = 30_000;
 
-/** Proposes an edit in this term. @throws BatonError */
+/**
+ * Proposes an edit in this term.
+ * @throws BatonError
+ */
 export type Commit = (edit: HttpsEdit) => Promise<void>;
 
 export function committerOf(term: Leadership): Commit {
@@ -35,7 +42,7 @@ export function committerOf(term: Leadership): Commit {
   };
 }
 
-/** For one state of the account. Its requests end when the account changes, or the term. */
+/** The requests for one state of the account. They end when the account or the term changes. */
 export class AuthorityRequests {
   readonly account: AcmeAccount;
   readonly #term: Leadership;
@@ -62,7 +69,7 @@ export class AuthorityRequests {
     return Math.floor(this.#term.ports.clock.wall());
   }
 
-  /** Every request begins here, so a deposed leader sends none. */
+  /** The session with the authority. Every request begins here, so a deposed leader sends none. */
   get #session(): AcmeSession {
     this.#demandCurrent();
     return (this.#opened ??= this.#acme.open(this.#keys.loginOf(this.account)));
@@ -83,7 +90,10 @@ export class AuthorityRequests {
     return this.#table.orders.get(host) ?? { host };
   }
 
-  /** @throws BatonError if not even the failure can be stored */
+  /**
+   * Performs a step, and stores its result or its failure.
+   * @throws BatonError if not even the failure can be stored
+   */
   async perform(host: string, action: Exclude<Action, { kind: 'check' }>): Promise<void> {
     try {
       if (action.kind === 'ask-advice') await this.#askAdvice(host, action.renewalId);
@@ -105,7 +115,7 @@ export class AuthorityRequests {
     // The next session reads the directory again, and has no old nonces.
     if (failure.kind === 'outage') this.#opened = undefined;
     if (kind === 'ask-advice') return this.#commit(afterAdviceFailure(failed, failure, this.#wallMs));
-    // A refused registration concerns all hosts.
+    // A refused registration concerns all hosts, so it counts as an outage.
     const isOwnKind = this.account.url !== '' || ['rate-limit', 'deactivated'].includes(failure.kind);
     const scoped = isOwnKind ? failure.kind : 'outage';
     await this.#commit(afterFailure(failed, { ...failure, kind: scoped }, this.#wallMs));
@@ -114,14 +124,17 @@ export class AuthorityRequests {
 
   async #register(): Promise<void> {
     const { url, terms } = await this.#session.register();
-    // The new account may get the URL of the lost one.
+    // Placed orders are dropped, because the new account may get the URL of the lost one.
     const orders = [...this.#table.orders.values()].flatMap((one) =>
       one.placed ? [{ ...one, placed: undefined }] : [],
     );
     await this.#commit({ account: { ...this.account, url, terms }, orders });
   }
 
-  /** The budgets are charged first: an order counts at the authority even if its response is lost. */
+  /**
+   * Places an order. The budgets for the authority's rate limits are charged first, because an order counts
+   * there even if its response is lost.
+   */
   async #place(host: string, { charges, replaces }: Extract<Action, { kind: 'place' }>): Promise<void> {
     const budgets = charged(this.#table.budgets, charges, this.#wallMs);
     await this.#commit({ budgets, orders: [{ ...this.#orderOf(host), isCharged: true }] });
@@ -173,7 +186,10 @@ export class AuthorityRequests {
     await this.#commit({ orders: [{ ...this.#orderOf(host), advice }], ...this.#endOfPause() });
   }
 
-  /** A success resets the count of failures, but does not shorten a wait that began meanwhile. */
+  /**
+   * Returns the edit that ends the pause after a success. That resets the count of failures, but does not
+   * shorten a wait that began meanwhile.
+   */
   #endOfPause(): HttpsEdit {
     return (this.#table.pause?.untilMs ?? Infinity) <= this.#wallMs ? { pause: null } : {};
   }

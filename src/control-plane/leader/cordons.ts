@@ -1,20 +1,27 @@
-/** Cordon and drain: the caller gets an answer once the worker has persisted the change. */
+/**
+ * Sets a worker's cordon, for the API and for the changes of hosts. A cordoned worker gets no new sandboxes,
+ * and a drain also moves its present ones away. The worker itself stores its cordon, so the caller gets a
+ * response only once the worker has reported the change.
+ */
 import type { Leader } from '../../core/leader/leader.ts';
 import type { DrainRow } from '../../core/leader/types.ts';
 import type { Cordon } from '../../core/model/command.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { WorkerId } from '../../lib/ids.ts';
 
-/** Bounds the wait until the worker is known, and then the wait for its confirmation. */
+/** The timeout of the wait until the worker is known, and then of the wait for its confirmation. */
 const TIMEOUT_MS = 2_000;
 
 export interface CordonsHost {
   /** @throws BatonError `not-leader` */
   leader(): Leader;
   now(): number;
-  /** Sends the effects of calls to the leader between turns. */
+  /**
+   * Schedules a turn of the loop, which sends the effects of calls that were made to the leader between
+   * turns.
+   */
   flush(): void;
-  /** False when the time ran out. */
+  /** Waits for the condition, and returns false when the time runs out. */
   until(timeoutMs: number, condition: () => boolean): Promise<boolean>;
 }
 
@@ -25,7 +32,11 @@ export class Cordons {
     this.#host = host;
   }
 
-  /** @throws BatonError `not-found`; `not-synced` from a leader during reconstruction; `timeout` when it is not confirmed */
+  /**
+   * Sets the cordon, and waits for the worker's confirmation.
+   * @throws BatonError `not-found`; `not-synced` from a leader during reconstruction; `timeout` when it is
+   * not confirmed
+   */
   async set(worker: WorkerId, wanted: Cordon): Promise<void> {
     const leader = await this.#tell(worker, wanted);
     this.#host.flush();
@@ -35,7 +46,7 @@ export class Cordons {
     };
     if (await this.#host.until(TIMEOUT_MS, isConfirmed)) return;
     throw new BatonError('timeout', `worker ${worker} has not confirmed the change`, {
-      // Commands are for one incarnation: a restart drops them.
+      // A command is for one incarnation of the worker, so a restart drops it.
       hint:
         leader.cordonOf(worker) === undefined
           ? 'the worker is dead; start it, then repeat the command'
@@ -50,7 +61,10 @@ export class Cordons {
     return row;
   }
 
-  /** Until reconstruction has ended, an unknown worker may exist and not have reported yet. */
+  /**
+   * Passes the cordon to the leader. It retries until reconstruction has ended, because until then an unknown
+   * worker may exist and not have reported yet.
+   */
   async #tell(worker: WorkerId, wanted: Cordon): Promise<Leader> {
     let leader = this.#host.leader();
     let isTold = false;

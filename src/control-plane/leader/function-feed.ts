@@ -1,7 +1,9 @@
 /**
- * What data planes learn of functions in one term: a batch for each change, a snapshot for whoever begins, an answer for one name.
+ * Encodes the functions and their callers' keys for data planes, during one term. publisher.ts broadcasts the
+ * changes as batches. inbox.ts sends a snapshot to a data plane that starts or has missed a batch, and
+ * replies to lookups of one name. `specIndex` is the log index of the last such change.
  *
- *   FF1  batches chain: each names the index that the one before it ended at.
+ *   FF1  Each batch names the index at which the one before it ended, so a data plane notices a gap.
  */
 import type { KeyChange, RateUsage } from '../../core/model/access.ts';
 import { splitAddress } from '../../core/model/address.ts';
@@ -20,13 +22,15 @@ import { routedFunction } from '../../core/model/routed-function.ts';
 
 export class FunctionFeed {
   readonly #fence: Fence;
-  /** A leader's is never replaced by another. */
+  /** The replicated state. A leader's is never replaced by another object, so this reference stays valid. */
   readonly #state: MetadataState;
-  /** Of the last batch. */
+  /** The index at which the last batch ended. */
   #specIndex: number;
   #changed = new Map<FunctionUid, RoutedFunction | undefined>();
   #keyChanges: KeyChange[] = [];
-  /** Each record in the form that data planes get. Records are immutable and are sent many times. */
+  /**
+   * A cache of each record in the form that data planes get. Records are immutable, and are sent many times.
+   */
   readonly #routed = new WeakMap<FunctionRecord, RoutedFunction>();
 
   constructor(fence: Fence, state: MetadataState) {
@@ -47,14 +51,20 @@ export class FunctionFeed {
     this.#keyChanges.push(change);
   }
 
-  /** A batch without changes. Data planes may subscribe to no subject of each other. */
+  /**
+   * Returns a batch without changes, which passes one data plane's use of rate limits to the others. Data
+   * planes may not subscribe to each other's subjects.
+   */
   usageBatch(dataPlane: string, rows: readonly RateUsage[]): Uint8Array {
     const specIndex = this.#specIndex;
     const unchanged = { fence: this.#fence, prevSpecIndex: specIndex, specIndex, put: [], deleted: [] };
     return encodeSpecBatch({ usage: { dataPlane, rows }, ...unchanged });
   }
 
-  /** FF1. Undefined: nothing has changed, or it does not fit one batch. Then data planes pull: the next beacon names a later index. */
+  /**
+   * Returns the changes since the last batch (FF1), or undefined if there are none or they do not fit one
+   * batch. In the second case the next beacon names a later index, so data planes pull a snapshot.
+   */
   nextBatch(): Uint8Array | undefined {
     const { specIndex } = this.#state;
     if (specIndex === this.#specIndex) return undefined;
@@ -88,7 +98,10 @@ export class FunctionFeed {
     });
   }
 
-  /** About the function of that name, or the one whose revision the address names. */
+  /**
+   * Returns the reply about the function of that name, or about the one whose revision an address such as
+   * `NAME--TAG` names.
+   */
   lookupReply(name: FunctionName): Uint8Array {
     const base = splitAddress(name)?.name;
     const record = this.#state.get(name) ?? (base && this.#state.get(base));

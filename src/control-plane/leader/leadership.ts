@@ -1,4 +1,11 @@
-/** One term of leadership, from the applied no-op to the step-down: its fence, the leader state, and the life cycle of its services. */
+/**
+ * One term of leadership, from the moment its first, empty entry is applied until the replica steps down.
+ * replica.ts creates it. It has the term's fence, its services (leader-services.ts) and the leader state,
+ * which is the pure `Leader` of core/leader. Services and API calls reach everything else through it.
+ *
+ * The leader has its lease while a majority has responded to it within an election timeout. Only then may it
+ * act.
+ */
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionUid, SandboxId } from '../../lib/ids.ts';
@@ -34,7 +41,9 @@ export class Leadership {
   readonly timeline: FailoverTimeline;
   readonly fence: Fence;
   readonly leader: Leader;
-  /** The callers of {@link trial} and {@link waitForRoutes}. Effects of the leader state settle them. */
+  /**
+   * The waiting callers of {@link trial} and {@link waitForRoutes}. Effects of the leader state settle them.
+   */
   readonly trials: Pending<TrialResult> = new Pending();
   readonly waits: Pending<readonly string[]> = new Pending();
   #services: readonly LeaderService[] = [];
@@ -65,7 +74,7 @@ export class Leadership {
     }
     this.#services = services;
     for (const service of services) service.start?.();
-    // Last, so that the summary includes the first beacon.
+    // This is logged last, so that the summary includes the first beacon.
     const fields = { epoch, term, ...this.timeline.summary };
     this.ports.logger.info(fields, 'leading: first entry of this term applied');
   }
@@ -85,19 +94,25 @@ export class Leadership {
     return this.#services;
   }
 
-  /** This term's instance of a service. */
+  /** Returns this term's instance of a service. */
   service<T extends LeaderService>(kind: new (...parts: never[]) => T): T {
     const found = this.#services.find((service) => service instanceof kind);
     assert(found instanceof kind, 'the service is listed in leader-services.ts');
     return found;
   }
 
-  /** Work that continues after an `await` checks this, also if the replica leads again in a later term. */
+  /**
+   * Whether the term has ended. Work that continues after an `await` checks this, also if the replica leads
+   * again in a later term.
+   */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** A single replica may have started with a wrong clock, and workers that could outvote it have not reported yet. Nothing is due meanwhile. */
+  /**
+   * Whether nothing may become due by the wall clock yet. A single replica may have started with a wrong
+   * clock, and the workers whose clocks could outvote it have not all reported.
+   */
   get awaitsClocks(): boolean {
     const { leader, ports, raft } = this;
     if (leader.isReconstructed || raft.members.length > 1 || ports.clusterTime?.isPending !== true)
@@ -132,18 +147,28 @@ export class Leadership {
     if (!this.holdsLease()) throw notLeader();
   }
 
-  /** For a call that polls, and so can wait until a busy leader's lease is renewed. @throws BatonError `not-leader` if the term is over */
+  /**
+   * Whether the leader has its lease now. This is for a call that polls, and so can wait until a busy
+   * leader's lease is renewed.
+   * @throws BatonError `not-leader` if the term is over
+   */
   holdsLease(): boolean {
     if (this.#isOver) throw notLeader();
     return this.raft.mayAct();
   }
 
-  /** @param about the name of the function that the event concerns */
+  /**
+   * Adds an event to the log that `baton events` shows.
+   * @param about the name of the function that the event concerns
+   */
   event(kind: EventKind, subject: string, message: string, about = '', token?: string): void {
     this.events.add(this.fence.term, { kind, subject, function: about, message, token });
   }
 
-  /** @param signal stops the trial, which then fails */
+  /**
+   * Runs a trial, in which a worker starts one sandbox to test a change before it is committed.
+   * @param signal stops the trial, which then fails
+   */
   trial(plan: TrialPlan, signal?: AbortSignal): Promise<TrialResult> {
     return this.trials.begin((id) => {
       signal?.addEventListener('abort', () => {
@@ -162,12 +187,12 @@ export class Leadership {
 
   /** Resolves when every live data plane follows the function's routes, with the names of those that do not in time. */
   waitForRoutes(uid: FunctionUid, specIndex: number): Promise<readonly string[]> {
-    // This replica does not lead any more: the next leader waits for data planes.
+    // After the term there is nothing to wait for, because the next leader waits for the data planes.
     if (this.#isOver) return Promise.resolve([]);
     return this.waits.begin((id) => {
       const wait = (): void => this.leader.waitForRoutes(id, uid, specIndex, this.ports.clock.now());
       if (this.loop.bulk(wait)) return;
-      // Overloaded: answers at once that no data plane is known to follow.
+      // The loop is overloaded, so the result is at once that no data plane is known to follow.
       const live = this.leader.dataPlanes().filter((dataPlane) => dataPlane.live);
       this.waits.settle(
         id,

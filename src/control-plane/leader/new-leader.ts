@@ -1,15 +1,21 @@
-/** The leader state of a new term, from the configuration and the replicated state. */
+/**
+ * Creates the leader state (core/leader) of a new term for leadership.ts, from the configuration and the
+ * replicated state. It knows the functions, but no workers or sandboxes yet.
+ */
 import { Leader } from '../../core/leader/leader.ts';
 import type { Fence } from '../../core/model/fence.ts';
 import { hashLane } from '../../lib/lanes.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
 
-/** How long a deployment waits for data planes to follow: if the new revision does not start, the previous one serves. */
+/**
+ * How long a deployment waits for data planes to follow its routes. If the new revision does not start in
+ * that time, the previous one serves.
+ */
 export const FOLLOW_TIMEOUT_MS = 5_000;
 const SANDBOX_OFFSETS = 1_000_000;
 
-/** Once the no-op of the term is applied. */
+/** Call this once the term's first, empty entry is applied, so that the state is complete. */
 export function newLeader(
   fence: Fence,
   config: ControlPlaneConfig,
@@ -36,7 +42,7 @@ export function newLeader(
       quotas: state.tables.quotas.list(),
       get artifactSources() {
         const voters = raft.members.filter(({ isLearner }) => isLearner !== true);
-        // The leader comes first: it has each new artifact, and does not stay on a sick host.
+        // The leader comes first, because it has each new artifact, and does not stay on a sick host.
         const rank = (id: string): number => (id === config.replica ? 0 : 1);
         return voters.sort((a, b) => rank(a.id) - rank(b.id)).map(({ http }) => http);
       },

@@ -1,7 +1,10 @@
 /**
- * Drives the leader state: passes ticks and applied changes to it, carries out its effects, and announces the term with beacons.
+ * The leader's service that drives the leader state, the pure `Leader` of core/leader. It passes ticks and
+ * applied commands to that state, and carries out its effects, such as commands to workers and batches of
+ * endpoints. It also broadcasts the beacon, which announces the term.
  *
- *   LS1  nothing is published in a turn whose last quorum contact is older than an election timeout (RaftDriver.mayAct).
+ *   LS1  Nothing is published in a turn whose last contact with a majority is older than an election
+ *        timeout (`RaftDriver.mayAct`).
  */
 import { assert, unreachable } from '../../lib/assert.ts';
 import { isBatonError } from '../../lib/errors.ts';
@@ -21,7 +24,10 @@ import { FunctionFeed } from './function-feed.ts';
 import type { Leadership } from './leadership.ts';
 import type { LeaderService } from './service.ts';
 
-/** Until reconstruction ends: processes that missed the first beacon, or that count lower ones (ADR 30), need the next soon. */
+/**
+ * The interval of beacons until reconstruction ends. Processes that missed the first beacon, or that count
+ * lower ones (ADR 30), need the next soon.
+ */
 const EARLY_BEACON_MS = 100;
 const PROBE_TIMEOUT_MS = 250;
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
@@ -30,7 +36,7 @@ export class Publisher implements LeaderService {
   readonly functions: FunctionFeed;
   readonly #term: Leadership;
   readonly #secrets: SecretDelivery;
-  /** For ticks and beacons: at rest, one wake-up does both. */
+  /** The one timer for ticks and beacons, so that at rest one wake-up does both. */
   readonly #alarm: Alarm;
   #tickedMs = 0;
   #nextBeaconMs = 0;
@@ -94,7 +100,10 @@ export class Publisher implements LeaderService {
     this.#alarm.set(this.#nextBeaconMs);
   }
 
-  /** Keep-alives preserve the term of a blocked leader, which must not take its own silence for that of its workers. */
+  /**
+   * Reports to the leader state that this thread was blocked. Keep-alives preserve the term of a blocked
+   * leader, which must not take its own pause for the silence of its workers.
+   */
   #noticeStall(): void {
     const { ports, config, leader, isOver } = this.#term;
     const nowMs = ports.clock.now();
@@ -149,6 +158,7 @@ export class Publisher implements LeaderService {
       this.#firstCreated = command.sandbox;
   }
 
+  /** Logs the timeline of the failover, once the term's first sandbox has its endpoint. */
   #noteServed({ changes }: EndpointBatch): void {
     const sandbox = this.#firstCreated;
     if (sandbox === undefined) return;
@@ -162,6 +172,9 @@ export class Publisher implements LeaderService {
     );
   }
 
+  /**
+   * Asks NATS whether a worker still subscribes to its subject, and passes the result to the leader state.
+   */
   #probeWorker(worker: WorkerId): void {
     const subject = this.#term.subjects.notice(worker, this.#term.config.replica);
     const settle = (answer: 'no-responders' | 'answered' | 'unknown'): void => {
@@ -175,7 +188,10 @@ export class Publisher implements LeaderService {
     );
   }
 
-  /** The first one announces the term; later ones show the loss of a last message. */
+  /**
+   * Broadcasts a beacon. The first one announces the term, and from later ones a process can notice that it
+   * has missed the last batch.
+   */
   #beacon(): void {
     const { config, ports, subjects, raft, leader, fence, timeline } = this.#term;
     const { beaconMs } = config;

@@ -1,7 +1,13 @@
-/** One timer for a deadline that moves. It may fire before the deadline, and its owner then sets it again. */
+/**
+ * One timer for a deadline that moves, as those of Raft and of the leader do. Only an earlier deadline
+ * replaces the timer. So it may fire before the present deadline, and its owner then sets it again.
+ */
 import type { Clock, Timer } from '../../ports/system.ts';
 
-/** Node's timers count whole milliseconds, and would often fire just before the deadline. */
+/**
+ * This is added to each delay, because Node's timers count whole milliseconds, and would often fire just
+ * before the deadline.
+ */
 const ROUNDING_MS = 1;
 
 export class Alarm {
@@ -15,7 +21,7 @@ export class Alarm {
     this.#ring = ring;
   }
 
-  /** An earlier deadline stays in force. */
+  /** Makes the alarm ring at `dueMs`, unless it is set for an earlier time. */
   set(dueMs: number): void {
     if (dueMs >= this.#dueMs) return;
     this.#timer?.cancel();
@@ -26,7 +32,7 @@ export class Alarm {
     });
   }
 
-  /** For good. */
+  /** Stops the alarm for good, so that later calls of `set` do nothing. */
   stop(): void {
     this.#timer?.cancel();
     this.#dueMs = Number.NEGATIVE_INFINITY;

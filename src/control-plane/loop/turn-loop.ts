@@ -1,6 +1,10 @@
 /**
- * The order of work on a replica's one thread: in every turn Raft input first, then either prompt work (a caller waits for it) or bulk work,
- * for at most `sliceMs`. Passes over tables share that budget ({@link TurnLoop.inSteps}).
+ * Orders the work on a replica's one thread, so that neither Raft nor a cold start waits behind the reports
+ * of a large fleet. replica.ts owns the loop, and the Raft driver and the leader's services submit work to
+ * it.
+ *
+ * Each turn first runs Raft's input. It then runs either prompt work, for which a caller waits, or bulk work,
+ * such as heartbeats, for about `sliceMs`. Passes over tables share that budget ({@link TurnLoop.inSteps}).
  */
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../ports/system.ts';
@@ -12,17 +16,17 @@ export type Steps = Iterator<void, void>;
 
 export interface TurnLoopOptions {
   readonly sliceMs: number;
-  /** Waiting bulk work per source; more is refused, as NATS would drop it. */
+  /** The most work that may wait in one queue. More is refused, as NATS would drop it. */
   readonly maxBulk: number;
-  /** Called after each turn's work, before the loop sleeps: flush what the turn produced. */
+  /** Called at the end of each turn, to send the messages that the turn has produced. */
   readonly endOfTurn: () => void;
   readonly onError: (error: unknown) => void;
 }
 
-/** Who sent bulk work. Neither source waits until all work of the other is done. */
+/** The sender of bulk work. Neither source waits until all work of the other is done. */
 export type BulkSource = 'workers' | 'data-planes';
 
-/** Time that is counted for work whose duration a coarse clock measures as zero. */
+/** The time that is counted for work whose duration a coarse clock measures as zero. */
 const LEAST_MS = 0.001;
 
 /** A first-in, first-out queue that never moves its items. */
@@ -61,7 +65,9 @@ class Alternating {
     workers: new Queue(),
     'data-planes': new Queue(),
   };
-  /** By how much the time spent for workers exceeds that for data planes, since both have had work. */
+  /**
+   * The amount by which the time spent for workers exceeds that for data planes, since both have had work.
+   */
   #aheadMs = 0;
   #last: BulkSource = 'workers';
 
@@ -100,7 +106,7 @@ export class TurnLoop {
   #raft: Work[] = [];
   readonly #prompt = new Queue();
   readonly #bulk = new Alternating();
-  /** Long work that continues in a later turn. */
+  /** The long work that continues in a later turn. */
   readonly #unfinished: Steps[] = [];
   /** The end of the present turn's budget. */
   #untilMs = Number.NEGATIVE_INFINITY;
@@ -115,28 +121,37 @@ export class TurnLoop {
     this.#options = options;
   }
 
-  /** Bulk work refused because too much was waiting. */
+  /** The number of work items that were refused because too much was waiting. */
   get refused(): number {
     return this.#refused;
   }
 
-  /** Runs before any bulk work that waits. Not bounded here: it comes from the few other replicas and the disk. */
+  /**
+   * Queues Raft's work, which runs before all other waiting work. It needs no bound here, because it comes
+   * from the few other replicas and the disk.
+   */
   raft(work: Work): void {
     this.#raft.push(work);
     this.#schedule();
   }
 
-  /** False when too much waits: the work is dropped. */
+  /** Queues bulk work. If too much is waiting, it drops the work and returns false. */
   bulk(work: Work, source: BulkSource = 'workers'): boolean {
     return this.#admit(this.#bulk.of(source), work);
   }
 
-  /** Runs ahead of bulk work, in every other turn while there is such work. False as in `bulk`. */
+  /**
+   * Queues work that runs ahead of bulk work, in every other turn while there is such work. It returns false
+   * as `bulk` does.
+   */
   prompt(work: Work): boolean {
     return this.#admit(this.#prompt, work);
   }
 
-  /** Begins at once if the present turn has time left, and continues in later turns. It is never refused. */
+  /**
+   * Runs long work, which begins at once if the present turn has time left, and continues in later turns. It
+   * is never refused.
+   */
   inSteps(steps: Steps): void {
     this.#advance(steps);
     if (this.#unfinished.length > 0) this.#schedule();
@@ -171,7 +186,10 @@ export class TurnLoop {
     this.#clock.soon(() => this.#turn());
   }
 
-  /** Messages are sent at the end of a turn. So prompt work has turns of its own: every other one while there is bulk work as well. */
+  /**
+   * Runs one turn. Messages are sent at its end, so prompt work has turns of its own: every other one while
+   * there is bulk work as well.
+   */
   #turn(): void {
     this.#scheduled = false;
     if (this.#stopped) return;
@@ -202,7 +220,10 @@ export class TurnLoop {
     if (!isIdle || this.#raft.length > 0) this.#schedule();
   }
 
-  /** One piece of long work in each turn, in rotation. It gets half of the budget while bulk work waits, and at least one step. */
+  /**
+   * Continues one piece of long work in each turn, in rotation. It gets half of the budget while bulk work
+   * waits, and at least one step.
+   */
   #continueLongWork(): void {
     const steps = this.#unfinished.shift();
     if (steps === undefined) return;
@@ -220,7 +241,7 @@ export class TurnLoop {
     }
   }
 
-  /** One bad message must not stop the loop; a broken assertion must, so the handler decides. */
+  /** Runs the work, and passes an error to `onError`, which decides whether the replica stops. */
   #run(work: Work): void {
     try {
       work();

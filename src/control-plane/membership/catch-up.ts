@@ -1,4 +1,9 @@
-/** A replica that started empty: fetches the artifacts that its state names, and logs why it has no vote yet. */
+/**
+ * The task of a replica that has no vote yet, because it started empty or is a learner, a newly added member.
+ * Raft copies the log to it. This file fetches the artifacts that its state names, and reports to Raft when
+ * they are complete, which the vote requires. It also logs why the replica still waits. control-plane.ts
+ * starts it.
+ */
 import { RECOVERY_PAGE } from '../../api/resources/replica-problems.ts';
 import { memberOf } from '../../core/raft/membership.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
@@ -12,13 +17,13 @@ import type { Replica } from '../replica.ts';
 import { addressOf } from './members.ts';
 
 const RETRY_MS = 500;
-/** Most waits are shorter, and need no log line. */
+/** A reason is logged only once it has lasted this long. Most waits are shorter, and need no log line. */
 const FIRST_LOG_MS = 2_000;
 const LOG_EVERY_MS = 60_000;
 
 type Ports = Pick<ControlPlanePorts, 'clock' | 'logger' | 'cipher'>;
 
-/** Ends when the rejoin has ended, or the replica is stopped or removed. Never rejects. */
+/** Runs until the replica has a vote, or is stopped or removed. It never rejects. */
 export async function catchUp(
   self: MemberAddress,
   replica: Replica,
@@ -45,7 +50,10 @@ export async function catchUp(
   }
 }
 
-/** Undefined: no missing artifact can be on another member. */
+/**
+ * Fetches the missing artifacts. It returns the problem, or undefined if no missing one can be on another
+ * member.
+ */
 async function fetchArtifacts(replica: Replica, artifacts: Artifacts): Promise<string | undefined> {
   try {
     const missing = await artifacts.holdAll(replica.driver().state.artifacts());
@@ -57,7 +65,10 @@ async function fetchArtifacts(replica: Replica, artifacts: Artifacts): Promise<s
   }
 }
 
-/** Replicas accept only a member's address as the source of an artifact, so every upload would fail while this one leads. */
+/**
+ * Returns the problem if a learner was added with another HTTP address than its own. Replicas accept only a
+ * member's address as the source of an artifact, so every upload would fail while this one leads.
+ */
 function wrongAddress(self: MemberAddress, { membership }: RaftStatus): string | undefined {
   const added = memberOf(membership, self.id);
   if (added?.isLearner !== true || added.http === addressOf(self).http) return undefined;
@@ -69,7 +80,10 @@ function addCommand(self: MemberAddress): string {
   return `baton replica add ${id} --grpc ${grpc} --http ${http}`;
 }
 
-/** A new voter may lead next, and must then deliver secrets. */
+/**
+ * Returns the problem if a learner lacks the key for secrets. A new voter may lead next, and must then
+ * deliver secrets.
+ */
 function missingKey(replica: Replica, ports: Ports): string | undefined {
   const { membership, id } = replica.driver().status();
   if (memberOf(membership, id)?.isLearner !== true) return undefined;

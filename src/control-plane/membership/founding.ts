@@ -1,9 +1,10 @@
 /**
- * `--bootstrap-if-new`: an empty replica takes its vote when no other replica has ever seen an election (core/raft/rejoin.ts).
+ * Starts a new cluster for `--bootstrap-if-new`. An empty replica takes its vote when no other replica has
+ * ever seen an election (core/raft/rejoin.ts). control-plane.ts runs this at the replica's start.
  *
- * Replicas that have all lost their disks look the same. A running worker shows the difference: it still sends heartbeats to its last
- * leader. A new cluster would stop that worker's sandboxes, so the replica then waits for the operator. So does one whose log was
- * damaged.
+ * Replicas that have all lost their disks look the same. A running worker shows the difference, because it
+ * still sends heartbeats to its last leader. A new cluster would stop that worker's sandboxes, so the replica
+ * then waits for the operator. So does one whose log was damaged.
  */
 import { sleep } from '../../lib/waiting.ts';
 import { senderOf } from '../../wire/subjects.ts';
@@ -11,10 +12,16 @@ import type { ControlPlanePorts } from '../config.ts';
 import type { Replica } from '../replica.ts';
 
 const POLL_MS = 100;
-/** Long enough for a worker to reconnect to a restarted NATS server and send a heartbeat. */
+/**
+ * How long the replica listens for a worker. It is long enough for one to reconnect to a restarted NATS
+ * server and send a heartbeat.
+ */
 const LISTEN_MS = 5_000;
 
-/** Ends when the replica has a vote, knows of an election, or is stopped. Never rejects. */
+/**
+ * Founds the cluster if it is new. It gives up when the replica has a vote, knows of an election, or is
+ * stopped, and it never rejects.
+ */
 export async function foundIfNew(
   replica: Replica,
   { clock, bus, logger }: Pick<ControlPlanePorts, 'clock' | 'bus' | 'logger'>,

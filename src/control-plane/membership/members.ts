@@ -1,12 +1,17 @@
 /**
- * The members with their addresses. The log decides who is a member. The configuration wins for the addresses of the ids that it lists, so
- * that a replica can move to another host.
+ * Lists the members of the Raft group with their addresses, for the Raft driver. The log decides who is a
+ * member. Until it has a membership, the members are the founders, the replicas with which the cluster began.
+ * The configuration wins for the addresses of the ids that it lists, so that a replica can move to another
+ * host.
  */
 import type { MemberView } from '../../api/server/backend.ts';
 import type { Address, Member, Membership } from '../../core/raft/membership.ts';
 import type { ControlPlaneConfig, MemberAddress } from '../config.ts';
 
-/** The log has no scheme, because a cluster may turn on TLS later. */
+/**
+ * Returns the addresses as the log stores them. They have no scheme there, because a cluster may turn on TLS
+ * later.
+ */
 export function addressOf({ id, grpc, http }: MemberAddress): Address {
   return { id, grpc, http: http.replace(/^https?:\/\//, '') };
 }
@@ -29,6 +34,7 @@ export class Members {
     this.#scheme = config.members.some(({ http }) => http.startsWith('https:')) ? 'https' : 'http';
   }
 
+  /** Returns the members. The list is cached until the membership or the configured members change. */
   of(membership: Membership): readonly MemberView[] {
     const { members } = this.#config;
     if (membership === this.#of && members === this.#configured) return this.#list;

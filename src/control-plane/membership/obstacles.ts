@@ -1,4 +1,7 @@
-/** Words for the reasons why a change of the membership waits or is refused. */
+/**
+ * Turns an obstacle, which is Raft's reason why a replica cannot be added, promoted or removed now, into an
+ * error. replica-changes.ts throws it, or shows its message as the progress of the change.
+ */
 import type { MembershipChange } from '../../core/raft/membership.ts';
 import type { ChangeObstacle } from '../../core/raft/types.ts';
 import { unreachable } from '../../lib/assert.ts';
@@ -6,7 +9,10 @@ import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { notLeader } from '../leader/leadership.ts';
 
-/** The code is `unavailable` if the obstacle may end by itself. Advice after a dash is for an operator who starts the replica by hand. */
+/**
+ * Returns the error, whose code is `unavailable` if the obstacle may end by itself. Advice after a dash is
+ * for an operator who starts the replica by hand.
+ */
 export function describeObstacle(
   { kind, id }: MembershipChange,
   { reason, replicas }: ChangeObstacle,

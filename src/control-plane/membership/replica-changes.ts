@@ -1,6 +1,10 @@
 /**
- * Adds and removes replicas on the leader. core/raft/changes.ts has the rules; this file waits for them, and copies artifacts first.
- * A learner is in the log, so every leader continues its promotion. A removal that a failover interrupts must be requested again.
+ * The leader's service that adds and removes replicas, for the API (replicas.ts). A new replica is first a
+ * learner, which has no vote, and is promoted once it has caught up. core/raft/changes.ts has the rules. This
+ * file waits until they allow a change, and copies artifacts to the new voters first (spread.ts).
+ *
+ * A learner is in the log, so every leader continues its promotion. A removal that a failover interrupts must
+ * be requested again.
  */
 import type { MemberView, ReplicaChange } from '../../api/server/backend.ts';
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
@@ -28,7 +32,7 @@ import { spreadArtifacts } from './spread.ts';
 const REPLY_MS = 2_000;
 const LOOK_EVERY_MS = 100;
 const RETRY_MS = 1_000;
-/** In election timeouts: how long an obstacle may take to end by itself. */
+/** The number of election timeouts that an obstacle may take to end by itself. */
 const PATIENCE = 2;
 
 const EVENTS = {
@@ -45,10 +49,10 @@ export class ReplicaChanges implements LeaderService {
   readonly #term: Leadership;
   readonly #replica: Replica;
   readonly #artifacts: Artifacts;
-  /** Repeated requests join a running change. */
+  /** The running changes, by their JSON. A repeated request joins its running change. */
   readonly #running = new Map<string, Promise<void>>();
   readonly #progress = new Map<ReplicaId, string>();
-  /** Changes of the voters run one after the other. */
+  /** The queue in which changes of the voters run one after the other. */
   #queue: Promise<unknown> = Promise.resolve();
   #isPromoting = false;
 
@@ -74,7 +78,8 @@ export class ReplicaChanges implements LeaderService {
     const { id, grpc, http } = address;
     const committed = (): boolean | undefined => memberOf(this.#status().committedMembership, id)?.isLearner;
     const logged = memberOf(this.#status().membership, id);
-    // A voter may have moved. A learner needs the right addresses in the log (catch-up.ts).
+    // A voter may have moved, so its configured addresses count too. A learner needs the right ones in the
+    // log (catch-up.ts).
     const known = logged?.isLearner === true ? [logged] : [logged, ...this.#term.raft.members.map(addressOf)];
     const isKnown = known.some((one) => one?.id === id && one.grpc === grpc && one.http === http);
     if (!isKnown || committed() === undefined) {
@@ -100,13 +105,16 @@ export class ReplicaChanges implements LeaderService {
     return this.#status().committedMembership.removed.includes(id);
   }
 
-  /** Undefined: the change is committed. Otherwise it continues, and this is its progress. */
+  /**
+   * Starts or joins a change, and waits a few seconds. It returns undefined if the change is committed, and
+   * otherwise its progress while it continues.
+   */
   async #request(change: MembershipChange, by: ApiToken): Promise<string | undefined> {
     const key = JSON.stringify(change);
     const running =
       this.#running.get(key) ?? this.#carryOut(change, by).finally(() => this.#running.delete(key));
     this.#running.set(key, running);
-    // Longer than the wait for an obstacle, so that the first call gets a refusal.
+    // This is longer than the wait for an obstacle, so that the first call gets a refusal.
     const waitMs = REPLY_MS + PATIENCE * this.#term.config.electionTimeoutMs;
     const isDone = await within(
       this.#term.ports.clock,
@@ -116,7 +124,10 @@ export class ReplicaChanges implements LeaderService {
     return isDone === true ? undefined : this.waitsFor(change.id) || 'another change is in progress';
   }
 
-  /** Resolves when the change is committed. @throws BatonError with the refusal, or `not-leader` */
+  /**
+   * Resolves when the change is committed.
+   * @throws BatonError with the refusal, or `not-leader`
+   */
   async #carryOut(change: MembershipChange, by: ApiToken): Promise<void> {
     const { membership } = this.#status();
     // A learner counts for no majority, so its change needs no artifacts and waits for no other's.
@@ -150,7 +161,10 @@ export class ReplicaChanges implements LeaderService {
     }
   }
 
-  /** The caller repeats its request at the next leader, also after a transfer that timed out. */
+  /**
+   * Transfers leadership, because a leader does not remove itself. The caller repeats its request at the next
+   * leader, also after a transfer that timed out.
+   */
   async #handOver(): Promise<never> {
     const wait = this.#replica.until.bind(this.#replica);
     await transferLeadership(this.#term.raft, '', wait).catch(() => undefined);
@@ -180,7 +194,10 @@ export class ReplicaChanges implements LeaderService {
     throw new BatonError('unavailable', problem.text, { hint: "check the replicas' logs, then try again" });
   }
 
-  /** @param isStillValid false: nothing is appended */
+  /**
+   * Appends the change to the log, and waits for its commit.
+   * @param isStillValid if it returns false, nothing is appended
+   */
   async #commit(change: MembershipChange, by: ApiToken, isStillValid: () => boolean): Promise<void> {
     const raft = this.#term.raft;
     const { round } = this.#status();
@@ -193,7 +210,7 @@ export class ReplicaChanges implements LeaderService {
     if (index === 0) return;
     this.#progress.set(change.id, 'waiting for a majority to store the change');
     const isOver = (): boolean => this.#term.isOver || this.#status().commit >= index;
-    // A leader that cannot commit steps down.
+    // This wait has an end, because a leader that cannot commit steps down.
     while (!isOver()) await this.#replica.until(RETRY_MS, isOver);
     this.#progress.delete(change.id);
     if (this.#term.isOver) throw notLeader();
@@ -237,7 +254,7 @@ export class ReplicaChanges implements LeaderService {
     return (await until(clock, attempt, { everyMs: this.#term.config.tickMs })) === 'possible';
   }
 
-  /** Runs while this replica leads and has learners. */
+  /** Promotes each learner once it is ready. It runs while this replica leads and has learners. */
   async #promoteLearners(): Promise<void> {
     if (this.#isPromoting) return;
     this.#isPromoting = true;

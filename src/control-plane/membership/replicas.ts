@@ -1,4 +1,8 @@
-/** The members of the Raft group as any replica knows them. The leader's service (replica-changes.ts) changes them. */
+/**
+ * The part of the API's backend for the members of the Raft group. Any replica can list them, and changes go
+ * to the leader's service (replica-changes.ts). It also gives artifacts.ts the replicas that must store an
+ * artifact.
+ */
 import type { MemberView, ReplicaChange, ReplicasBackend } from '../../api/server/backend.ts';
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
 import { votersOf, type Address } from '../../core/raft/membership.ts';
@@ -33,14 +37,20 @@ export class Replicas implements ReplicasBackend {
     return this.#changes?.waitsFor(id) ?? '';
   }
 
-  /** The members of all electorates, and the learners. A voter is needed until its removal is committed. */
+  /**
+   * Returns the replicas that should store artifacts: the members of all electorates, and the learners. A
+   * voter is needed until its removal is committed.
+   */
   holders(): readonly MemberView[] {
     const members = this.list();
     const before = this.#changes?.before ?? [];
     return [...members, ...before.filter(({ id }) => !members.some((one) => one.id === id))];
   }
 
-  /** The sets of voters of which an artifact needs a majority now. During a change of the membership, these are the old and the new one. */
+  /**
+   * Returns the sets of voters in each of which an artifact needs a majority now. During a change of the
+   * membership, these are the old and the new one.
+   */
   electorates(): readonly (readonly ReplicaId[])[] {
     const { membership, committedMembership } = this.#replica.driver().status();
     const planned = this.#changes?.planned;

@@ -1,6 +1,7 @@
 /**
- * Copies artifacts before the voters change, so that every acknowledged one is on a majority of the new voters too. That includes uploads
- * that no function names yet, and those that the leader lacks: a majority of the present voters lists them all.
+ * Copies artifacts before replica-changes.ts changes the voters, so that every acknowledged one is on a
+ * majority of the new voters too. That includes uploads that no function names yet, and those that the leader
+ * lacks. So it asks the replicas for their lists: a majority of the present voters lists them all.
  */
 import type { MemberView } from '../../api/server/backend.ts';
 import { majorityOf } from '../../core/raft/membership.ts';
@@ -23,7 +24,7 @@ export interface Spread {
   readonly onProgress: (line: string) => void;
 }
 
-/** Sizes by digest. */
+/** The artifacts of each member, as their sizes by digest. */
 type Holdings = Map<MemberView, Map<Digest, number>>;
 
 export interface SpreadProblem {
@@ -32,7 +33,10 @@ export interface SpreadProblem {
   readonly text: string;
 }
 
-/** Undefined: a majority of the new voters holds every artifact, and so does a promoted learner. */
+/**
+ * Copies the artifacts. It returns the problem, or undefined once a majority of the new voters has every
+ * artifact, and so does a promoted learner.
+ */
 export async function spreadArtifacts(spread: Spread): Promise<SpreadProblem | undefined> {
   const { before, after } = spread;
   const errors: string[] = [];
@@ -74,7 +78,10 @@ async function listAll({ self, live, artifacts, peers }: Spread, errors: string[
   return holdings;
 }
 
-/** Ends at the first artifact that no holder can provide. */
+/**
+ * Copies to one member the artifacts that it lacks. It ends at the first one that no other member can
+ * provide.
+ */
 async function fill(
   spread: Spread,
   holdings: Holdings,

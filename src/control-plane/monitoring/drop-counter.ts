@@ -1,4 +1,8 @@
-/** Malformed messages: counted by kind, logged once per kind, dropped. */
+/**
+ * Keeps a malformed message from stopping a replica. The Raft driver and the leader's inbox handle their
+ * messages through `guard`, which drops one that fails. Drops are counted by kind for the metrics, and only
+ * the first of each kind is logged.
+ */
 import { AssertionError } from '../../lib/assert.ts';
 import { explain } from '../../lib/errors.ts';
 import type { Logger } from '../../ports/system.ts';
@@ -12,8 +16,8 @@ export class DropCounter {
   }
 
   /**
-   * Runs the work on one message; if it throws, the message is dropped.
-   * @throws AssertionError of the work: the state is broken, not the message
+   * Runs the work on one message, and drops the message if the work throws.
+   * @throws AssertionError of the work, because then the state is broken, not the message
    */
   guard(kind: string, from: string, work: () => void): void {
     try {

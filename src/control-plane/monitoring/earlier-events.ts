@@ -1,4 +1,8 @@
-/** Copies the events of earlier terms from the other replicas. It runs when events are read, so that an election does not wait for it. */
+/**
+ * Copies the events of earlier terms from the other replicas into the leader's event log. Events are not
+ * replicated, so only earlier leaders have them. control-plane.ts runs this when events are read, so that an
+ * election does not wait for it.
+ */
 import type { EventView, MemberView, ReadEvents } from '../../api/server/backend.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Clock } from '../../ports/system.ts';
@@ -9,7 +13,10 @@ const RETRY_MS = 2_000;
 interface Attempt {
   readonly term: number;
   readonly done: Promise<void>;
-  /** Infinite while it runs, and once it has succeeded. */
+  /**
+   * The time from which the replica may be asked again. It is infinite while the attempt runs, and once it
+   * has succeeded.
+   */
   retryMs: number;
 }
 
@@ -35,7 +42,7 @@ export class EarlierEvents {
       const isReachable = reachable.includes(member.id);
       const isDue = last?.term !== term || (this.#clock.now() >= last.retryMs && isReachable);
       const { done } = isDue ? this.#ask(term, member, read) : last;
-      // The race takes only a result that is there already.
+      // For an unreachable replica, the race takes only a result that is there already.
       return isReachable ? done : Promise.race([done, Promise.resolve()]);
     });
     await Promise.all(attempts);

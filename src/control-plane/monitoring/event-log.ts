@@ -1,6 +1,7 @@
 /**
- * The leader's decisions and their reasons, bounded, for `baton events`. Each replica keeps the events of the terms in which it led, and the
- * earlier ones that it has copied as a leader. A term has one leader, so (term, seq) orders all events.
+ * A bounded log in memory of the leader's decisions and their reasons, for `baton events`. Each replica keeps
+ * the events of the terms in which it led, and the earlier ones that it has copied as a leader
+ * (earlier-events.ts). A term has one leader, so (term, seq) orders all events.
  */
 import { limits } from '../../lib/limits.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
@@ -10,13 +11,14 @@ import { reaches, ROOT } from '../../core/model/token.ts';
 import type { EventCursor, EventPage, EventQuery, EventView } from '../../api/server/backend.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 
+/** An event as it is added, before it has its number and time. */
 export interface Happening {
   readonly kind: EventKind;
   readonly subject: string;
-  /** Empty: it concerns no function, or one that was deleted. */
+  /** The name of the function. It is empty if the event concerns none, or one that was deleted. */
   readonly function: string;
   readonly message: string;
-  /** Name of the API token that asked for the change. */
+  /** The name of the API token that asked for the change. */
   readonly token?: string | undefined;
   readonly exit?: HandledExit | undefined;
 }
@@ -29,7 +31,7 @@ export class EventLog {
   readonly #counts = new Map<string, number>();
   readonly #crashes = new RecentMap<string, number>(limits.idleSeries);
   #events: EventView[] = [];
-  /** Events that another replica has numbered. */
+  /** The events that were copied from another replica, which has numbered them. */
   readonly #adopted = new WeakSet<EventView>();
   #seq = 0;
   /** The latest event that was dropped. */
@@ -59,7 +61,7 @@ export class EventLog {
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
     if (exit !== undefined && isCrash(exit)) this.#crashes.set(name, (this.#crashes.get(name) ?? 0) + 1);
     if (this.#events.length >= 2 * limits.events) this.#trim();
-    // Events end with the process. Its log keeps who changed what.
+    // Events end with the process, so its log must record who changed what.
     if (isNamed || kind.startsWith('token-')) this.#logger.info({ term, kind, subject, token }, message);
     else this.#logger.debug({ term, kind, subject }, message);
   }
@@ -79,12 +81,14 @@ export class EventLog {
     if (forgotten !== undefined) this.#forgotten = { term: forgotten.term, seq: forgotten.seq };
   }
 
-  /** This replica's own events of all terms, by kind. */
+  /** The numbers of this replica's own events of all terms, by kind. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
   }
 
-  /** The crashes among those events, by the name of their function. It may have been deleted since. */
+  /**
+   * The numbers of crashes among those events, by the name of their function. It may have been deleted since.
+   */
   get crashes(): readonly (readonly [name: string, count: number])[] {
     return this.#crashes.entries();
   }
@@ -109,7 +113,7 @@ export class EventLog {
   }
 }
 
-/** A cursor without a term is a seq of this replica. */
+/** Whether the event is later than the cursor. A cursor without a term is a `seq` of this replica. */
 function isAfter(event: EventCursor, after: EventCursor): boolean {
   if (after.term === 0) return event.seq > after.seq;
   return event.term > after.term || (event.term === after.term && event.seq > after.seq);

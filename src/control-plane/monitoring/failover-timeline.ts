@@ -1,16 +1,21 @@
 /**
- * When the replica that wins a term reached each stage of the failover, from the hint that the leader is gone to the first cold start. For
- * operators, who ask why a failover took so long, and for the benchmark. Times are of this machine's monotonic clock.
+ * Records when the replica that wins a term reached each stage of the failover, from the hint that the leader
+ * is gone to the first cold start. The replica and the leader's services report the stages. The summary is
+ * logged for operators, who ask why a failover took so long, and for the benchmark. Times are of this
+ * machine's monotonic clock.
  */
 import type { RaftStatus } from '../../core/raft/types.ts';
 import type { Clock } from '../../ports/system.ts';
 
 /** How the replica learned that the leader is gone: NATS reported a closed connection, or a probe had no responders. */
 export type HintSource = 'advisory' | 'probe';
-/** `timeout`: there was no hint; `transfer`: the leader handed leadership over. */
+/**
+ * The cause of an election. It is `timeout` if there was no hint, and `transfer` if the leader handed
+ * leadership over.
+ */
 type Cause = HintSource | 'timeout' | 'transfer';
 
-/** The wording in the `leading` event. */
+/** The wording of each cause in the `leading` event. */
 export const CAUSES: Readonly<Record<Cause, string>> = {
   advisory: 'the previous leader disconnected from NATS',
   probe: 'a failed probe of the previous leader',
@@ -19,8 +24,15 @@ export const CAUSES: Readonly<Record<Cause, string>> = {
 };
 
 /**
- * gone: the hint came; campaign: PreVotes are requested; candidacy: votes are requested; own-vote: it is durable; elected; no-op: applied;
- * beacon: sent; hello, demand: the first of each has arrived; placed: the first create is sent; endpoint: data planes are told of it.
+ * The stages of a failover:
+ * - `gone`: the hint has arrived, or the first campaign has begun without one.
+ * - `campaign`, `candidacy`: PreVotes are requested, and then votes.
+ * - `own-vote`: the vote for itself is durable.
+ * - `elected`, `no-op`: the replica has won, and then applied the term's first entry.
+ * - `beacon`: the first beacon is sent.
+ * - `hello`, `demand`: the first report of a worker, and the first demand of a data plane, have arrived.
+ * - `placed`: the first command to create a sandbox is sent.
+ * - `endpoint`: the endpoint of that sandbox is published.
  */
 type Stage =
   | 'gone'
@@ -37,7 +49,7 @@ type Stage =
 
 interface Summary {
   readonly cause: Cause;
-  /** Rounds of PreVote. */
+  /** The number of rounds of PreVote. */
   readonly campaigns: number;
   readonly atMs: Readonly<Partial<Record<Stage, number>>>;
 }
@@ -60,7 +72,7 @@ export class FailoverTimeline {
     if (role === 'pre-candidate') this.#campaign();
     else if (role === 'candidate') this.#requestVotes();
     else if (role === 'leader') this.reach('elected');
-    // While there is no leader the timeline continues: a campaign that failed is repeated.
+    // While there is no leader the timeline continues, because a campaign that failed is repeated.
     else if (leader !== '' || this.#atMs.elected !== undefined) this.#reset();
   }
 
@@ -83,21 +95,23 @@ export class FailoverTimeline {
     this.#atMs = {};
   }
 
-  /** The first time counts. @returns whether this was it */
+  /**
+   * Records the time of a stage, unless it was reached before. It returns whether this was the first time.
+   */
   reach(stage: Stage): boolean {
     if (this.#atMs[stage] !== undefined) return false;
     this.#atMs[stage] = this.#clock.now();
     return true;
   }
 
-  /** From the hint, or the request to take over, until the no-op was applied. */
+  /** The time from the hint, or from the request to take over, until the term's first entry was applied. */
   get electionMs(): number | undefined {
     const { gone, candidacy } = this.#atMs;
     const [fromMs, toMs] = [gone ?? candidacy, this.#atMs['no-op']];
     return fromMs === undefined || toMs === undefined ? undefined : toMs - fromMs;
   }
 
-  /** Milliseconds to a hundredth. */
+  /** The timeline for the log, with milliseconds rounded to a hundredth. */
   get summary(): Summary {
     const rounded = Object.entries(this.#atMs).map(([stage, ms]) => [stage, Math.round(ms * 100) / 100]);
     return {

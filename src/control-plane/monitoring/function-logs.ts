@@ -1,4 +1,8 @@
-/** Answers a query for logs from the workers that are up, and names the others. */
+/**
+ * Serves the API's query for the output of sandboxes, on the leader. Workers store the lines, so it asks
+ * those that are up (worker-logs.ts). It reports each worker that is down or removed as a gap, if that may
+ * have had lines in the queried time.
+ */
 import type { LogGap, LogPage, LogsQuery } from '../../api/server/logs-backend.ts';
 import type { HeardProcess } from '../../core/leader/cluster/known-processes.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
@@ -9,10 +13,16 @@ import { limits } from '../../lib/limits.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { workerLogs } from './worker-logs.ts';
 
-/** A worker that is cut off from the leader serves on until the data planes have withdrawn its sandboxes. */
+/**
+ * How long after its last report a worker may have written lines. One that is cut off from the leader serves
+ * on until the data planes have withdrawn its sandboxes.
+ */
 const AFTER_SILENCE_MS = 60_000;
 
-/** @param record undefined: any function */
+/**
+ * Returns a page of lines.
+ * @param record the function, or undefined for the lines of any
+ */
 export async function functionLogs(
   term: Leadership,
   record: FunctionRecord | undefined,
@@ -43,7 +53,10 @@ export async function functionLogs(
   };
 }
 
-/** Later sources are more exact. Events serve until the table of processes begins, with the first deployment after an upgrade. */
+/**
+ * Returns a gap for each known worker that is not up. Each source overrides the earlier ones, because it is
+ * more exact. Events serve until the table of processes begins, with the first deployment after an upgrade.
+ */
 function absentWorkers(
   { leader, raft, events, ports }: Leadership,
   heard: readonly HeardProcess[],

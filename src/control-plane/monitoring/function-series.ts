@@ -1,4 +1,9 @@
-/** The leader's series by function and revision. */
+/**
+ * The leader's Prometheus series that have a label for a function or revision: sandboxes, memory, crashes and
+ * failing requests. control-plane.ts renders them for /metrics. A cluster may have very many functions, so
+ * the number of series is capped, and the work pauses between slices. The comments on the series' names are
+ * copied into docs/reference/metrics.md.
+ */
 import type { RevisionUsage } from '../../core/leader/views/activity.ts';
 import { reaches } from '../../core/model/token.ts';
 import { byLabel, family, OTHER_FUNCTIONS, type Labels, type Sample } from '../../lib/exposition.ts';
@@ -30,15 +35,18 @@ export async function functionSeries(
 }
 
 export interface Faults {
-  /** Of the functions that have had any. */
+  /** The numbers of crashes, for the functions that have had any. */
   readonly crashes: readonly (readonly [name: string, count: number])[];
-  /** Those that meet a condition of the alert `errors`. */
+  /** The functions that meet a condition of the alert `errors`. */
   readonly failing: readonly string[];
-  /** Those with sandboxes first. A name may repeat. */
+  /** The names of all functions, beginning with those that have sandboxes. A name may repeat. */
   readonly functions: Iterable<string | undefined>;
 }
 
-/** A series that appeared with the first crash would hide that crash from `increase()`, so functions have one in advance. */
+/**
+ * Renders the series of crashes and failures. One that appeared with the first crash would hide that crash
+ * from `increase()`, so functions have one in advance.
+ */
 export async function faultSeries(clock: Clock, faults: Faults, prefix: string): Promise<string> {
   const slices = new Slices(clock);
   const crashes = new Map(faults.crashes.filter(([name]) => reaches({ prefix }, name)));
@@ -80,7 +88,10 @@ function render(rows: readonly Row[]): string {
   );
 }
 
-/** The revisions that use the most memory keep their own series. */
+/**
+ * Limits the number of rows. The revisions that use the most memory keep their own, and the rest are summed
+ * in one.
+ */
 function capped(all: readonly Row[]): Row[] {
   const rows = all.filter(({ labels }) => labels !== OTHERS).sort((a, b) => b.memoryMiB - a.memoryMiB);
   const others = [...rows.splice(limits.revisionSeries), ...all.filter(({ labels }) => labels === OTHERS)];

@@ -1,4 +1,8 @@
-/** Asks the data planes for a function's history, and notices those that the leader does not list. */
+/**
+ * Collects a function's history of requests from the data planes, which store it, for the API call
+ * `getMetricsHistory`. The counts of a data plane that has left the cluster are lost. So this file also finds
+ * those that the leader does not list, and the time up to which the history is incomplete.
+ */
 import type { Histories } from '../../api/server/backend.ts';
 import type { HistoryQuery } from '../../core/metrics/function-history.ts';
 import { dataPlanesOf, isLeaving, isWaiting } from '../../core/model/host.ts';
@@ -24,7 +28,11 @@ export async function histories(term: Leadership, query: HistoryQuery): Promise<
   return { byDataPlane: await functionHistories(link, [...heard, ...unheard], query), lostUntilMs };
 }
 
-/** By the events, which serve until the table of processes begins. A data plane served until its lease expired, or until the first term that did not hear it. */
+/**
+ * Returns the last time at which an unlisted data plane served, by the events. Those are the source until the
+ * table of processes begins. A data plane served until its lease expired, or until the first term in which it
+ * did not report.
+ */
 function lastDepartureMs({ events, ports }: Leadership, listed: ReadonlySet<string>): number {
   const { rows } = events.list({ after: { term: 0, seq: 0 }, kinds: [], function: '', limit: undefined });
   const serving = new Set<string>();

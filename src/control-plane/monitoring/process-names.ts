@@ -1,4 +1,8 @@
-/** Writes the names of new, lost and removed workers and data planes to the replicated state, for function-logs.ts, histories.ts and upkeep/observer.ts. */
+/**
+ * The leader's service that writes the names of new, lost and removed workers and data planes to the
+ * replicated table of processes. A new leader would otherwise not know of a process that died before its
+ * term. function-logs.ts, histories.ts and observer.ts read the table to report such processes.
+ */
 import { changedExpectations, changedProcesses } from '../../core/leader/cluster/known-processes.ts';
 import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import type { KnownProcess } from '../../core/model/metadata.ts';
@@ -9,7 +13,7 @@ import type { Leadership } from '../leader/leadership.ts';
 import type { LeaderService } from '../leader/service.ts';
 
 const POLL_MS = 1_000;
-/** Rows in one command. */
+/** The most rows in one command. */
 const BATCH = 500;
 
 export class ProcessNames implements LeaderService {
@@ -36,7 +40,10 @@ export class ProcessNames implements LeaderService {
     this.#begin();
   }
 
-  /** Records that processes were removed for good. It also works for those that this leader has never heard. */
+  /**
+   * Records that processes were removed for good. It also works for those that have never reported to this
+   * leader.
+   */
   async remove(ids: readonly string[]): Promise<void> {
     const { raft, ports } = this.#term;
     const wallMs = Math.round(ports.clock.wall());
@@ -47,14 +54,17 @@ export class ProcessNames implements LeaderService {
     await this.#write(rows.map((row) => ({ ...row, lostMs: row.lostMs || wallMs, isRemoved: true })));
   }
 
-  /** A state from before these rows keeps its hash until a user changes it, which raises its version. */
+  /**
+   * Starts the polls once the cluster's stored version has these rows. An older state keeps its hash until a
+   * user changes it, which raises its version.
+   */
   #begin(): void {
     const { raft, ports } = this.#term;
     if (raft.state.clusterVersion >= CAPABILITIES.processNames)
       this.#timer ??= ports.clock.after(0, () => void this.#poll());
   }
 
-  /** The next poll repeats a failure. */
+  /** Writes the changes, and schedules the next poll, which also retries after a failure. */
   async #poll(): Promise<void> {
     const { ports } = this.#term;
     await this.#update().catch((error: unknown) =>

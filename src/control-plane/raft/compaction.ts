@@ -1,6 +1,7 @@
 /**
- * Snapshots of the applied state, so that the log stays short. They are encoded in slices between other work: a large state takes longer to
- * encode than an election timeout, and all replicas begin at the same index.
+ * Takes snapshots of the applied state for the Raft driver, so that the log stays short. They are encoded in
+ * slices between other work, because a large state takes longer to encode than an election timeout, and all
+ * replicas begin at the same index.
  */
 import { explain, isBatonError } from '../../lib/errors.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
@@ -11,12 +12,15 @@ import { encodeMetadataSnapshotInParts } from '../../wire/metadata-codec.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
 import type { Steps, TurnLoop } from '../loop/turn-loop.ts';
 
-/** Entries kept behind a snapshot, so that a follower that is a little behind needs no snapshot. */
+/**
+ * The number of entries that stay in the log behind a snapshot, so that a follower that is a little behind
+ * needs no snapshot.
+ */
 const KEEP_ENTRIES = 1_000;
 
 export interface CompactionEvents {
   readonly membershipAt: (index: number) => Membership;
-  /** Durable; entries below `keepFrom` are dropped. */
+  /** Called when the snapshot is durable. The entries below `keepFrom` are dropped. */
   readonly onCompacted: (snapshot: Snapshot, keepFrom: number) => void;
   readonly onFailed: (error: unknown) => void;
 }
@@ -26,7 +30,7 @@ export class Compaction {
   readonly #ports: Pick<ControlPlanePorts, 'store' | 'logger'>;
   readonly #loop: TurnLoop;
   readonly #events: CompactionEvents;
-  /** Index of the last snapshot that was taken or restored. */
+  /** The index of the last snapshot that was taken or restored. */
   #index = 0;
   #running = false;
 
@@ -42,12 +46,15 @@ export class Compaction {
     this.#events = events;
   }
 
-  /** The state begins anew with a snapshot at `index`. */
+  /** Call this when the state was replaced by a snapshot at `index`. */
   restored(index: number): void {
     this.#index = index;
   }
 
-  /** Begins a snapshot when enough was applied since the last. @param term of the entry that was applied last */
+  /**
+   * Begins a snapshot if enough entries were applied since the last one.
+   * @param term the term of the entry that was applied last
+   */
   consider(state: MetadataState, term: number): void {
     const index = state.appliedIndex;
     // The larger the state, the more commands there are between two snapshots, so that the cost per command stays the same.

@@ -1,10 +1,12 @@
 /**
- * Detects that the leader is gone, long before the election timeout: two requests in a row to its own Raft subject are answered "no
- * responders". A follower sends them periodically, and when NATS reports that a connection of the leader was closed. The result is a hint:
- * it starts an election early and decides nothing.
+ * Lets a follower detect that the leader is gone, long before the election timeout. A probe is a request to
+ * the leader's Raft subject, and the leader counts as gone if NATS returns "no responders" twice in a row. A
+ * follower probes periodically, and after an advisory, in which NATS reports that a connection of the leader
+ * was closed. The Raft driver treats the result as a hint, which starts an election early and decides
+ * nothing.
  *
- *   LD1  "no responders" may only mean that the route to that server is down. It counts on a connection that has been up for a second and
- *        has carried messages of this leader since.
+ *   LD1  "No responders" may only mean that the route to the leader's NATS server is down. So it counts
+ *        only on a connection that has been up for a second, and has carried messages of this leader.
  */
 import { isBatonError } from '../../lib/errors.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
@@ -16,12 +18,15 @@ import type { HintSource } from '../monitoring/failover-timeline.ts';
 
 const TRUSTED_AFTER_MS = 1_000;
 const PROBE_TIMEOUT_MS = 200;
-/** With disconnect advisories, probes are a fallback: this many times rarer, and only while a heartbeat is late. */
+/**
+ * With advisories, periodic probes are only a fallback. They are this many times rarer, and are sent only
+ * while a heartbeat is late.
+ */
 const RARER = 4;
 const PROBES_IN_A_ROW = 2;
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
 
-/** The NATS user of a replica's Raft connection (deploy/nats.conf). */
+/** Returns the NATS user of a replica's Raft connection (deploy/nats.conf). */
 export const raftUser = (replica: string): string => `replica-${replica}`;
 
 type DetectorConfig = Pick<ControlPlaneConfig, 'replica' | 'heartbeatMs' | 'probeMs' | 'advisories'>;
@@ -65,8 +70,9 @@ export class LeaderDetector {
   }
 
   /**
-   * Each probe is sent when it is due, even if the one before is still open: a killed process that the kernel has not cleaned up yet never
-   * answers. PROBE_TIMEOUT_MS bounds how many are open.
+   * Schedules the periodic probes. Each is sent when it is due, even if the one before is still open, because
+   * a killed process that the kernel has not cleaned up yet never responds. PROBE_TIMEOUT_MS bounds how many
+   * are open.
    */
   #schedule(afterMs: number): void {
     const { heartbeatMs, probeMs, advisories } = this.#config;
@@ -87,7 +93,7 @@ export class LeaderDetector {
     });
   }
 
-  /** The leader that this replica follows now; '' for none. */
+  /** Sets the leader to watch. An empty id means that this replica follows none. */
   follow(leader: ReplicaId | ''): void {
     if (this.#leader === leader) return;
     this.#leader = leader;
@@ -103,7 +109,7 @@ export class LeaderDetector {
     this.#heardMs = this.#ports.clock.now();
   }
 
-  /** True: nobody subscribes to this leader's subject (LD1). Never rejects. */
+  /** Probes the leader, and returns whether nobody subscribes to its subject (LD1). It never rejects. */
   async isGone(leader: ReplicaId): Promise<boolean> {
     for (let probes = 0; probes < PROBES_IN_A_ROW; probes++) {
       if (!this.#isTrusted() || !(await this.#hasNoResponders(leader))) return false;

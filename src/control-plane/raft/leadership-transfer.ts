@@ -1,4 +1,7 @@
-/** Hands leadership to another replica, and waits until it has it. */
+/**
+ * Hands leadership to another replica, and waits until another one leads. The leader does this on request,
+ * before it stops, before its host restarts, and before it is removed.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { RaftDriver } from './raft-driver.ts';
@@ -6,8 +9,9 @@ import type { RaftDriver } from './raft-driver.ts';
 const TRANSFER_MS = 2_000;
 
 /**
- * @param to empty: the successor that the leader has chosen
- * @param until whether the condition came true in time
+ * Transfers leadership, and returns the new leader and term.
+ * @param to if it is empty, the target is the successor that the leader has chosen
+ * @param until waits for a condition, and returns whether that came true in time
  * @throws BatonError `not-leader`, `unavailable` or `timeout`
  */
 export async function transferLeadership(

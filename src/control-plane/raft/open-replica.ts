@@ -1,4 +1,7 @@
-/** Opens a replica's data directory and makes its Raft core, as a new incarnation. */
+/**
+ * Opens a replica's data directory and creates its Raft core from it, when the Raft driver starts. Each start
+ * is a new incarnation, whose time is stored and is higher than that of any earlier start in this directory.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import { CURRENT_VERSION } from '../../core/model/capabilities.ts';
@@ -12,7 +15,8 @@ import { ReplicaIdentity } from './replica-identity.ts';
 const SUCCESSOR_GRACE_MS = 30;
 
 /**
- * Opens the directory, or joins as a replica without a vote where it is empty or damaged. The new incarnation is durable when it resolves.
+ * Opens the directory. If it is empty or damaged, the replica starts without a vote. The new incarnation is
+ * durable when this resolves.
  * @throws BatonError `wrong-cluster` when the directory belongs to another cluster or replica
  */
 export async function openReplica(

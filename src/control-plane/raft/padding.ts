@@ -1,11 +1,12 @@
 /**
- * A link with a wrong MTU passes heartbeats, and loses the large packets of API calls and artifacts. So each peer gets a large message now
- * and then. It blocks such a link, and Raft handles a broken link.
+ * Adds padding to one of Raft's messages to each peer every few seconds, for the Raft driver. A link with a
+ * wrong MTU passes small heartbeats, but loses the large packets of API calls and artifacts. A padded message
+ * blocks such a link, and Raft then handles it as any broken link.
  */
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 
-/** Over a jumbo frame, and within TCP's initial window of ten packets. */
+/** The padding is larger than a jumbo frame, and fits TCP's initial window of ten packets. */
 const PADDING: Uint8Array = new Uint8Array(9_216);
 const EVERY_MS = 3_000;
 
@@ -13,7 +14,10 @@ export class Padding {
   readonly #padded = new Set<ReplicaId>();
   #sinceMs = Number.NEGATIVE_INFINITY;
 
-  /** Elections and the pings of surveys are timed, and stay small. */
+  /**
+   * Returns the padding for a message, if it is due. Only appends and their replies get it, because elections
+   * and the pings of surveys are timed, and must stay small.
+   */
   of({ to, body }: RaftMessage, nowMs: number): Uint8Array | undefined {
     if (nowMs - this.#sinceMs >= EVERY_MS) {
       this.#padded.clear();

@@ -1,4 +1,8 @@
-/** Errors for commands that Raft did not take, or did not acknowledge. */
+/**
+ * Creates the errors for commands that Raft did not take into its log, or did not acknowledge. The Raft
+ * driver rejects proposals with them. The errors for commands that were committed, and then refused by the
+ * state machine, are in refusals.ts.
+ */
 import type { MemberVersion, ProposeResult } from '../../core/raft/types.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 
@@ -6,12 +10,18 @@ type Refusal = Extract<ProposeResult, { readonly ok: false }>['reason'];
 
 const NOT_KNOWN_TO_ALL = 'not every replica has reported support for this request yet';
 
-/** The command was not proposed, because it needs a higher command version than some replica has announced. */
+/**
+ * Whether the command was not proposed because it needs a higher command version than some replica has
+ * announced.
+ */
 export function isTooNew(error: unknown): error is BatonError {
   return isBatonError(error, 'unavailable') && error.message === NOT_KNOWN_TO_ALL;
 }
 
-/** @param outdated the members that have not announced the version of the command */
+/**
+ * Returns the error for a proposal that Raft refused.
+ * @param outdated the members that have not announced the version of the command
+ */
 export function refusal(reason: Refusal, outdated: readonly MemberVersion[]): BatonError {
   if (reason === 'not-leader') return new BatonError('not-leader', 'this replica is not the leader');
   // Nothing was proposed. On this code callers retry and reach the next leader.

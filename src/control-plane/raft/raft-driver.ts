@@ -1,10 +1,13 @@
 /**
- * Drives the Raft core with real time, a bus and a disk, and applies what it commits. Everything here runs in the turn loop;
- * the core decides, this file carries out its effects.
+ * Connects the pure Raft core (core/raft) to the clock, the bus and the disk, and applies the committed
+ * entries to the replicated state. replica.ts owns it. The core decides, and this file carries out its
+ * effects in the turn loop. A ticket is the core's number for one write to the disk.
  *
- *   RD1  what a ticket covers is durable before its messages leave and before the core hears of it, in ticket order;
- *   RD2  committed entries are applied in the turn in which they commit, in order; an entry or a snapshot that this build cannot decode
- *        completely stops the replica, because skipping anything would fork the state.
+ *   RD1  A write is durable before the messages that depend on it are sent, and before the core is
+ *        notified. Both happen in the order of the tickets.
+ *   RD2  Committed entries are applied in order, in the turn in which they commit. An entry or a snapshot
+ *        that this build cannot decode completely stops the replica, because skipping anything would fork
+ *        the state.
  */
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -64,13 +67,15 @@ import type { TurnLoop } from '../loop/turn-loop.ts';
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
 
 export interface RaftEvents {
-  /** One command applied; `token` asked for it, if it was proposed here. */
+  /**
+   * Called for each applied command. `token` names the API token that asked for it, if it was proposed here.
+   */
   readonly onApplied: (applied: Applied, token: string | undefined) => void;
-  /** Role, leader, vote or membership changed. */
+  /** Called when the role, the leader, the vote or the membership has changed. */
   readonly onChanged: (status: RaftStatus) => void;
-  /** The detector reports that the leader is gone. */
+  /** Called when the detector reports that the leader is gone. */
   readonly onHint: (source: HintSource) => void;
-  /** A candidate's vote for itself is durable. */
+  /** Called when a candidate's vote for itself is durable. */
   readonly onOwnVote: () => void;
 }
 
@@ -93,13 +98,13 @@ export class RaftDriver {
   readonly #padding = new Padding();
   readonly #warnings: RaftWarnings;
   readonly #members: Members;
-  /** Workers and data planes that have made this replica skip a term. */
+  /** The workers and data planes that have made this replica skip a term. */
   readonly #skippedFor = new Set<string>();
-  /** The NATS server that each member was last heard through. */
+  /** The NATS server through which each member's last message came. */
   readonly #servers = new Map<ReplicaId, string>();
-  /** Subjects of the members, built once and not for each message. */
+  /** The subjects of the members, which are built once and not for each message. */
   #peers: ReadonlyMap<ReplicaId, string> = new Map();
-  /** RD1: tickets whose write is running, oldest first. */
+  /** The writes that are not confirmed yet, oldest first, each with the messages that wait for it (RD1). */
   readonly #tickets: { readonly ticket: number; readonly after: readonly RaftMessage[]; done: boolean }[] =
     [];
   #subscription: BusSubscription | undefined;
@@ -159,7 +164,8 @@ export class RaftDriver {
     this.#subscription = raftBus.subscribe(this.#subjects.raftInbox(this.#config.replica), (message) => {
       const from = senderOf(message.subject);
       if (message.payload.length === 0) {
-        // A probe. The answer shows that this replica is alive; a leader sends a heartbeat to all.
+        // An empty message is a probe. The response shows that this replica is alive, and a leader also sends
+        // a heartbeat to all.
         if (message.reply !== '') raftBus.publish(message.reply, NO_PAYLOAD);
         this.#loop.raft(() => this.#raft.probed(this.#ports.clock.now()));
         return;
@@ -172,7 +178,8 @@ export class RaftDriver {
 
   #receive(from: string, payload: Uint8Array): void {
     const { message, natsServer, reading, history } = decodeRaftEnvelope(payload);
-    // Identity is the subject's, which NATS permissions guard; a body that claims another is refused.
+    // The sender is the one in the subject, which NATS permissions guard. A body that names another is
+    // refused.
     if (message.from !== from) throw new BatonError('unauthorized', `${from} claims to be ${message.from}`);
     if (!this.#admits(message)) return;
     if (reading !== undefined && this.members.some(({ id }) => id === from))
@@ -193,7 +200,10 @@ export class RaftDriver {
     return isAdmitted;
   }
 
-  /** A replica that started empty belongs to the recovery of the leader that has filled it. */
+  /**
+   * Takes over the leader's origin, which identifies the recovery by hand that began its epoch. A replica
+   * that started empty belongs to the recovery of the leader that has filled it.
+   */
   #adoptOrigin(message: RaftMessage, origin: number): void {
     if (origin === 0 || this.#identity.origin !== 0) return;
     const { leader, epoch, lastIndex } = this.#raft.status();
@@ -206,7 +216,7 @@ export class RaftDriver {
     tickAfterReading(this.#config, this.#ports.clock, this.#loop, (nowMs) => this.#raft.tick(nowMs));
   }
 
-  /** At the end of each turn: carry out what the core wants, until it wants nothing. */
+  /** Carries out the core's effects until it has no more. Call this at the end of each turn. */
   pump(): void {
     if (this.#stopped) return;
     const { clock, disk } = this.#ports;
@@ -259,6 +269,7 @@ export class RaftDriver {
     };
   }
 
+  /** Gives the second thread the messages that it sends while this one is blocked. */
   #renewKeepAlives(): void {
     const messages = this.#raft.keepAlives();
     this.#areKeepAlivesStale = messages === undefined;
@@ -307,7 +318,7 @@ export class RaftDriver {
     this.#ports.onFatal(error);
   }
 
-  /** RD2. False: this replica cannot go on. */
+  /** Replaces the state by a snapshot. It returns false if this replica cannot go on (RD2). */
   #restore(snapshot: Snapshot): boolean {
     try {
       this.#state = MetadataState.restore(decodeMetadataSnapshot(snapshot.data));
@@ -326,7 +337,7 @@ export class RaftDriver {
     this.#fatal(new BatonError('damaged', what, { hint: 'run the newest version on every replica', cause }));
   }
 
-  /** RD2. False: this replica cannot go on. */
+  /** Applies a committed entry. It returns false if this replica cannot go on (RD2). */
   #apply(entry: LogEntry): boolean {
     let command: MetadataCommand;
     try {
@@ -356,7 +367,7 @@ export class RaftDriver {
   propose(command: ProposedCommand & Audited & Ordered, token: string): Promise<MetadataOutcome> {
     return new Promise((resolve, reject) => {
       this.#demandUpgraded();
-      // Outside the loop: a command that cannot be encoded fails this caller, not the replica.
+      // The command is encoded outside the loop, so that a failure fails this caller, not the replica.
       const { entry, version } = planProposal(command, this.#state, this.#raft.memberVersions());
       const data = encodeMetadataCommand(entry);
       this.#loop.raft(() => {
@@ -371,14 +382,20 @@ export class RaftDriver {
     });
   }
 
-  /** A cluster with an older stored version and an older process may have to go back, so its log stays as it is. */
+  /**
+   * Refuses a proposal while the cluster has an older stored version and an older process. Such a cluster may
+   * have to go back, so its log stays as it is.
+   */
   #demandUpgraded(): void {
     if (this.#state.clusterVersion >= OLDEST_PEER_VERSION) return;
     const [older] = this.olderProcesses.running();
     if (older !== undefined) throw olderReleaseError(older);
   }
 
-  /** Resolves when the state here is at least as new as everything acknowledged before the call. Leader only. */
+  /**
+   * Resolves when the state here is at least as new as everything acknowledged before the call. It rejects on
+   * a replica that does not lead.
+   */
   readIndex(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#loop.raft(() => this.#waiters.read({ resolve, reject }, (ctx) => this.#raft.readIndex(ctx)));
@@ -394,14 +411,15 @@ export class RaftDriver {
     return this.#raft.obstacleTo(change, afterRound);
   }
 
-  /** @returns the index of the new entry, or why there is none */
+  /** Appends a change of the membership, and returns the index of the new entry, or why there is none. */
   changeMembers(change: MembershipChange, afterRound: number): number | ChangeObstacle {
     const result = this.#raft.changeMembers(change, afterRound, this.members.map(addressOf));
+    // The empty work schedules a turn, whose end carries out the core's effects.
     this.#loop.raft(() => undefined);
     return result;
   }
 
-  /** By the last membership in the log, learners included. */
+  /** The members by the last membership in the log, including learners. */
   get members(): readonly MemberView[] {
     return this.#members.of(this.#raft.membership);
   }
@@ -412,14 +430,21 @@ export class RaftDriver {
     return begun;
   }
 
-  /** As {@link Raft.failedWork}. */
+  /**
+   * Reports that this leader has failed at work that the `better` replicas can do, and returns whether it is
+   * handing over.
+   */
   failedWork(cause: Sickness, better: readonly ReplicaId[]): boolean {
     const isHandingOver = this.#raft.failedWork(cause, better);
     this.#loop.raft(() => undefined);
     return isHandingOver;
   }
 
-  /** Once per sender and process: a log is only replaced between two processes, and a faulty sender must not keep deposing leaders. */
+  /**
+   * Moves the cluster to a term above one that a worker or data plane has already seen under another leader.
+   * Each sender can cause this once per process: a log is only replaced between two processes, and a faulty
+   * sender must not keep deposing leaders.
+   */
   skipTerm(term: number, by: string): void {
     if (this.#skippedFor.has(by)) return;
     this.#skippedFor.add(by);
@@ -430,7 +455,7 @@ export class RaftDriver {
     this.#loop.raft(() => this.#raft.skipTerm(term, this.#ports.clock.now()));
   }
 
-  /** Every artifact that the state as of `appliedIndex` names is here. */
+  /** Reports that this replica has every artifact that the state as of `appliedIndex` names. */
   artifactsReady(appliedIndex: number): void {
     this.#loop.raft(() => this.#raft.artifactsReady(appliedIndex, this.#ports.clock.now()));
   }
@@ -439,6 +464,10 @@ export class RaftDriver {
     this.#loop.raft(() => this.#raft.found());
   }
 
+  /**
+   * Whether this replica leads, has committed its term's first entry, and has had contact with a majority
+   * within an election timeout.
+   */
   mayAct(): boolean {
     return !this.#stopped && this.#raft.mayAct(this.#ports.clock.now());
   }
@@ -459,12 +488,15 @@ export class RaftDriver {
     return this.#identity.epoch;
   }
 
-  /** Until a leader has sent it entries: the folder with the damaged log of this replica. */
+  /**
+   * The folder to which this replica's damaged log was moved. It is undefined once a leader has sent it
+   * entries.
+   */
   get damagedLog(): string | undefined {
     return this.#state.appliedIndex === 0 ? this.#identity.damagedLog : undefined;
   }
 
-  /** The NATS servers that other members were last heard through. */
+  /** The NATS servers through which the other members' last messages came. */
   get servers(): readonly string[] {
     return [...this.#servers.values()];
   }

@@ -1,4 +1,7 @@
-/** The callers that wait for Raft: proposals by their index, and reads by their number. */
+/**
+ * The promises of the Raft driver's callers. A proposal waits until the entry at its index is applied, and a
+ * read until a majority has confirmed the leader. Both are rejected if leadership is lost first.
+ */
 import type { MetadataOutcome } from '../../core/model/metadata.ts';
 import type { LogEntry } from '../../core/raft/types.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -25,7 +28,10 @@ export class RaftWaiters {
     this.#proposals.set(index, proposal);
   }
 
-  /** @returns the token that asked for the entry, if it was proposed here */
+  /**
+   * Settles the proposal at the entry's index, which fails if the entry is of another term.
+   * @returns the name of the token that asked for the entry, if it was proposed here
+   */
   applied(entry: LogEntry, outcome: MetadataOutcome | undefined): string | undefined {
     const proposal = this.#proposals.get(entry.index);
     if (proposal === undefined) return undefined;
@@ -42,7 +48,10 @@ export class RaftWaiters {
     }
   }
 
-  /** @param ask passes the number to the core; false: refused */
+  /**
+   * Begins a read.
+   * @param ask passes the read's number to the core, and returns false if that refuses it
+   */
   read(read: Read, ask: (ctx: number) => boolean): void {
     const ctx = ++this.#nextRead;
     if (ask(ctx)) this.#reads.set(ctx, read);

@@ -1,4 +1,8 @@
-/** Logs, once each, the conditions that keep a replica out of its cluster until an operator acts. */
+/**
+ * Logs the conditions that keep a replica out of its cluster until an operator acts, once each. They are a
+ * higher epoch, other founders, a diverged history and the replica's removal. The Raft driver calls it for
+ * each message and each change of the status.
+ */
 import { minorityRepair } from '../../api/resources/replica-problems.ts';
 import { majorityOf, votersOf } from '../../core/raft/membership.ts';
 import type { Raft } from '../../core/raft/raft.ts';
@@ -19,7 +23,7 @@ export class RaftWarnings {
     this.#epoch = raft.status().epoch;
   }
 
-  /** After the core has processed or refused it. */
+  /** Call this after the core has processed or refused the message. */
   received(message: RaftMessage): void {
     if (message.epoch > this.#epoch) this.#higherEpoch(message);
     // A new replica without a vote lists other members until it is added.

@@ -1,9 +1,12 @@
 /**
- * `baton recover --force`: restores a stopped replica's vote under a higher epoch, without asking the others. Acknowledged entries that its
- * directory lacks are lost.
+ * Implements `baton recover --force`, the recovery by hand of a cluster that has lost its majority. It
+ * restores a stopped replica's vote under a higher epoch, without asking the others. Acknowledged entries
+ * that its directory lacks are lost.
  *
- *   FR1  a directory without data is refused: such replicas would elect each other, and the cluster would be empty;
- *   FR2  replicas form a cluster only if they were recovered from equal copies, and equally often.
+ *   FR1  A directory without data is refused, because such replicas would elect each other, and the
+ *        cluster would be empty.
+ *   FR2  Replicas form a cluster only if they were recovered from equal copies, and equally often. The
+ *        identity's `origin` is a hash of the copy, and its epoch counts the recoveries.
  */
 import { RECOVERY_PAGE } from '../../api/resources/replica-problems.ts';
 import { MetadataState } from '../../core/metadata/metadata-state.ts';
@@ -23,14 +26,18 @@ type Config = Pick<ControlPlaneConfig, 'cluster' | 'replica' | 'members'> & { re
 export interface Recovered {
   readonly epoch: number;
   readonly voters: readonly ReplicaId[];
-  // Of the copy.
+  // The remaining fields describe the recovered copy.
   readonly lastIndex: number;
   readonly lastTerm: number;
   readonly functions: number;
   readonly stateHash: string;
 }
 
-/** @param isAlone removes all other members @throws BatonError before any change of the identity or the entries */
+/**
+ * Recovers one data directory.
+ * @param isAlone whether to remove all other members
+ * @throws BatonError before any change of the identity or the entries
+ */
 export async function recoverStore(store: LogStore, config: Config, isAlone: boolean): Promise<Recovered> {
   const opened = await store.open();
   if (opened.kind === 'empty') throw noData(config, 'empty');
@@ -53,12 +60,16 @@ export async function recoverStore(store: LogStore, config: Config, isAlone: boo
     votesAboveTerm: 0,
     founders: [],
   });
-  // After the identity: the other replicas must never receive this entry under their epoch.
+  // This comes after the new identity, because the other replicas must never receive this entry under their
+  // epoch.
   if (isAlone) await removeOthers(store, opened, membership, config);
   return { epoch, voters, lastIndex, lastTerm, functions: state.size, stateHash };
 }
 
-/** With the entries above the commit index, since the next leader commits them. */
+/**
+ * Returns the directory's state. It includes the entries above the commit index, since the next leader
+ * commits them.
+ */
 function stateOf({ snapshot, entries }: Directory, { dataDir }: Config): MetadataState {
   try {
     const state = snapshot
@@ -74,7 +85,10 @@ function stateOf({ snapshot, entries }: Directory, { dataDir }: Config): Metadat
   }
 }
 
-/** Entries are no sign of data: the leader of an empty cluster writes some by itself. */
+/**
+ * Whether the state has anything to recover. Entries alone are no sign of that, because the leader of an
+ * empty cluster writes some by itself.
+ */
 function hasData(state: MetadataState): boolean {
   const [first] = state.backup();
   return first !== undefined || state.tables.hosts.version > 0;

@@ -1,4 +1,8 @@
-/** Errors for the commands that the state machine refuses. */
+/**
+ * Turns the outcome of a command that was committed, but that the state machine refused, into an error for
+ * the API's caller. The parts of the backend share it. `name` is the object of the command, usually a
+ * function.
+ */
 import { unknownFunction } from '../../api/errors.ts';
 import type { MetadataOutcome, QuotaRefusal } from '../../core/model/metadata.ts';
 import { amountText, RESOURCE_NAMES } from '../../core/model/quota.ts';
@@ -154,7 +158,10 @@ function overQuota({ prefix, resource, limit, own, others }: QuotaRefusal, name:
   );
 }
 
-/** A retry of a request that was refused before it was proposed. Only the refusal is remembered, not its reason. */
+/**
+ * Returns the error for a retry of a request that was refused before it was proposed. Only the refusal is
+ * remembered, not its reason.
+ */
 export function refusedBefore(name: string): BatonError {
   return new BatonError('conflict', `${name}: this request was already rejected`, {
     fields: { path: 'requestId' },

@@ -1,6 +1,8 @@
 /**
- * The stored identity of a replica, and its founders. Stored founders override the configuration, so a list must be proven before it does:
- * by entries that a voter received under it, or by a leader.
+ * Reads and updates the identity that a replica stores beside its log, such as its epoch and whether it
+ * votes. It also chooses the founders, the replicas with which the cluster began. Stored founders override
+ * the configuration, so a list must be proven before it does: by entries that a voter received under it, or
+ * by a leader.
  */
 import type { Member } from '../../core/raft/membership.ts';
 import type { LogStore, OpenedStore, StoreIdentity } from '../../ports/log-store.ts';
@@ -9,7 +11,7 @@ import { foundersIn } from '../membership/members.ts';
 
 export class ReplicaIdentity {
   readonly founders: readonly Member[];
-  /** The replica started empty, because its log was damaged and moved to this folder. */
+  /** The folder to which the replica's damaged log was moved, if it started empty for that reason. */
   readonly damagedLog: string | undefined;
   readonly #store: LogStore;
   #identity: StoreIdentity;
@@ -32,7 +34,10 @@ export class ReplicaIdentity {
     return this.#identity.epoch;
   }
 
-  /** 0: the epoch did not begin with a recovery, or this replica has no entries of it yet. */
+  /**
+   * The hash of the copy from which this epoch was recovered (recovery.ts). It is 0 if the epoch did not
+   * begin with a recovery, or this replica has no entries of it yet.
+   */
   get origin(): number {
     return this.#identity.origin ?? 0;
   }
@@ -43,12 +48,12 @@ export class ReplicaIdentity {
     return (this.#written = this.#written.then(() => this.#store.setIdentity(identity)));
   }
 
-  /** There is a leader with these founders. */
+  /** Stores the founders if they were not proven yet. Call this once there is a leader, which proves them. */
   async confirmFounders(): Promise<void> {
     if (this.#identity.founders?.length === 0) await this.update({ founders: this.founders });
   }
 
-  /** Never rejects. */
+  /** Resolves when all writes have ended, and never rejects. */
   settled(): Promise<void> {
     return this.#written.catch(() => undefined);
   }

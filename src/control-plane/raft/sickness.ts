@@ -1,10 +1,13 @@
-/** Words the diagnoses of core/raft/handover.ts, so that messages name the sick host. */
+/**
+ * Words the diagnoses of core/raft/handover.ts for errors and events, so that they name the sick host. A
+ * replica is sick if its disk or its links to the other replicas are slow or failing.
+ */
 import type { Sickness } from '../../core/raft/types.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { RaftDriver } from './raft-driver.ts';
 
-/** As "r1 on 10.0.0.1". */
+/** Returns a text such as "r1 on 10.0.0.1". */
 export function placeOf({ members }: RaftDriver, replica: ReplicaId): string {
   const address = members.find(({ id }) => id === replica)?.grpc;
   return address === undefined ? replica : `${replica} on ${hostAndPort(address).host}`;
@@ -17,7 +20,10 @@ export function describeSickness(raft: RaftDriver, replica: ReplicaId, cause: Si
     : `${place} has slow or broken links to other replicas`;
 }
 
-/** For an error that would otherwise blame the followers. Undefined: this replica is no sick leader. */
+/**
+ * Returns the hint for an error that would otherwise blame the followers, or undefined if this replica is not
+ * a sick leader.
+ */
 export function sickLeaderHint(raft: RaftDriver): string | undefined {
   const { id, sickness } = raft.status();
   return (

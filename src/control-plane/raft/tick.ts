@@ -1,10 +1,17 @@
-/** Orders Raft's timeouts after the messages that wait in the socket. Otherwise a replica would take its own pause for the silence of others. */
+/**
+ * Runs Raft's tick, which checks its timeouts, only after the messages that wait in the socket have been
+ * read. Otherwise a replica would take its own pause for the silence of others. The Raft driver uses it for
+ * every tick.
+ */
 import { limits } from '../../lib/limits.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { ControlPlaneConfig } from '../config.ts';
 import type { TurnLoop } from '../loop/turn-loop.ts';
 
-/** Sockets are read before `soon`. If long work follows that, they are read again, unless the replica is slow for too long. */
+/**
+ * Schedules the tick with `soon`, before which sockets are read. If long work comes between the two, they are
+ * read again, unless the replica has been slow for too long.
+ */
 export function tickAfterReading(
   { electionTimeoutMs }: Pick<ControlPlaneConfig, 'electionTimeoutMs'>,
   clock: Clock,

@@ -1,4 +1,9 @@
-/** The leader's alerts: it manages the receivers, observes the cluster, and steps a channel for each (docs/operate/monitoring.md#alerts). */
+/**
+ * The leader's service for alerts (docs/operate/monitoring.md#alerts), and the API's backend for their
+ * receivers, which are URLs. It observes the cluster's problems periodically (observer.ts), and passes each
+ * observation to one channel per receiver (channel.ts). A channel's ledger, its record of open alerts, is
+ * replicated, so the next leader continues from it.
+ */
 import type {
   AlertsBackend,
   NewReceiver,
@@ -19,13 +24,16 @@ import { unknownReceiver, type UpkeepEdits } from './edits.ts';
 import { Observer } from './observer.ts';
 import { pauseProblems } from './pause.ts';
 
-/** An observation reads every worker and function, so a large cluster makes fewer. */
+/** The pause between observations. Each reads every worker and function, so a large cluster makes fewer. */
 const OBSERVE_MS = { most: 2_000, perWorker: 2, perFunction: 0.1 } as const;
-/** Heartbeats stop when an observation is this late. */
+/** The receivers' heartbeats stop when an observation is this late. */
 const BLIND_MS = 20_000;
-/** Failed deliveries in a row that make a receiver a problem. */
+/** The number of failed deliveries in a row that make a receiver a problem. */
 const FAILING = 3;
-/** In Alertmanager. An alert outlasts a time without a leader, and a test ends by itself. */
+/**
+ * How long an alert stays valid in Alertmanager. A real one outlasts a time without a leader, and a test ends
+ * by itself.
+ */
 const VALID_MS = { alert: 86_400_000, test: 120_000 } as const;
 
 export class Alerts implements LeaderService, AlertsBackend {
@@ -36,7 +44,7 @@ export class Alerts implements LeaderService, AlertsBackend {
   readonly #channels = new Map<string, Channel>();
   #timer: Timer | undefined;
   #observation: Observation | undefined;
-  /** Infinity during an observation. */
+  /** The time of the next observation, which is infinite while one runs. */
   #observeMs = Number.NEGATIVE_INFINITY;
   #heartbeatsUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -183,7 +191,7 @@ export class Alerts implements LeaderService, AlertsBackend {
     const receiver = this.#edits.table.receivers.get(name);
     const firing = this.#openOf(name);
     await this.#edits.commit({ removed: name }, change);
-    // Nothing will end these alerts, so they expire soon.
+    // Nothing will end these alerts any more, so they are sent again with an early expiry.
     if (receiver?.format === 'alertmanager' && firing.length > 0) await this.#sendBriefly(receiver, firing);
   }
 
@@ -213,6 +221,7 @@ export class Alerts implements LeaderService, AlertsBackend {
 
   async restore(receiver: Receiver, change: UpkeepChange): Promise<void> {
     if (this.#edits.table.receivers.has(receiver.name)) return;
+    // This throws if the cluster cannot decrypt the URL.
     this.#edits.keys.decrypt('receiver URL', receiver.url);
     await this.#edits.commit({ receivers: [receiver] }, change);
   }

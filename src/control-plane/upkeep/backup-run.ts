@@ -1,9 +1,13 @@
 /**
- * One backup to a bucket (docs/internals/adr/0070-scheduled-backups.md).
+ * Makes one backup to a bucket, for scheduled-backups.ts (docs/internals/adr/0070-scheduled-backups.md). It
+ * uploads the backup, reads it back, and then deletes the oldest ones beyond the schedule's number. A key
+ * here is the name of an object in the bucket.
  *
- *   SB1  its key is committed as unverified before the first byte is sent, so any leader can remove an interrupted upload;
- *   SB2  it counts once it was read back unchanged and that is committed. Only then are older backups deleted;
- *   SB3  only objects whose names have this cluster's id are deleted.
+ *   SB1  The backup's key is committed as unverified before the first byte is sent, so any leader can
+ *        remove an interrupted upload.
+ *   SB2  The backup counts once it was read back unchanged and that is committed. Only then are older
+ *        backups deleted.
+ *   SB3  Only objects whose names have this cluster's id are deleted.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { encodeBackup } from '../../api/resources/backup-file.ts';
@@ -24,7 +28,10 @@ import type { Bucket, Written } from '../../ports/bucket.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import type { UpkeepEdits } from './edits.ts';
 
-/** More collect only if the store refuses deletions, and then no older backup is deleted either. */
+/**
+ * The most unverified keys that are remembered. They accumulate only if the store refuses deletions, and then
+ * no older backup is deleted either.
+ */
 const MAX_UNVERIFIED = 100;
 
 export interface RunParts {
@@ -60,7 +67,10 @@ export class BackupRun {
     return this.#parts.edits.table.progress;
   }
 
-  /** Commits the schedule together with the verified backup. After a failure, call {@link cleanUp}. */
+  /**
+   * Makes the backup, and commits the schedule together with its verification. After a failure, call
+   * {@link cleanUp}.
+   */
   async make(change: UpkeepChange | undefined): Promise<MadeBackup> {
     const { term, edits } = this.#parts;
     const schedule = this.#schedule;
@@ -88,13 +98,13 @@ export class BackupRun {
     return { deleted: this.#deleted, ...backup };
   }
 
-  /** SB1. @returns why an upload could not be removed */
+  /** Removes the unverified uploads (SB1). It returns the reason if one cannot be removed. */
   async cleanUp(): Promise<string | undefined> {
     if (this.#progress.unverified.length === 0) return undefined;
     // A commit that timed out may still verify a key.
     await this.#parts.edits.settle();
     for (const key of this.#progress.unverified) {
-      // The key for the bucket may have no rights below an earlier prefix.
+      // The credentials may have no rights below an earlier prefix, so a failure there is ignored.
       const isHere = key.startsWith(folderOf(this.#schedule));
       const failure = await this.#bucket.discard(key).then(() => undefined, explain);
       if (failure !== undefined && isHere) return failure;
@@ -137,7 +147,10 @@ export class BackupRun {
     }
   }
 
-  /** SB2, SB3. If this leader was paused, later objects are its successor's, and may be unverified. */
+  /**
+   * Deletes this cluster's oldest backups (SB2, SB3). It ignores objects after `newest`: if this leader was
+   * paused, they are its successor's, and may be unverified.
+   */
   async #prune(newest: BackupObject): Promise<void> {
     const schedule = this.#schedule;
     const listed = backupsAmong(await this.#bucket.list(folderOf(schedule)), schedule);

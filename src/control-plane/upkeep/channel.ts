@@ -1,4 +1,8 @@
-/** Delivers the messages of one receiver, one at a time. A receiver that hangs delays only its own. */
+/**
+ * Delivers the alerts of one receiver, one message at a time, for alerts.ts and leader-watch.ts. The tracker
+ * of core/alerts decides which message is due, and the channel sends it and stores the tracker's ledger of
+ * open alerts. Each receiver has its own channel, so one that hangs delays only its own messages.
+ */
 import { payloadOf } from '../../core/alerts/formats.ts';
 import { AlertTracker, type Message, type Observation } from '../../core/alerts/tracker.ts';
 import type { Ledger, Receiver } from '../../core/model/upkeep.ts';
@@ -11,11 +15,11 @@ export interface Sender {
   readonly cluster: string;
   readonly ports: Pick<ControlPlanePorts, 'clock' | 'logger' | 'callWebhook'>;
   readonly keys: () => PrivateKeys;
-  /** As in `Envelope`. */
+  /** How long Alertmanager treats a sent alert as valid. */
   readonly validMs: number;
 }
 
-/** One attempt. @returns undefined if the receiver has accepted the message */
+/** Makes one attempt, and returns the failure, or undefined if the receiver has accepted the message. */
 export async function deliver(
   { cluster, ports, keys, validMs }: Sender,
   { url, format }: Receiver,
@@ -37,12 +41,15 @@ export class Channel {
   readonly tracker: AlertTracker;
   readonly #sender: Sender;
   readonly #store: (ledger: Ledger) => Promise<void>;
-  /** Its time begins at the wall clock, and does not follow later jumps. */
+  /**
+   * The offset from the monotonic clock to the channel's time. That begins at the wall clock, and does not
+   * follow later jumps.
+   */
   readonly #offsetMs: number;
   #isBusy = false;
   #observed: Observation | undefined;
 
-  /** @param store throws a BatonError if this replica may not send */
+  /** @param store stores the ledger, and throws a BatonError if this replica may not send */
   constructor(sender: Sender, receiver: Receiver, ledger: Ledger, store: (ledger: Ledger) => Promise<void>) {
     const { clock } = sender.ports;
     this.receiver = receiver;

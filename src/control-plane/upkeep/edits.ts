@@ -1,4 +1,7 @@
-/** Commits edits of the table of alerts and scheduled backups, for one term. */
+/**
+ * Commits edits of the replicated table of upkeep, which has the receivers of alerts and the schedule of
+ * backups, with their progress. The services for both share one instance for each term.
+ */
 import type { UpkeepChange } from '../../api/server/upkeep-backend.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
 import { ROOT } from '../../core/model/token.ts';
@@ -30,12 +33,18 @@ export class UpkeepEdits {
     return new PrivateKeys(this.#term.raft.state, this.#term.ports);
   }
 
-  /** Afterwards the table shows the outcome of every earlier commit, also of one that timed out. */
+  /**
+   * Commits an empty edit. Afterwards the table shows the outcome of every earlier commit, also of one that
+   * timed out.
+   */
   settle(): Promise<void> {
     return this.commit({});
   }
 
-  /** @param change undefined: the leader records its own progress */
+  /**
+   * Commits an edit.
+   * @param change the API call that asks for it, or undefined if the leader records its own progress
+   */
   async commit(edit: UpkeepEdit, change?: UpkeepChange): Promise<void> {
     const { raft, fence, isOver } = this.#term;
     if (isOver) throw notLeader();
@@ -46,7 +55,8 @@ export class UpkeepEdits {
     const outcome = await this.#replica.commit({ kind: 'edit-upkeep', requestId, edit }, change?.by ?? ROOT);
     if (outcome.kind === 'not-found') throw unknownReceiver(edit.removed ?? edit.ledger?.receiver ?? '');
     if (outcome.kind !== 'done') throw refusal(outcome, '');
-    // A replica stores its commit index with the next entry. It needs the receivers if it restarts and finds no leader.
+    // A replica stores its commit index only with the next entry, so another one follows. It needs the
+    // receivers if it restarts and finds no leader.
     if (edit.receivers !== undefined || edit.removed !== undefined) await this.settle();
   }
 }

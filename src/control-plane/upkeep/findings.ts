@@ -1,4 +1,11 @@
-/** Turns the problems of `baton status` into the findings of alerts: one for a host, and with patience for planned work. */
+/**
+ * Turns the problems of `baton status` into findings, from which core/alerts makes alerts. observer.ts
+ * collects the facts. To send few alerts, the processes of one host share one finding, and mere consequences
+ * of an outage are dropped. Planned work, which is the join, removal or upgrade of a host, gets more time.
+ *
+ * A finding's `patienceMs` is how long it must last before it is sent. Its `relearnMs` is how long a new
+ * leader may need to find it again, so its alert does not end before that.
+ */
 import { clipped } from '../../api/resources/audit.ts';
 import { problemsOf, type Problem, type Recent } from '../../api/resources/health.ts';
 import { MAX_PROBLEMS } from '../../api/resources/problems.ts';
@@ -12,19 +19,26 @@ import { RECOUNT_ERRORS_MS } from './function-findings.ts';
 
 const MINUTE_MS = 60_000;
 const MAX_BYTES = { message: 500, hint: 300 } as const;
-/** For the checks that processes repeat, and for agents, which count as silent after 30 s. */
+/**
+ * The default `relearnMs`. It covers the checks that processes repeat, and agents, which count as silent
+ * after 30 s.
+ */
 const RELEARN_MS = 45_000;
-/** The leader notices the processes of a dead host one after the other. */
+/**
+ * The patience for a host's finding, because the leader notices the processes of a dead host one after the
+ * other.
+ */
 const HOST_MS = 10_000;
-/** Of the status reply. */
+/** The most failing triggers that a status reply lists. */
 const MAX_FAILING_TRIGGERS = 20;
 
 /** A crash loop shows again only after a few failed starts, and with their backoff. */
 const CRASHES = { relearnMs: 2 * MINUTE_MS, gapMs: 15_000 };
 
 /**
- * The differences from `relearnMs: RELEARN_MS`. A restart or an upgrade causes short problems that need no alert, so a kind with
- * `patienceMs` is sent only after that time, even if the receiver's `--after` is shorter.
+ * The kinds whose timing differs from the default. A restart or an upgrade causes short problems that need no
+ * alert, so a kind with `patienceMs` is sent only after that time, even if the receiver's `--after` is
+ * shorter.
  */
 const TIMING: Readonly<Record<string, Partial<Finding>>> = {
   replica: { relearnMs: 0 },
@@ -52,26 +66,26 @@ const TIMING: Readonly<Record<string, Partial<Finding>>> = {
 };
 
 const PROCESS_KINDS = new Set(['replica', 'worker', 'data-plane']);
-/** Their subject does not name the process that reports them. */
+/** The kinds whose subject does not name the process that reports them. */
 const ANY_REPORTER_KINDS = new Set(['clock', 'expiry', 'versions']);
-/** A leader knows these before it has reconstructed its state. */
+/** The kinds that a leader knows before it has reconstructed its state. */
 const EARLY_KINDS = new Set(['replica', 'reconstruction', 'receiver', 'backup']);
-/** The status reply has all of these, also if its list of problems is cut. */
+/** The kinds of which the status reply has all problems, also if its list of problems is cut. */
 const UNCUT_KINDS = new Set([...PROCESS_KINDS, 'cordon', 'capacity', 'reconstruction', 'function']);
 
 type Host = Pick<api.Host, 'address' | 'state' | 'processes'>;
 
 export interface StatusFacts {
-  /** A leader's. */
+  /** The status, which must be a leader's. */
   readonly status: api.ClusterStatus;
   readonly recent: Recent;
   readonly hosts: readonly Host[];
-  /** Workers and data planes that should run, and have never reported to this leader. */
+  /** The workers and data planes that should run, and have never reported to this leader. */
   readonly unheard: readonly Pick<Finding, 'kind' | 'subject'>[];
 }
 
 export interface ClusterFacts extends StatusFacts {
-  /** Findings that the status lacks. */
+  /** The findings that the status lacks. */
   readonly others: readonly Finding[];
   /** Whether this leader has seen a success of the function, or the function is gone. */
   readonly hasRecovered: (name: string) => boolean;
@@ -82,16 +96,19 @@ export function findingOf({ kind, subject = '', tone, text, hint }: Problem): Fi
   return { kind, subject, severity, message: text, hint, relearnMs: RELEARN_MS, ...TIMING[kind] };
 }
 
-/** One for each process, function or other object. The alerts and `baton_problems` both begin with this list. */
+/**
+ * Returns one finding for each process, function or other object with a problem. The alerts and
+ * `baton_problems` both begin with this list.
+ */
 function statusFindings({ status, recent, unheard }: StatusFacts): Finding[] {
-  // The status lists only the first few of `unheard`.
+  // The status lists only the first few of `unheard`, so those problems are replaced by the whole list.
   const problems = problemsOf(status, undefined, recent)
     .filter(({ kind }) => kind !== 'unreported')
     .flatMap((problem) => problem.each?.() ?? problem);
   return [...problems, ...unheard.map(unheardProblem)].map(findingOf);
 }
 
-/** These follow from a process that is down. */
+/** Whether the finding is of a kind that a process that is down causes. */
 const followsOutage = ({ queue }: api.ClusterStatus, { kind, subject }: Finding): boolean =>
   kind === 'spread' ||
   kind === 'headroom' ||
@@ -106,7 +123,10 @@ function isExpected({ kind, subject }: Finding, planned: readonly Host[]): boole
   return planned.some(({ address, processes }) => address === subject || processes.includes(subject));
 }
 
-/** @param planned the hosts whose problems cause no alert yet */
+/**
+ * Returns the problems that the metric `baton_problems` counts.
+ * @param planned the hosts whose problems cause no alert yet
+ */
 export function countedProblems(facts: StatusFacts, planned: readonly Host[]): CountedProblems {
   const { status } = facts;
   const unheard = status.reconstruction?.phase === 'reconciled' ? facts.unheard : [];
@@ -120,6 +140,10 @@ export function countedProblems(facts: StatusFacts, planned: readonly Host[]): C
   }));
 }
 
+/**
+ * Returns the findings for the alerts. `mayMiss` marks the open alerts whose absence from them proves
+ * nothing.
+ */
 export function observationOf(facts: ClusterFacts): Observation {
   const { status, hosts, others, hasRecovered } = facts;
   const { phase, ageMs = 0 } = status.reconstruction ?? {};
@@ -160,7 +184,7 @@ export function unheardProblem({ kind, subject }: Pick<Finding, 'kind' | 'subjec
   return { kind, subject, tone: 'warning', text, hint };
 }
 
-/** The processes and the agent of a host share one finding. */
+/** Joins the findings of a host's processes and its agent into one. */
 function byHost(findings: readonly Finding[], hosts: readonly Host[]): Finding[] {
   const hostOf = new Map(hosts.flatMap((host) => [host.address, ...host.processes].map((id) => [id, host])));
   const planned = hosts.filter(isPlanned);

@@ -1,4 +1,8 @@
-/** Findings about a function that leave the cluster healthy: failed or abandoned requests, repeated crashes, new dead letters and a rolled-back canary. */
+/**
+ * Finds the faults of one function that cause an alert, although the cluster stays healthy: failed or
+ * abandoned requests, repeated crashes, new dead letters and a rolled-back canary. observer.ts calls it for
+ * each function. findings.ts explains the timing fields of a finding.
+ */
 import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
 import { FIRST_BACKOFF_MS } from '../../core/leader/placing/failures.ts';
@@ -12,9 +16,12 @@ import { ageText, counted } from '../../lib/wording.ts';
 
 /** The queue of an overloaded function may be empty for this long, between two waves of callers. */
 const EMPTY_QUEUE_MS = 10_000;
-/** Exits that are closer together than `apartMs` count as one. */
+/** The definition of a crash loop. Exits that are closer together than `apartMs` count as one. */
 const LOOP = { crashes: limits.alertCrashes, apartMs: 5_000, withinMs: limits.alertCrashesMs } as const;
-/** A new leader reads the ended calls in the background. */
+/**
+ * The time that a new leader may need to count dead letters, because it reads the ended calls in the
+ * background.
+ */
 const RECOUNT_MS = 300_000;
 
 /** A new leader needs this long to count the errors of a busy function. */
@@ -47,7 +54,8 @@ export function errorsFinding(
 }
 
 /**
- * It has lasted already, so it needs no patience. A new leader may get no request of a quiet function for hours, so it keeps the alert
+ * Returns the finding for a function whose latest requests have all failed. That has lasted already, so it
+ * needs no patience. A new leader may get no request of a quiet function for hours, so it keeps the alert
  * until it has seen a success.
  */
 export function failureRunFinding(
@@ -73,13 +81,17 @@ const errorsHint = (name: string): string =>
 export type ExitEvent = Pick<EventView, 'function' | 'message' | 'wallMs' | 'exit'>;
 
 /**
- * An exit that delays the next start further is left out, because the status has a problem for such a loop. The first pause follows each
- * crash of a function that is at zero between its requests.
+ * Whether the exit is a crash that counts here. One that delays the next start further is left out, because
+ * the status has a problem for such a loop. The first pause counts, because it follows each crash of a
+ * function that is at zero between its requests.
  */
 const isLateCrash = ({ exit }: ExitEvent): boolean =>
   exit !== undefined && exit.backoffMs <= FIRST_BACKOFF_MS && isCrash(exit);
 
-/** @param exits of sandboxes and processes, oldest first @returns by the name of the function */
+/**
+ * Returns the last crashes of each function, by its name.
+ * @param exits those of sandboxes and processes, oldest first
+ */
 export function lastCrashes(exits: readonly ExitEvent[]): Map<string, ExitEvent[]> {
   const crashes = new Map<string, ExitEvent[]>();
   for (const exit of exits.filter(isLateCrash)) {
@@ -90,7 +102,10 @@ export function lastCrashes(exits: readonly ExitEvent[]): Map<string, ExitEvent[
   return crashes;
 }
 
-/** A sandbox that has run for a while is replaced at once, so the status hardly shows its loop. It lasts until the next crash is overdue. */
+/**
+ * Returns the finding for a slow crash loop, which lasts until the next crash is overdue. A sandbox that has
+ * run for a while is replaced at once, so the status hardly shows such a loop.
+ */
 export function crashesFinding(
   name: string,
   crashes: readonly ExitEvent[],

@@ -1,4 +1,8 @@
-/** Reports that there is no leader. It runs on every replica, and keeps its state in memory: nothing can be committed then. */
+/**
+ * Sends the alert that the cluster has no leader, which the leader's own service (alerts.ts) cannot.
+ * control-plane.ts runs it on every replica. It keeps its state in memory, because nothing can be committed
+ * without a leader.
+ */
 import { isUp, problemsOf } from '../../api/resources/health.ts';
 import type { Observation } from '../../core/alerts/tracker.ts';
 import { EMPTY_LEDGER } from '../../core/model/upkeep.ts';
@@ -12,7 +16,10 @@ import { Channel, type Sender } from './channel.ts';
 import { findingOf } from './findings.ts';
 
 const TICK_MS = 1_000;
-/** In Alertmanager. It is short, because a restart of this replica forgets the alert. */
+/**
+ * How long the alert stays valid in Alertmanager. It is short, because a restart of this replica forgets the
+ * alert.
+ */
 const VALID_MS = 300_000;
 
 export class LeaderWatch {
@@ -20,7 +27,7 @@ export class LeaderWatch {
   readonly #ports: ControlPlanePorts;
   readonly #replica: Replica;
   readonly #sender: Sender;
-  /** By the ciphertext of the URL, which is new whenever the receiver is replaced. */
+  /** The channels, by the ciphertext of their URL, which is new whenever the receiver is replaced. */
   #channels = new Map<string, Channel>();
   #timer: Timer | undefined;
 
@@ -69,7 +76,9 @@ export class LeaderWatch {
     }
   }
 
-  /** Of the replicas that reach each other, only the first one with a vote reports. */
+  /**
+   * Looks for the problem. Of the replicas that reach each other, only the first one with a vote reports it.
+   */
   async #observe(): Promise<Observation | undefined> {
     const { leader, isRemoved } = this.#replica.driver().status();
     const led = { findings: [], mayMiss: () => false };

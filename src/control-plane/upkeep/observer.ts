@@ -1,4 +1,8 @@
-/** Collects a leader's facts for findings.ts. */
+/**
+ * Collects the facts from which findings.ts derives alerts: the leader's status, the faults of each function,
+ * and the processes that should report but do not. alerts.ts has one observer for each term. The same facts
+ * serve the metric `baton_problems`.
+ */
 import { workerView } from '../../api/resources/cluster-views.ts';
 import type { CountedProblems } from '../../api/server/upkeep-backend.ts';
 import { OTHERS } from '../../core/alerts/admission.ts';
@@ -29,22 +33,28 @@ const FAILURES = {
   limit: 200,
 } as const;
 const EXITS = { ...FAILURES, kinds: ['sandbox-gone', 'process-exited'], limit: undefined } as const;
-/** They must not displace the other problems of the status. */
+/** The most unreported processes in the status, so that they do not displace its other problems. */
 const MAX_UNREPORTED = 10;
 
 export class Observer {
   readonly #term: Leadership;
   readonly #forgotten = new Set<string>();
-  /** Of the last observation. A busy cluster overwrites its events before a slow loop has had its third crash. */
+  /**
+   * The crashes as of the last observation. They are remembered here, because a busy cluster overwrites its
+   * events before a slow loop has had its third crash.
+   */
   #crashes: ReturnType<typeof lastCrashes> = new Map();
-  /** The hosts that join, leave or are upgraded, since the first scrape that has seen it. */
+  /** For each host that joins, leaves or is upgraded, the time of the first scrape that has seen that. */
   #plannedSinceMs = new Map<string, number>();
 
   constructor(term: Leadership) {
     this.#term = term;
   }
 
-  /** Undefined: this replica could not act as the leader. It never resolves if the term ends meanwhile. */
+  /**
+   * Makes one observation, or returns undefined if this replica could not act as the leader. It never
+   * resolves if the term ends during its pass over the functions.
+   */
   async observe(): Promise<Observation | undefined> {
     const { others, belowScale } = await this.#visitFunctions();
     const status = await this.#term.ports.readStatus?.();
@@ -57,7 +67,9 @@ export class Observer {
     return observationOf({ ...this.#factsOf(status, belowScale), others, hasRecovered });
   }
 
-  /** For `baton_problems`. Its rules wait for planned work as long as the alerts do. */
+  /**
+   * Returns the problems for `baton_problems`. Planned work excuses them for as long as it delays the alerts.
+   */
   countProblems(brief: api.ClusterStatus): CountedProblems {
     const facts = this.#factsOf(brief, this.#term.leader.functionsBelowScale());
     const nowMs = this.#term.ports.clock.now();
@@ -73,7 +85,10 @@ export class Observer {
     );
   }
 
-  /** @param brief this leader's status, without its workers and functions */
+  /**
+   * Completes a status to the facts for findings.ts.
+   * @param brief this leader's status, without its workers and functions
+   */
   #factsOf(brief: api.ClusterStatus, belowScale: readonly FunctionRecord[]): StatusFacts {
     const { ports, leader, raft, events } = this.#term;
     const wallMs = ports.clock.wall();
@@ -89,7 +104,10 @@ export class Observer {
     };
   }
 
-  /** The operator has declared these processes gone. @returns those that had not reported */
+  /**
+   * Stops expecting processes that the operator has declared gone, and returns those of them that had not
+   * reported.
+   */
   forget(ids: readonly string[]): string[] {
     const known = this.#unheard()
       .map(({ subject }) => subject)
@@ -98,7 +116,10 @@ export class Observer {
     return known;
   }
 
-  /** For `baton status`, which has no row for a process that never reported to this leader. */
+  /**
+   * Returns the problems of processes that never reported to this leader. `baton status` has no row for
+   * those.
+   */
   problems(): api.Problem[] {
     if (this.#term.leader.reconstruction().phase !== 'reconciled') return [];
     return this.#unheard()
@@ -109,7 +130,10 @@ export class Observer {
       });
   }
 
-  /** It runs every few seconds, so it works in slices. */
+  /**
+   * Finds the faults of all functions, and those below their scale. It runs every few seconds, so it works in
+   * slices.
+   */
   #visitFunctions(): Promise<{ others: Finding[]; belowScale: FunctionRecord[] }> {
     const term = this.#term;
     const { clock } = term.ports;
@@ -142,7 +166,10 @@ export class Observer {
     );
   }
 
-  /** A new leader does not list a process that died before its term. The replicated tables still name it. */
+  /**
+   * Returns the processes that should run, but have not reported to this leader. A new leader does not list
+   * one that died before its term, but the replicated tables still name it.
+   */
   #unheard(): StatusFacts['unheard'] {
     const { hosts, processes, upkeep } = this.#term.raft.state.tables;
     const ofHosts = hosts

@@ -1,10 +1,15 @@
-/** A restore pauses alerts and backups, in case it is a rehearsal. A pause that outlasts a rehearsal is a problem. */
+/**
+ * Finds the problem that alerts or scheduled backups are still paused, for the services of both. A restore
+ * pauses them, in case it is only a rehearsal. A pause that outlasts a rehearsal is a problem.
+ */
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { Leadership } from '../leader/leadership.ts';
 
 const REHEARSAL_MS = 86_400_000;
 
-/** The audit list has the time of the restore, unless that is long ago. */
+/**
+ * Returns the problem once the restore is a day old. The audit list has its time, unless that is long ago.
+ */
 export function pauseProblems({ raft, ports }: Leadership, paused: 'alerts' | 'backups'): api.Problem[] {
   const restore = raft.state.tables.audit.records.findLast(({ action }) => action === 'restore');
   if (Math.abs(ports.clock.wall() - (restore?.wallMs ?? 0)) < REHEARSAL_MS) return [];

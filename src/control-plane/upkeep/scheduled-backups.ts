@@ -1,4 +1,8 @@
-/** The leader's backups to a bucket, one at a time: on their schedule and on request (docs/operate/backup.md#scheduled-backups). */
+/**
+ * The leader's service that makes backups to a bucket, on their schedule and on request, and the API's
+ * backend for them (docs/operate/backup.md#scheduled-backups). It runs one job at a time, and backup-run.ts
+ * makes each backup. The progress is replicated, so the next leader removes an upload that was interrupted.
+ */
 import { clipped } from '../../api/resources/audit.ts';
 import {
   parseCredentials,
@@ -23,7 +27,9 @@ import { BackupRun, type MadeBackup, type RunParts } from './backup-run.ts';
 import type { UpkeepEdits } from './edits.ts';
 import { pauseProblems } from './pause.ts';
 
-/** Also the time that a new leader has for more urgent work. */
+/**
+ * The interval of the check for a due backup. It is also the time that a new leader has for more urgent work.
+ */
 const TICK_MS = 2_000;
 const CLEAN_UP_MS = 10_000;
 const MAX_REASON_BYTES = 400;
@@ -35,7 +41,7 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
   #timer: Timer | undefined;
   #job: { readonly controller: AbortController; readonly ended: Promise<unknown> } | undefined;
   #run: BackupRun | undefined;
-  /** A manual backup that could not be recorded yet. */
+  /** The time of the last manual backup, for when it could not be recorded yet. */
   #manualMs: number | undefined;
 
   constructor(parts: RunParts) {
@@ -81,7 +87,7 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     }).catch((error: unknown) => logger.warn({ error: explain(error) }, 'the scheduled backup failed'));
   }
 
-  /** Waits for the running job first. */
+  /** Runs the work as the only job, after the running one has ended. */
   async #alone<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     while (this.#job !== undefined) await this.#job.ended;
     if (this.#term.isOver) throw notLeader();
@@ -117,7 +123,7 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     } catch (error) {
       this.#run = undefined;
       const hasBegun = this.#edits.table.progress.running !== undefined;
-      // Before the removal, which may wait for a store that hangs.
+      // The end is recorded before the removal, which may wait for a store that hangs.
       await this.#noteEnd(isActive && !signal.aborted ? error : undefined);
       if (hasBegun) await this.#cleanUp(schedule);
       throw error;
@@ -126,7 +132,10 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     }
   }
 
-  /** Records that no upload runs. @param error undefined: the stored schedule has not failed */
+  /**
+   * Records that no upload runs.
+   * @param error the failure of the stored schedule, or undefined if that has not failed
+   */
   async #noteEnd(error: unknown): Promise<void> {
     if (this.#edits.table.progress.running === undefined && error === undefined) return;
     await this.#edits.settle();
@@ -143,7 +152,10 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     await this.#edits.commit({ progress: { ...progress, running: undefined, failure } });
   }
 
-  /** It does not wait long for a store that hangs: the next backup tries again. */
+  /**
+   * Removes incomplete uploads. It does not wait long for a store that hangs, because the next backup tries
+   * again.
+   */
   async #cleanUp(schedule: BackupSchedule): Promise<void> {
     const { clock, logger } = this.#term.ports;
     const controller = new AbortController();
@@ -234,7 +246,8 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     const credentials = keepsKey ? this.#credentialsOf(stored) : parseCredentials(request);
     // A wrong bucket or key ends here, before anything is stored or canceled.
     const present = await this.#backupsAt(settings, credentials);
-    // `disable` removes the stored count, and leaves the backups.
+    // `disable` removes the stored `keep` and leaves the backups, so the default must not delete them
+    // silently.
     const surplus = surplusOf(present, progress, settings.keep).length;
     if ((request.keep ?? stored?.keep) === undefined && surplus > 0)
       throw invalidField(
@@ -291,7 +304,10 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     });
   }
 
-  /** @param scheduleOf is called when the running job has ended, which may change the schedule */
+  /**
+   * Makes the backup that an API call asks for, and builds the reply.
+   * @param scheduleOf is called when the running job has ended, which may change the schedule
+   */
   #onRequest(change: UpkeepChange, scheduleOf: () => BackupSchedule): Promise<api.RunBackupReply> {
     return this.#alone(async (signal) => {
       const schedule = scheduleOf();
@@ -327,6 +343,7 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
 
   async restore(schedule: BackupSchedule, change: UpkeepChange): Promise<void> {
     if (this.#edits.table.schedule !== undefined) return;
+    // This throws if the cluster cannot decrypt the credentials.
     this.#credentialsOf(schedule);
     await this.#edits.commit({ schedule }, change);
   }
