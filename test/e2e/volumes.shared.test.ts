@@ -17,6 +17,8 @@ afterAll(() => folder.remove());
 it('release commands, sandboxes and runs share a volume, which outlasts the function', async () => {
   folder.write({
     'diary/notes/log': 'deployed\n',
+    'diary/notes/draft': '',
+    'diary/.gitignore': 'draft',
     'diary/server.cjs': `require('fs').appendFileSync('notes/log', 'server\\n');
       require('http').createServer((_, response) => response.end()).listen(process.env.PORT);`,
   });
@@ -45,6 +47,10 @@ it('release commands, sandboxes and runs share a volume, which outlasts the func
   expect((await cluster.run('run', 'diary', '--', 'cat notes/log')).stdout).toBe(log);
   expect((await cluster.run('run', 'diary--one', '--', 'head -n 1 notes/log')).stdout).toBe('deployed\n');
   expect((await cluster.run('volume', 'list')).stdout).toMatch(/notes .*\d[MGT]i +diary\* +diary .* offered/);
+  // Without the flag, the preview has no volume, but production's mount still marks the developer's data.
+  const plain = ['deploy', folder.at('diary'), '--preview', 'two', '--plan', '--', 'node', 'server.cjs'];
+  const { stdout, stderr } = await cluster.run(...plain);
+  expect(stdout + stderr).toContain('notes/draft (ignored by Git');
   for (const name of ['diary--one', 'diary']) await cluster.json('delete', name);
   expect((await cluster.run('volume', 'remove', 'notes')).stdout).toContain(folder.at('disk'));
   expect(readFileSync(folder.at('disk/log'), 'utf8')).toBe(log);

@@ -77,6 +77,32 @@ const vite: Framework = {
   expected: '/assets/index-',
 };
 
+/** Only vite.config.js names the plugin, and only the page imports React. */
+const viteMiddleware: Framework = {
+  name: 'Vite, as middleware',
+  documentation: 'https://vite.dev/guide/ssr#setting-up-the-dev-server',
+  tools: ['npm'],
+  files: {
+    'package.json': '{"name": "pages", "type": "module", "scripts": {"start": "node server.js"}}',
+    'vite.config.js': `import react from '@vitejs/plugin-react';
+
+export default { plugins: [react()], cacheDir: '/tmp/vite' };
+`,
+    'page.tsx': 'export const { props } = <h1>Hello, Vite!</h1>;\n',
+    'server.js': `import express from 'express';
+import { createServer } from 'vite';
+
+const server = { middlewareMode: true, hmr: false };
+const vite = await createServer({ server, appType: 'custom', configLoader: 'native' });
+express()
+  .get('/', async (_, response) => response.send((await vite.ssrLoadModule('/page.tsx')).props.children))
+  .listen(process.env.PORT);
+`,
+  },
+  make: `${NPM} express && ${NPM} --save-dev vite@6 @vitejs/plugin-react@4 react`,
+  expected: 'Hello, Vite!',
+};
+
 const svelteKit: Framework = {
   name: 'SvelteKit',
   documentation: 'https://svelte.dev/docs/kit/creating-a-project',
@@ -250,7 +276,7 @@ export default () => exports.add(40, 2);
 };
 
 export const FRAMEWORKS: readonly Framework[] = [
-  ...[hono, express, ...managers, vite, next, svelteKit, nuxt, astro],
+  ...[hono, express, ...managers, vite, viteMiddleware, next, svelteKit, nuxt, astro],
   ...[flask, fastapi, uv, django, go, sharp, webAssembly],
   ...INITIALIZED,
 ];

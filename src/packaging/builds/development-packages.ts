@@ -1,8 +1,9 @@
 /**
  * Leaves development dependencies out of a program's artifact, with and without a build.
  *
- * A package stays if the server imports or names it. All stay if a command runs one of them, since a tool
- * loads others as its plugins, and also if baton cannot tell which ones the server loads.
+ * A package stays if the server imports or names it, or if another package loads it (./kept-packages.ts).
+ * All stay if a command runs one of them, since a tool loads others as its plugins, and also if baton cannot
+ * tell which ones the server loads.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -10,30 +11,30 @@ import { basename, dirname, join, relative } from 'node:path';
 import { isReadable, listed } from '../files/file-choice.ts';
 import { factOf } from '../files/file-facts.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
+import { dataFilesOf, wordsOf } from '../files/data-files.ts';
 import { codeIn } from '../files/named-files.ts';
-import { entriesOf } from '../files/own-files.ts';
+import { entriesOf, ownFiles } from '../files/own-files.ts';
 import { membersOf } from '../files/project-root.ts';
 import { isNodeProgram, isPython, isScript, MAX_SCANNED_BYTES, referencesIn } from '../files/references.ts';
 import { codeOf, linesOf, statOf } from '../files/source.ts';
 import { isRun, reachOf } from '../node/command-words.ts';
 import { findPackage, manifestOf, packageOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
+import { packageNameIn } from '../node/package-loads.ts';
 import { sitePackages } from '../python/editable.ts';
 import { pythonEnvironment } from '../python/python.ts';
+import { KeptPackages } from './kept-packages.ts';
 import { withDependencies } from './native-packages.ts';
 import { installedPackages, productionPackages } from './production-packages.ts';
 import type { WorkCopy } from './step.ts';
 
 const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;
-const PACKAGE_NAME = /^(?:.*node_modules\/)?((?:@[\w.-]+\/)?\w[\w.-]*)(?:\/|$)/;
 const TYPESCRIPT = /\.[cm]?tsx?$/;
-/** As next.config.js or .sequelizerc. A group has the tool's name. */
-const CONFIGURATION = /^(?:(\w+)\.config\.\w+|\.(\w+)rc(?:\.\w+)?)$/;
-/** Libraries that read a tool's configuration, with that tool's name. */
-const CONFIGURED = new Map([
-  ['next', 'next'],
-  ['@babel/register', 'babel'],
-]);
+/** These compile the sources of pages, whose imports, styles and plugins may need any package. */
+const COMPILERS = new Set(['vite', 'webpack', '@rspack/core', '@parcel/core', 'browserify', 'rollup']);
+/** These do so only if the server's own code imports them. */
+const IMPORTED_COMPILERS = new Set(['next', 'esbuild']);
+const LOADS_DIRECTORY = /autoload|^(?:knex|typeorm|umzug|kysely|@mikro-orm|awilix|require-(?:dir|all))/;
 /** A call that loads a module by a name that is neither a literal nor evidently a path. */
 const COMPUTED =
   /(?<![\w$.]|function |async )(?:require|import)\((?!\s*(?:\)|\/\*|['"][^'"]*['"]\s*[,)]|`[^`$]*`|['"`][./]|`\$\{[^}]*\}\/|`file:|(?:\w+\.)?(?:join|resolve|pathToFileURL)\(|new URL\(|__dirname|[\w.]*(?:[pP]ath|[fF]ile|[dD]ir|[uU]rl|URL)\w*\b))/;
@@ -57,6 +58,8 @@ export interface PackageChoice {
 export interface PackageUse {
   /** The start command, the lines of the release command and the processes, and NODE_OPTIONS. */
   readonly command: readonly string[];
+  /** The values of the function's variables, which may name a package. */
+  readonly values: readonly string[];
   /** The build has put the development dependencies that the server imports into its output. */
   readonly isBundled: boolean;
 }
@@ -65,11 +68,10 @@ export interface PackageUse {
 export function developmentFiles(
   directory: string,
   copy: WorkCopy | undefined,
-  { command, isBundled }: PackageUse,
+  { command, values, isBundled }: PackageUse,
 ): PackageChoice {
   const isCache = (path: string): boolean => CACHE.test(path);
   const members = membersOf(directory);
-  const toolsOf = (at: string): readonly string[] => Object.keys(manifestOf(at).devDependencies ?? {});
   const tools = [directory, ...members].flatMap((at) =>
     toolsOf(at).flatMap((name) => findPackage(name, at) ?? []),
   );
@@ -86,17 +88,11 @@ export function developmentFiles(
   const open = code.find((file) => !FOR_BROWSERS.test(relative(directory, file)) && mayLoadAny(file));
   if (open !== undefined && tools.length > 0)
     return keepAll(`baton cannot tell which packages ${relative(directory, open)} loads`);
-  const used = [...code, ...configurationOf(homes, words, code)].flatMap((file) => {
-    const home = homes.findLast((at) => contains(at, file)) ?? directory;
-    // The texts in next.config.js name loaders, which only its build needs.
-    const isForBuild = basename(file).startsWith('next.config.');
-    return usedBy(file, home, isForBuild ? [] : toolsOf(home)).flatMap((name) =>
-      [home, dirname(file)].flatMap((from) => findPackage(name, from) ?? []),
-    );
-  });
-  // ts-node checks the types before it runs a module.
-  if ([...words].some((word) => /^ts-node\b/.test(word)))
-    used.push(...tools.filter((path) => path.includes('/node_modules/@types/')));
+  const kept = usedPackages({ directory, homes, words, code, values, tools, isBuilt: copy !== undefined });
+  // After a build script, a server usually imports its compiler only for development.
+  const mayCompile = tools.length > 0 && (copy === undefined || !manifestOf(directory).scripts?.['build']);
+  const compiler = mayCompile ? compilerOf(kept.directories, code, words) : undefined;
+  if (compiler !== undefined) return keepAll(`baton cannot tell which packages ${compiler} loads`);
   // Without a build, no package manager was asked. A package that no tool needs is then for production.
   const ofTools = copy === undefined ? withDependencies(tools) : undefined;
   const production = copy
@@ -106,17 +102,82 @@ export function developmentFiles(
         ...installedPackages(directory).filter((path) => ofTools?.has(realpathSync(path)) !== true),
       ];
   // The package manager knows neither the variants for the workers, nor the packages that the build has added.
-  const needed = [...production, ...homes, ...used, ...(copy ? [] : driversOf(homes))];
-  const kept = new Set([...withDependencies(needed)].flatMap(ancestorsOf));
+  kept.addInstalled([...production, ...homes]);
+  const needed = new Set([...kept.directories].flatMap(ancestorsOf));
   const isLeftOut = (path: string): boolean => {
     if (isCache(path)) return true;
     const isPackage = packageOf(path)?.directory === path && !/^[.@]/.test(basename(path));
     if (!isPackage) return false;
     const target = statOf(path) === undefined ? path : realpathSync(path);
     const isMember = packageOf(target) === undefined && contains(directory, target);
-    return !isMember && !kept.has(target) && (ofTools?.has(target) ?? true);
+    return !isMember && !needed.has(target) && (ofTools?.has(target) ?? true);
   };
   return { isLeftOut, notices: [] };
+}
+
+interface Program {
+  readonly directory: string;
+  readonly homes: readonly string[];
+  readonly words: ReadonlySet<string>;
+  readonly code: readonly string[];
+  readonly values: readonly string[];
+  readonly tools: readonly string[];
+  readonly isBuilt: boolean;
+}
+
+/** The packages that the code, its data files, the commands and the variables use, with all that those load. */
+function usedPackages({ directory, homes, words, code, values, tools, isBuilt }: Program): KeptPackages {
+  const found = (names: readonly string[], from: readonly string[]): readonly string[] =>
+    names.flatMap((name) => from.flatMap((at) => findPackage(name, at) ?? []));
+  const usedBy = (file: string): readonly string[] => {
+    const home = homes.findLast((at) => contains(at, file)) ?? directory;
+    return found(namesIn(file, home), [home, dirname(file)]);
+  };
+  const own = ownFiles(directory).files.map((path) => ({ path, content: path }));
+  const modules = code.map((path) => ({ path, content: path }));
+  const data = [
+    ...dataFilesOf(own, modules, homes, words).map(({ path }) => path),
+    ...own.flatMap(({ path }) => (/\/\.env(?:\.production)?$/.test(path) && isReadable(path) ? path : [])),
+  ];
+  const run = homes.flatMap((at) =>
+    Object.keys(manifestOf(at).dependencies ?? {}).filter((name) => isRun(name, at, words)),
+  );
+  const named = homes.flatMap(toolsOf).filter((name) => values.some((one) => packageNameIn(one) === name));
+  // ts-node checks the types before it runs a module.
+  const hasTypes = [...words].some((word) => /^ts-node\b/.test(word));
+  const imports = code.flatMap((file) => (isPython(file) ? [] : referencesIn(file, true).imports));
+  const kept = new KeptPackages({ isBuilt, homes, tools, usedBy });
+  kept.addUsed(
+    [
+      ...[...code, ...data].flatMap(usedBy),
+      ...found([...run, ...named], homes),
+      ...tools.filter((path) => hasTypes && path.includes('/node_modules/@types/')),
+    ],
+    [
+      ...[...words].map((word) => basename(word)),
+      // The pages of a framework import its parts, such as next/link, which read no configuration.
+      ...imports.filter((name) => name === packageNameIn(name)),
+    ],
+  );
+  return kept;
+}
+
+function toolsOf(home: string): readonly string[] {
+  return Object.keys(manifestOf(home).devDependencies ?? {});
+}
+
+function compilerOf(
+  used: ReadonlySet<string>,
+  code: readonly string[],
+  words: ReadonlySet<string>,
+): string | undefined {
+  const names = new Set([...used].flatMap((path) => packageOf(path)?.name ?? []));
+  const imports = code.flatMap((file) => referencesIn(file).imports);
+  // `next start` only serves the output of a build.
+  if (words.has('next') && (words.has('dev') || words.has('build'))) imports.push('next');
+  return [...names].find(
+    (name) => COMPILERS.has(name) || (IMPORTED_COMPILERS.has(name) && imports.includes(name)),
+  );
 }
 
 /** For the packages that only their own tool can tell apart: those of a Python environment, and of Yarn's Plug'n'Play. */
@@ -156,8 +217,8 @@ function serverCode(
   for (const file of files)
     for (const name of isPython(file) ? [] : referencesIn(file, true).imports) {
       const isTyped = TYPESCRIPT.test(file);
-      // An alias of tsconfig.json may lead to any module.
-      if (isTyped && !hasAlias && isAlias(name, file)) {
+      // An alias of tsconfig.json may lead to any module, and so may a library that loads a directory.
+      if (isTyped && !hasAlias && (isAlias(name, file) || LOADS_DIRECTORY.test(name))) {
         hasAlias = true;
         for (const one of own) files.add(one);
       }
@@ -172,35 +233,7 @@ function serverCode(
 
 function isAlias(name: string, importer: string): boolean {
   if (name.startsWith('.') || isBuiltin(name)) return false;
-  return findPackage(PACKAGE_NAME.exec(name)?.[1] ?? name, dirname(importer)) === undefined;
-}
-
-/** The files that configure the tools which run on the worker, such as drizzle.config.ts for `drizzle-kit migrate`. */
-function configurationOf(
-  homes: readonly string[],
-  words: ReadonlySet<string>,
-  code: readonly string[],
-): readonly string[] {
-  const imports = code.flatMap((file) => referencesIn(file).imports);
-  const tools = new Set([
-    ...[...words].map((word) => basename(word).replace(/-.*/, '')),
-    ...[...words, ...imports].flatMap((name) => CONFIGURED.get(name) ?? []),
-  ]);
-  return homes.flatMap((at) =>
-    entriesOf(at)
-      .filter((entry) => entry.isFile() && tools.has(entry.name.replace(CONFIGURATION, '$1$2')))
-      .filter(({ name }) => CONFIGURATION.test(name))
-      .map(({ name }) => join(at, name)),
-  );
-}
-
-/** Libraries such as Sequelize load a driver that their manifest names only in `peerDependenciesMeta`. */
-function driversOf(homes: readonly string[]): readonly string[] {
-  const found = (names: object | undefined, from: string): readonly string[] =>
-    Object.keys(names ?? {}).flatMap((name) => findPackage(name, from) ?? []);
-  return homes
-    .flatMap((at) => found(manifestOf(at).dependencies, at))
-    .flatMap((library) => found(manifestOf(library).peerDependenciesMeta, library));
+  return findPackage(packageNameIn(name) ?? name, dirname(importer)) === undefined;
 }
 
 function mayLoadAny(file: string): boolean {
@@ -214,11 +247,14 @@ function mayLoadAny(file: string): boolean {
 }
 
 /** The packages that the module imports, and the tools that it names, as a view engine or a child process. */
-function usedBy(file: string, home: string, tools: readonly string[]): readonly string[] {
+function namesIn(file: string, home: string): readonly string[] {
   // A server may import its manifest, which names all packages.
   if (isPython(file) || /^package(?:-lock)?\.json$/.test(basename(file))) return [];
-  const { imports, resolved, texts } = referencesIn(file, true);
-  const nameOf = (text: string): string | readonly string[] => PACKAGE_NAME.exec(text)?.[1] ?? [];
+  const { imports, resolved, texts: literals } = referencesIn(file, true);
+  const texts = isScript(file) ? literals : [...literals, ...wordsOf(file)];
+  // The texts in next.config.js name loaders, which only its build needs.
+  const tools = basename(file).startsWith('next.config.') ? [] : toolsOf(home);
+  const nameOf = (text: string): string | readonly string[] => packageNameIn(text) ?? [];
   const names = new Set(texts.flatMap(nameOf));
   const spawns = imports.some((name) => /^(?:node:)?child_process$|^execa$/.test(name));
   const words = new Set(spawns ? texts.flatMap((text) => text.split(/\s+/)) : []);

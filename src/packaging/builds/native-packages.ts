@@ -13,16 +13,17 @@ import type { ForeignPackagesStep, Step, WorkCopy } from './step.ts';
 /** The directories of these packages and of all that they depend on, without links. */
 export function withDependencies(directories: readonly string[]): ReadonlySet<string> {
   const found = new Set(directories);
-  for (const from of found) {
-    const { name, dependencies, optionalDependencies, peerDependencies } = manifestOf(from);
-    const names = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
-    // `prisma generate` writes the client there.
-    for (const one of name === '@prisma/client' ? [...names, '.prisma'] : names) {
-      const path = findPackage(one, from);
-      if (path !== undefined) found.add(path);
-    }
-  }
+  for (const from of found) for (const path of dependenciesOf(from)) found.add(path);
   return found;
+}
+
+/** The directories of the installed packages that its manifest declares. */
+export function dependenciesOf(directory: string): readonly string[] {
+  const { name, dependencies, optionalDependencies, peerDependencies } = manifestOf(directory);
+  const names = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
+  // `prisma generate` writes the client there.
+  if (name === '@prisma/client') names.push('.prisma');
+  return names.flatMap((one) => findPackage(one, directory) ?? []);
 }
 
 /**

@@ -48,8 +48,16 @@ export function privateNotice(home: string, files: readonly LeftFile[]): string 
   return `not packaged: ${[...groups, ...fixes].join('; ')}`;
 }
 
-/** @param evidence that the program reads the file */
-export function refusalFor(home: string, left: LeftFile, evidence: string, isPreview: boolean): BatonError {
+/**
+ * @param evidence that the program reads the file
+ * @param secrets those of the function that the file sets
+ */
+export function refusalFor(
+  home: string,
+  left: LeftFile,
+  evidence: string,
+  { isPreview, secrets }: { readonly isPreview: boolean; readonly secrets: readonly string[] },
+): BatonError {
   const { path, reason, mayInclude, isOfVariables } = left;
   const { file, line } = ruleFor(home, path);
   const given = shellWord(relative('.', path));
@@ -60,6 +68,7 @@ export function refusalFor(home: string, left: LeftFile, evidence: string, isPre
       : 'set the variables that it needs with --env';
   const choices = [
     ...(isOfVariables ? [toSet] : []),
+    ...(secrets.length > 0 && !isOfVariables ? [toRemove(secrets)] : []),
     ...(reason === 'database' ? ['to keep production’s own data there, mount a volume at its path'] : []),
     `to deploy without it, add the line "${line}" to ${file}`,
     ...(mayInclude ? [`to deploy it as it is, add "!${line}"`] : []),
@@ -68,6 +77,20 @@ export function refusalFor(home: string, left: LeftFile, evidence: string, isPre
     `${relative(home, path)} is not packaged (${REASONS[reason]}), but ${evidence}`,
     choices.join('; '),
   );
+}
+
+/** @param secrets those of the function that the file sets */
+export function bundledRefusal(home: string, left: LeftFile, secrets: readonly string[]): BatonError {
+  const { file, line } = ruleFor(home, left.path);
+  const toInclude = `; to deploy it as it is, add the line "!${line}" to ${file}`;
+  return invalidPath(
+    `${relative(home, left.path)} ${REASONS[left.reason]}, and the code imports it`,
+    toRemove(secrets) + (left.mayInclude ? toInclude : ''),
+  );
+}
+
+function toRemove(secrets: readonly string[]): string {
+  return `remove ${listed(secrets)} from the file, and read ${secrets.length === 1 ? 'it' : 'them'} from the environment`;
 }
 
 /** The .batonignore that decides about the path, and the line that matches only it. */

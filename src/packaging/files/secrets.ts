@@ -33,20 +33,19 @@ const CODE_OR_PAGE =
   /\.(?:py[ci]?|so|node|wasm|[cm]?[jt]sx?|map|go|rb|php|vue|svelte|astro|html?|ejs|pug|jade|hbs|handlebars|mustache|liquid|twig|erb|njk|j2|jinja2?|tmpl|gohtml|mdx?|css)$/i;
 const VARIABLE_FILE = /^\.env|\.env$|^env\.(?:local|dev|prod)|^\.dev\.vars|^\.flaskenv$/;
 const SCRIPT_OF_SECRETS = /(?:env|secret|credential|key|token).*\.sh$/i;
-const CONFIGURATION = /\.(?:json|ya?ml|toml|ini|conf|cfg|properties|sh)$/;
-/** Variables in another format, as gcloud and SAM take them. */
-const VARIABLE_DATA = /(?:^|\.)env\.(?:json|ya?ml|toml)$/;
 const TEMPLATE = /[._-](?:example|sample|template|dist)(?:\.|$)/i;
 /** The settings of package managers are secret only with a credential that is no reference to a variable. */
 const MANAGER_FILE = /^\.(?:npmrc|yarnrc.*)$/;
 const CREDENTIAL = /(?:auth|token|ident|password)"?\s*[=: ]\s*["']?[^\s"'$]|:\/\/[^\s/$]+@/i;
-/** `NAME=value` or `"NAME": value`, unless the value is empty or a reference. */
-const ASSIGNMENT =
-  /(?:^|[{,])[ \t]*(?:export[ \t]+)?["']?(\w+)["']?[ \t]*[=:][ \t]*(?!["']?(?:\$\{?\w+\}?)?["']?,?[ \t\r]*(?:[ \t]#.*)?$)\S/gm;
 const MAX_VARIABLES_BYTES = 1_048_576;
 
 export function isCodeOrPage(path: string): boolean {
   return CODE_OR_PAGE.test(path);
+}
+
+/** As .env.example. */
+export function isTemplate(path: string): boolean {
+  return TEMPLATE.test(basename(path));
 }
 
 /**
@@ -54,7 +53,7 @@ export function isCodeOrPage(path: string): boolean {
  * @param place where the program has the file, which differs from `file` behind a link
  */
 export function isSecretOfProgram(file: string, stat: Stats, place: string): boolean {
-  if (TEMPLATE.test(basename(place))) return false;
+  if (isTemplate(place)) return false;
   if (MANAGER_FILE.test(basename(place))) return CREDENTIAL.test(headTextOf(file, HEAD_BYTES));
   const isNamedScript = SCRIPT_OF_SECRETS.test(basename(place)) && isVariableFile(file, stat, place);
   return hasSecretName(place) || mayHoldSecrets(file, stat, []) || isNamedScript;
@@ -72,24 +71,6 @@ export function isVariableFile(file: string, stat: Stats, place: string): boolea
   return (
     stat.size <= MAX_VARIABLES_BYTES && !file.endsWith('.properties') && factOf('variables', file, read, stat)
   );
-}
-
-/** Whether it has the name of a file of secrets, such as secrets.json, or is a file of variables. */
-export function isMeantForValues(file: string, stat: Stats, place: string): boolean {
-  if (isCodeOrPage(place)) return false;
-  return isVariableFile(file, stat, place) || hasSecretName(place) || VARIABLE_DATA.test(basename(place));
-}
-
-/** The names that get a value in such a file, and the names in capitals in other configuration. */
-export function namesSetIn(file: string, stat: Stats, place: string): readonly string[] {
-  const namesIn = (bytes: number): readonly string[] => {
-    const text = headTextOf(file, Math.min(stat.size, bytes)).replaceAll(/^\s*#.*$/gm, '');
-    return [...new Set([...text.matchAll(ASSIGNMENT)].map(([, name = '']) => name))];
-  };
-  if (isMeantForValues(file, stat, place)) return namesIn(MAX_VARIABLES_BYTES);
-  const inCapitals = (): readonly string[] =>
-    namesIn(HEAD_BYTES).filter((name) => /^[A-Z][A-Z\d_]+$/.test(name));
-  return CONFIGURATION.test(place) ? factOf('names', file, inCapitals, stat) : [];
 }
 
 export function hasSecretName(path: string): boolean {

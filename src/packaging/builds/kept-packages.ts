@@ -1,0 +1,121 @@
+/**
+ * Follows the packages that a program uses to all that they load: their dependencies, their undeclared
+ * imports, and the packages that their configuration names.
+ *
+ * A build has the package manager's list of packages for production, so only a certain use adds to that.
+ * Without a build, nobody has tried the program with that list, so a possible use is enough.
+ */
+import { basename, join } from 'node:path';
+import { entriesOf } from '../files/own-files.ts';
+import { findPackage, manifestOf, packageOf } from '../node/installed-packages.ts';
+import { certainImports, packageNameIn, possibleLoads } from '../node/package-loads.ts';
+import { dependenciesOf } from './native-packages.ts';
+
+/** As vite.config.ts, .sequelizerc or knexfile.js. The groups have its name without an extension, and its tool. */
+const CONFIGURATION = /^(([\w-]+)\.config|\.([\w-]+)rc|([a-z]+)file|[a-z]+config)(?:\.\w+)?$/;
+/** Libraries such as Babel and Hexo load these by a short name, or because they are installed. */
+const PLUGIN = /^@?(\w+)[-/](?:plugin|preset|loader|renderer|generator|adapter|driver)-/;
+/** It includes its compilers and their imports, none of which `next start` uses. */
+const SERVES_ITS_BUILD = 'next';
+
+export interface Project {
+  readonly isBuilt: boolean;
+  /** The directories in which its commands run. */
+  readonly homes: readonly string[];
+  /** The directories of its development dependencies. */
+  readonly tools: readonly string[];
+  /** The directories of the packages that a file of configuration imports or names. */
+  readonly usedBy: (file: string) => readonly string[];
+}
+
+export class KeptPackages {
+  /** Without links. */
+  readonly directories: Set<string> = new Set();
+  readonly #project: Project;
+  /** The first words of the names of tools that read their configuration, and the names of files that they mention. */
+  readonly #configured = new Set<string>();
+  /** The dependencies of Next.js, which wait until the used packages are known. */
+  readonly #unused: string[] = [];
+
+  constructor(project: Project) {
+    this.#project = project;
+  }
+
+  /** @param names of the packages and programs that the code and the commands use themselves */
+  addUsed(directories: readonly string[], names: readonly string[]): void {
+    for (const name of names) this.#configured.add(toolOf(name));
+    const seen = new Set<string>();
+    let added = directories;
+    do {
+      this.#add(added, true);
+      added = this.#fromConfiguration().filter((path) => !seen.has(path));
+      for (const path of added) seen.add(path);
+    } while (added.length > 0);
+  }
+
+  /** The program may load these by a name that is not in its code. */
+  addInstalled(directories: readonly string[]): void {
+    this.#add([...directories, ...this.#unused], false);
+  }
+
+  #add(directories: readonly string[], isUsed: boolean): void {
+    const queue = [...directories];
+    for (const path of queue) {
+      if (this.directories.has(path)) continue;
+      const name = packageOf(path)?.name;
+      this.directories.add(path);
+      // The code of the project's own members is searched as the server's.
+      const isOpen = name !== undefined && name !== SERVES_ITS_BUILD;
+      const undeclared = isOpen ? this.#undeclared(path, name, isUsed) : [];
+      (name === SERVES_ITS_BUILD && isUsed ? this.#unused : queue).push(
+        ...dependenciesOf(path),
+        ...undeclared.flatMap((one) => findPackage(one, path) ?? []),
+      );
+    }
+  }
+
+  #undeclared(path: string, name: string, isUsed: boolean): readonly string[] {
+    const { isBuilt, tools } = this.#project;
+    if (isBuilt) return isUsed && tools.length > 0 ? certainImports(path) : [];
+    const { packages, configuration } = possibleLoads(path);
+    if (isUsed) for (const one of [toolOf(name), ...configuration]) this.#configured.add(one);
+    // Libraries such as Sequelize load a driver that their manifest names only in `peerDependenciesMeta`.
+    const { dependencies = {}, peerDependenciesMeta = {} } = manifestOf(path);
+    return [...packages, ...Object.keys(peerDependenciesMeta)].filter((one) => !(one in dependencies));
+  }
+
+  #fromConfiguration(): readonly string[] {
+    const { isBuilt, homes, tools, usedBy } = this.#project;
+    const isRead = (name: string): boolean => {
+      const [, stem, ...groups] = CONFIGURATION.exec(name) ?? [];
+      if (stem === undefined) return false;
+      return this.#configured.has(stem) || this.#configured.has(toolOf(groups.find(Boolean) ?? stem));
+    };
+    const files = homes.flatMap((at) =>
+      entriesOf(at).flatMap((entry) =>
+        !entry.isDirectory() && isRead(entry.name) ? join(at, entry.name) : [],
+      ),
+    );
+    const plugins = tools.filter((path) => {
+      const tool = PLUGIN.exec(packageOf(path)?.name ?? basename(path))?.[1];
+      return !isBuilt && tool !== undefined && this.#configured.has(tool);
+    });
+    return [...files.flatMap(usedBy), ...homes.flatMap((at) => this.#fromManifest(at)), ...plugins];
+  }
+
+  /** A tool may also have its configuration in package.json, under its name. */
+  #fromManifest(home: string): readonly string[] {
+    const manifest = manifestOf(home);
+    const texts = Object.entries(manifest)
+      .filter(([key]) => this.#configured.has(key) && !/ependencies$|^scripts$/.test(key))
+      .flatMap(([, value]) => JSON.stringify(value).split('"').map(packageNameIn));
+    return Object.keys(manifest.devDependencies ?? {}).flatMap((name) =>
+      texts.includes(name) ? (findPackage(name, home) ?? []) : [],
+    );
+  }
+}
+
+/** @babel/register, drizzle-kit and tailwindcss have the configuration of babel, drizzle and tailwind. */
+function toolOf(name: string): string {
+  return name.replace(/^@|[-/].*|(?<=tailwind)css/g, '');
+}

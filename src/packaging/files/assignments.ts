@@ -1,0 +1,75 @@
+/** Finds the names to which a file of variables or of configuration gives a value. */
+import type { Stats } from 'node:fs';
+import { basename } from 'node:path';
+import { factOf } from './file-facts.ts';
+import { hasSecretName, isCodeOrPage, isTemplate, isVariableFile } from './secrets.ts';
+import { headTextOf } from './source.ts';
+
+const VALUES_BYTES = 1_048_576;
+/** A longer file is data. */
+const CONFIGURATION_BYTES = 131_072;
+const CONFIGURATION =
+  /(?:\.(?:json[c5]?|ya?ml|toml|ini|conf|cfg|properties|sh|service)|\/(?:Docker|Container|Make)file|\/\.\w+rc)$/;
+/** Lock files have no settings, and translations have names such as PASSWORD for their labels. */
+const NO_CONFIGURATION =
+  /(?:-lock|shrinkwrap)\.\w+$|\/(?:_?locales?|i18n|l10n|lang(?:uage)?s?|translations?|messages)\/(?:[^/]+\/)?[^/]+$/;
+/** Variables in another format, as gcloud and SAM take them. */
+const VARIABLE_DATA = /(?:^|\.)env\.(?:json|ya?ml|toml)$/;
+/** `NAME=value` or `"NAME": value`, also as an item of a list. The value ends with its line, and is not consumed. */
+const ASSIGNMENT =
+  /(?:^|[,[]|(?<!\$)\{)[ \t]*(?:(?:export|ENV|-)[ \t]+|Environment=)?["']?(\w+)["']?[ \t]*[=:][ \t]*(?=(.{0,300}))/gm;
+/** As Kubernetes, ECS and Render list variables. */
+const NAME_AND_VALUE = /\b(?:name|key)"?:[ \t]*["']?(\w+)["']?,?\s+"?value"?:[ \t]*(.{0,300})/g;
+const EMPTY = /^["']?(?:\$\{?\w+\}?)?["']?,?[ \t]*(?:[ \t]#.*)?$/;
+/** A reference, a template's expression, a nested structure, or no text. */
+const NOT_LITERAL =
+  /^(?:$|[{[!*`]|\$[A-Za-z_(]|%\(|(?:op|vault|ssm|arn|env|secret):|ENC\[|\/run\/secrets\/|(?:null|true|false|~|string)$)|\$\{|\{\{|[:/@]\$[A-Z_]/;
+const PLACEHOLDER =
+  /^(?:<.*>|.*\.\.\.|\*+|todo|tbd)$|xxx|change.?(?:me|this)|replace.?(?:me|this|with)|placeholder|(?:^|[\W_])your[\W_]|[\W_]here$/i;
+/** These are placeholders only in a file such as .env.example. */
+const EXAMPLE =
+  /^(?:none|secret|password|example|dummy)$|\/\/(?:user(?:name)?:pass(?:word)?@|(?:localhost|127\.0\.0\.1)(?::\d+)?(?:\/|$))/i;
+
+/** The names in a file of variables, except those without a value. */
+export function variablesIn(file: string, stat: Stats): readonly string[] {
+  return namesIn(file, Math.min(stat.size, VALUES_BYTES), (_, rest) => !EMPTY.test(rest));
+}
+
+/** Any value counts in a file that is meant for them. Elsewhere, a reference, a label or a placeholder does not. */
+export function namesSetIn(file: string, stat: Stats, place: string): readonly string[] {
+  const isExample = isTemplate(place);
+  const isOfValues = isMeantForValues(file, stat, place);
+  if (isOfValues && !isExample && !place.endsWith('.sh')) return variablesIn(file, stat);
+  const plain = place.replace(/\.(?:example|sample|template|dist)$/, '');
+  if (!isOfValues && (!CONFIGURATION.test(plain) || NO_CONFIGURATION.test(place))) return [];
+  // A key such as "name" or "token" has its own meaning in most formats.
+  const counts = (name: string, rest: string): boolean =>
+    (isOfValues || /^[A-Z][A-Z\d]+$|[^_]_/.test(name)) && isValue(name, rest, isExample);
+  const read = (): readonly string[] => namesIn(file, Math.min(stat.size, CONFIGURATION_BYTES), counts);
+  return factOf(`names set as ${basename(place)}`, file, read, stat);
+}
+
+/** Whether it has the name of a file of secrets, such as secrets.json, or is a file of variables. */
+export function isMeantForValues(file: string, stat: Stats, place: string): boolean {
+  if (isCodeOrPage(place)) return false;
+  return isVariableFile(file, stat, place) || hasSecretName(place) || VARIABLE_DATA.test(basename(place));
+}
+
+/** @param counts gets a name, and the line after its = or : */
+function namesIn(
+  file: string,
+  bytes: number,
+  counts: (name: string, rest: string) => boolean,
+): readonly string[] {
+  const text = headTextOf(file, bytes).replaceAll(/^[ \t]*(?:#|\/\/).*$/gm, '');
+  const all = [...text.matchAll(ASSIGNMENT), ...text.matchAll(NAME_AND_VALUE)];
+  return [...new Set(all.flatMap(([, name = '', rest = '']) => (counts(name, rest) ? name : [])))];
+}
+
+function isValue(name: string, rest: string, isExample: boolean): boolean {
+  const [, quoted, plain = ''] = /^(?:["']([^"']*)|(.*?)(?:[,}]?\s*$|\s#|,\s*["']))/.exec(rest) ?? [];
+  const value = (quoted ?? plain).trim();
+  const letters = (text: string): string => text.toLowerCase().replaceAll(/[\W_]/g, '');
+  if (NOT_LITERAL.test(value) || PLACEHOLDER.test(value) || (isExample && EXAMPLE.test(value))) return false;
+  return letters(value) !== letters(name);
+}

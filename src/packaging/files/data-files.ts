@@ -1,0 +1,92 @@
+/** Finds the files of settings, such as JSON or YAML, that a program reads. A name in one counts like a name in the code. */
+import { basename, dirname, extname, join } from 'node:path';
+import { isReadable } from './file-choice.ts';
+import { referencesIn } from './references.ts';
+import { codeOf, linesOf, statOf } from './source.ts';
+
+const DATA = /\.(?:json[c5]?|ya?ml|toml|ini|conf|cfg|properties)$/;
+/** They name all packages and the files of all scripts. */
+const MANIFEST = /\/(?:package|tsconfig[^/]*|[^/]*-lock|npm-shrinkwrap|pyproject)\.\w+$/;
+const FOR_ANOTHER_STAGE = /(?:^|[._-])(?:dev|development|test|testing|ci|staging|example|sample)[._-]/;
+const FOR_BROWSERS = /^(?:public|static|assets|client)$/;
+/** A longer file has no settings. */
+const MAX_BYTES = 131_072;
+const PLACEHOLDER = String.raw`(?:\$?\{[^}\n]*\}|%s|['"]\s*\+[^+\n]+\+\s*['"])`;
+
+/** Its path in the project, and the file that has its content. */
+export interface OwnFile {
+  readonly path: string;
+  readonly content: string;
+}
+
+/** @param words of the commands, which run in `directories` */
+export function dataFilesOf<File extends OwnFile>(
+  files: readonly File[],
+  code: readonly OwnFile[],
+  directories: readonly string[],
+  words: ReadonlySet<string>,
+): readonly File[] {
+  const data = files.filter(({ path }) => DATA.test(path) && !MANIFEST.test(path));
+  if (data.length === 0) return [];
+  const named = new Set([
+    ...directories.flatMap((at) => [...words].map((word) => join(at, word))),
+    ...code.flatMap((one) => pathsIn(one, directories)),
+  ]);
+  const isInNamed = (path: string): boolean =>
+    named.has(dirname(path)) &&
+    !directories.includes(dirname(path)) &&
+    !isForAnotherStage(path) &&
+    !FOR_BROWSERS.test(basename(dirname(path)));
+  return data.filter(({ path, content }) => {
+    const isRead =
+      named.has(path) ||
+      named.has(path.slice(0, -extname(path).length)) ||
+      isInNamed(path) ||
+      code.some((one) => composes(one, path));
+    return isRead && (statOf(content)?.size ?? Infinity) <= MAX_BYTES && isReadable(content);
+  });
+}
+
+/** Whether the code names the file's directory, as in `config/${stage}.json`, or builds its name from the stage. */
+export function mayChoose(code: OwnFile, path: string, directories: readonly string[]): boolean {
+  if (isForAnotherStage(path)) return false;
+  const directory = dirname(path);
+  return (
+    (!directories.includes(directory) && pathsIn(code, directories).includes(directory)) ||
+    composes(code, path)
+  );
+}
+
+/** The keys and values of a data file, which need no quotes in most formats. */
+export function wordsOf(file: string): readonly string[] {
+  return linesOf(file).flatMap((line) => line.split(/[\s"'`,=[\]{}]+|:(?:\s|$)/));
+}
+
+function isForAnotherStage(path: string): boolean {
+  return FOR_ANOTHER_STAGE.test(basename(path));
+}
+
+/** As `config.${stage}.json` for config.production.json. */
+function composes({ content }: OwnFile, path: string): boolean {
+  const [, before, extension] = /^([\w.-]*?)prod(?:uction)?(\.\w+)$/.exec(basename(path)) ?? [];
+  if (before === undefined) return false;
+  const name = `${before.replaceAll('.', '\\.')}${PLACEHOLDER}${before === '' ? `\\${extension}` : ''}`;
+  return new RegExp(`['"\`/]${name}`).test(codeOf(content));
+}
+
+/** A relative path may start at the module or at the working directory. */
+function pathsIn({ path, content }: OwnFile, directories: readonly string[]): readonly string[] {
+  const { paths, imports } = referencesIn(content, true);
+  const own = [
+    ...paths.filter(({ isGuess }) => !isGuess).map(({ parts }) => join(...parts)),
+    // The import of a directory loads its index.
+    ...imports.filter((name) => name.startsWith('.') && (name.endsWith('/') || !isDirectory(path, name))),
+  ];
+  return [dirname(path), ...directories].flatMap((at) =>
+    own.map((name) => join(at, name).replace(/\/$/, '')),
+  );
+}
+
+function isDirectory(importer: string, name: string): boolean {
+  return statOf(join(dirname(importer), name))?.isDirectory() === true;
+}

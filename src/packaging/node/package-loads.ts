@@ -1,0 +1,90 @@
+/** Finds the packages and the configuration that an installed package may load, although its manifest does not say so. */
+import { readFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { dirname, join } from 'node:path';
+import { isReadable } from '../files/file-choice.ts';
+import { factOfAll } from '../files/file-facts.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { manifestOf } from './installed-packages.ts';
+import { exportOf, findModule } from './manifest.ts';
+
+const PACKAGE_NAME = /^(?:.*node_modules\/)?((?:@[\w.-]+\/)?\w[\w.-]*)(?:\/|$)/;
+/** Many packages are published with their tests, their examples and the configuration of their tools. */
+const NOT_LOADED =
+  /^(?:\..*|node_modules|tests?|__tests__|spec|examples?|bench(?:marks?)?|docs?|coverage)$|(?:^|\.)(?:test|spec|bench|conf|gulpfile|gruntfile)\.\w+$|^(?:eslint|prettier|vite|vitest|jest|webpack|rollup|tsup|babel)\.config\./i;
+const IMPORT = /(?:from|import|(?:equire|import|\.resolve)\()\s*['"`]([@\w][\w./-]*)['"`]/g;
+const COMMENT = /^\s*(?:\*|\/\/|\/\*)/;
+/** As 'app.config', '.swcrc', 'ormconfig.json' or 'knexfile.js'. */
+const CONFIGURATION = /['"`/]([\w-]+\.config|\.[\w-]+rc|[a-z]+config|[a-z]+file(?=\.[cm]?[jt]s))['"`.]/g;
+/** A statement without indentation is outside any function, condition or `try`. */
+const CERTAIN_IMPORT =
+  /^(?:(?:(?:const|let|var) [^=;(]+|[\w.]+ ?)= ?)?require\(['"]([^'"]+)|^(?:import|export|\})(?:[^'"(;\n]* from)? ['"]([^'"]+)/gm;
+
+export interface Loads {
+  readonly packages: readonly string[];
+  /** Names of files, without an extension. */
+  readonly configuration: readonly string[];
+}
+
+/** The package of an import, or of a path in node_modules. */
+export function packageNameIn(text: string): string | undefined {
+  return PACKAGE_NAME.exec(text)?.[1];
+}
+
+/** By all its modules, and under any condition. */
+export function possibleLoads(directory: string): Loads {
+  const files = modulesOf(directory);
+  const read = (): Loads => {
+    const imports = new Set<string>();
+    const configuration = new Set<string>();
+    for (const file of files) {
+      const code = textOf(file);
+      for (const { 1: name = '', index } of code.matchAll(IMPORT))
+        if (!imports.has(name) && !isInComment(code, index)) imports.add(name);
+      for (const { 1: name = '', index } of code.matchAll(CONFIGURATION))
+        if (!isInComment(code, index)) configuration.add(name);
+    }
+    return { packages: packagesAmong([...imports]), configuration: [...configuration] };
+  };
+  return factOfAll('possible loads', () => files, read);
+}
+
+/** The packages without which its main module cannot be loaded. */
+export function certainImports(directory: string): readonly string[] {
+  const manifest = manifestOf(directory);
+  const main = join(directory, typeof manifest.main === 'string' ? manifest.main : 'index');
+  const files = new Set([exportOf(directory, manifest) ?? findModule(main) ?? []].flat());
+  const imports: string[] = [];
+  for (const file of files)
+    for (const [, required, name = required ?? ''] of textOf(file).matchAll(CERTAIN_IMPORT)) {
+      const own = name.startsWith('.') ? findModule(join(dirname(file), name)) : undefined;
+      if (own === undefined) imports.push(name);
+      else if (/\.[cm]?js$/.test(own)) files.add(own);
+    }
+  return packagesAmong(imports);
+}
+
+function packagesAmong(imports: readonly string[]): readonly string[] {
+  return [...new Set(imports.flatMap((name) => (isBuiltin(name) ? [] : (packageNameIn(name) ?? []))))];
+}
+
+function modulesOf(directory: string): readonly string[] {
+  return entriesOf(directory).flatMap((entry) => {
+    if (NOT_LOADED.test(entry.name)) return [];
+    const path = `${directory}/${entry.name}`;
+    if (entry.isDirectory()) return modulesOf(path);
+    return entry.isFile() && /\.[cm]?js$/.test(entry.name) ? path : [];
+  });
+}
+
+/** The archive reports a file that cannot be read. */
+function textOf(file: string): string {
+  return isReadable(file) ? readFileSync(file, 'latin1') : '';
+}
+
+/** Minified code has very long lines, so only the nearest characters are searched. */
+function isInComment(code: string, index: number): boolean {
+  const before = code.slice(Math.max(0, index - 160), index);
+  const start = before.lastIndexOf('\n');
+  return (start >= 0 || index <= 160) && COMMENT.test(before.slice(start + 1));
+}
