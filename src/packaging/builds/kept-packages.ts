@@ -32,6 +32,7 @@ export class KeptPackages {
   /** Without links. */
   readonly directories: Set<string> = new Set();
   readonly #project: Project;
+  readonly #patches: readonly string[];
   /** The first words of the names of tools that read their configuration, and the names of files that they mention. */
   readonly #configured = new Set<string>();
   /** The dependencies of Next.js, which wait until the used packages are known. */
@@ -39,6 +40,9 @@ export class KeptPackages {
 
   constructor(project: Project) {
     this.#project = project;
+    this.#patches = project.homes.flatMap((at) =>
+      entriesOf(join(at, 'patches')).map(({ name }) => join(at, 'patches', name)),
+    );
   }
 
   /** @param names of the packages and programs that the code and the commands use themselves */
@@ -77,11 +81,9 @@ export class KeptPackages {
   #undeclared(path: string, name: string, isUsed: boolean): readonly string[] {
     const { isBuilt, tools } = this.#project;
     if (isBuilt) return isUsed && tools.length > 0 ? certainImports(path) : [];
-    const { packages, configuration } = possibleLoads(path);
+    const { packages, configuration } = possibleLoads(path, this.#patches);
     if (isUsed) for (const one of [toolOf(name), ...configuration]) this.#configured.add(one);
-    // Libraries such as Sequelize load a driver that their manifest names only in `peerDependenciesMeta`.
-    const { dependencies = {}, peerDependenciesMeta = {} } = manifestOf(path);
-    return [...packages, ...Object.keys(peerDependenciesMeta)].filter((one) => !(one in dependencies));
+    return packages;
   }
 
   #fromConfiguration(): readonly string[] {

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
-import { isReadable } from '../files/file-choice.ts';
 import { factOfAll } from '../files/file-facts.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { manifestOf } from './installed-packages.ts';
@@ -31,22 +30,28 @@ export function packageNameIn(text: string): string | undefined {
   return PACKAGE_NAME.exec(text)?.[1];
 }
 
-/** By all its modules, and under any condition. */
-export function possibleLoads(directory: string): Loads {
-  const files = modulesOf(directory);
+/**
+ * By all its modules, and under any condition. The result lasts until the package is installed again.
+ * @param patches the files of patch-package, which edits modules in place
+ */
+export function possibleLoads(directory: string, patches: readonly string[]): Loads {
   const read = (): Loads => {
     const imports = new Set<string>();
     const configuration = new Set<string>();
-    for (const file of files) {
+    for (const file of modulesOf(directory)) {
       const code = textOf(file);
       for (const { 1: name = '', index } of code.matchAll(IMPORT))
         if (!imports.has(name) && !isInComment(code, index)) imports.add(name);
       for (const { 1: name = '', index } of code.matchAll(CONFIGURATION))
         if (!isInComment(code, index)) configuration.add(name);
     }
-    return { packages: packagesAmong([...imports]), configuration: [...configuration] };
+    // Libraries such as Sequelize load a driver that their manifest names only in `peerDependenciesMeta`.
+    const { name, dependencies = {}, peerDependenciesMeta = {} } = manifestOf(directory);
+    const all = packagesAmong([...imports, ...Object.keys(peerDependenciesMeta)]);
+    const packages = all.filter((one) => one !== name && !Object.hasOwn(dependencies, one));
+    return { packages, configuration: [...configuration] };
   };
-  return factOfAll('possible loads', () => files, read);
+  return factOfAll('possible loads', () => [directory, `${directory}/package.json`, ...patches], read);
 }
 
 /** The packages without which its main module cannot be loaded. */
@@ -79,7 +84,11 @@ function modulesOf(directory: string): readonly string[] {
 
 /** The archive reports a file that cannot be read. */
 function textOf(file: string): string {
-  return isReadable(file) ? readFileSync(file, 'latin1') : '';
+  try {
+    return readFileSync(file, 'utf8');
+  } catch {
+    return '';
+  }
 }
 
 /** Minified code has very long lines, so only the nearest characters are searched. */
