@@ -91,8 +91,8 @@ export function developmentFiles(
   const kept = usedPackages({ directory, homes, words, code, values, tools, isBuilt: copy !== undefined });
   // After a build script, a server usually imports its compiler only for development.
   const mayCompile = tools.length > 0 && (copy === undefined || !manifestOf(directory).scripts?.['build']);
-  const compiler = mayCompile ? compilerOf(kept.directories, code, words) : undefined;
-  if (compiler !== undefined) return keepAll(`baton cannot tell which packages ${compiler} loads`);
+  const loader = kept.loaderOfAny ?? (mayCompile ? compilerOf(kept.directories, code, words) : undefined);
+  if (loader !== undefined) return keepAll(`baton cannot tell which packages ${loader} loads`);
   // Without a build, no package manager was asked. A package that no tool needs is then for production.
   const ofTools = copy === undefined ? withDependencies(tools) : undefined;
   const production = copy

@@ -31,10 +31,14 @@ export interface Project {
 export class KeptPackages {
   /** Without links. */
   readonly directories: Set<string> = new Set();
+  /** A used package that may load any development dependency. */
+  loaderOfAny: string | undefined;
   readonly #project: Project;
   readonly #patches: readonly string[];
   /** The first words of the names of tools that read their configuration, and the names of files that they mention. */
   readonly #configured = new Set<string>();
+  /** The beginnings of the names that the used packages compute. */
+  readonly #prefixes = new Set<string>();
   /** The dependencies of Next.js, which wait until the used packages are known. */
   readonly #unused: string[] = [];
 
@@ -81,8 +85,10 @@ export class KeptPackages {
   #undeclared(path: string, name: string, isUsed: boolean): readonly string[] {
     const { isBuilt, tools } = this.#project;
     if (isBuilt) return isUsed && tools.length > 0 ? certainImports(path) : [];
-    const { packages, configuration } = possibleLoads(path, this.#patches);
+    const { packages, prefixes, configuration } = possibleLoads(path, this.#patches);
     if (isUsed) for (const one of [toolOf(name), ...configuration]) this.#configured.add(one);
+    if (isUsed) for (const prefix of prefixes) this.#prefixes.add(prefix);
+    if (isUsed && prefixes.includes('')) this.loaderOfAny ??= name;
     return packages;
   }
 
@@ -99,7 +105,9 @@ export class KeptPackages {
       ),
     );
     const plugins = tools.filter((path) => {
-      const tool = PLUGIN.exec(packageOf(path)?.name ?? basename(path))?.[1];
+      const name = packageOf(path)?.name ?? basename(path);
+      if ([...this.#prefixes].some((prefix) => name.startsWith(prefix))) return true;
+      const tool = PLUGIN.exec(name)?.[1];
       return !isBuilt && tool !== undefined && this.#configured.has(tool);
     });
     return [...files.flatMap(usedBy), ...homes.flatMap((at) => this.#fromManifest(at)), ...plugins];

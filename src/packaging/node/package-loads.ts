@@ -11,7 +11,11 @@ const PACKAGE_NAME = /^(?:.*node_modules\/)?((?:@[\w.-]+\/)?\w[\w.-]*)(?:\/|$)/;
 /** Many packages are published with their tests, their examples and the configuration of their tools. */
 const NOT_LOADED =
   /^(?:\..*|node_modules|tests?|__tests__|spec|examples?|bench(?:marks?)?|docs?|coverage)$|(?:^|\.)(?:test|spec|bench|conf|gulpfile|gruntfile)\.\w+$|^(?:eslint|prettier|vite|vitest|jest|webpack|rollup|tsup|babel)\.config\./i;
-const IMPORT = /(?:from|import|(?:equire|import|\.resolve)\()\s*['"`]([@\w][\w./-]*)['"`]/g;
+const IMPORT = /(?:from|import|(?:equire|import|\.resolve)\()\s*['"`]([@\w][\w./-]*)(?:['"`]|(?<=[-/])\$\{)/g;
+/** As `'pino-' + name` or `@scope/${name}`. */
+const PREFIX = /^(?:@[\w.-]+\/)?(?:[\w.-]+-)?$/;
+/** Loaders of plugins look for them in the project's manifest. */
+const READS_MANIFEST = /\.devDependencies\b|['"]devDependencies['"]\s*[\],]/;
 const COMMENT = /^\s*(?:\*|\/\/|\/\*)/;
 /** As 'app.config', '.swcrc', 'ormconfig.json' or 'knexfile.js'. */
 const CONFIGURATION = /['"`/]([\w-]+\.config|\.[\w-]+rc|[a-z]+config|[a-z]+file(?=\.[cm]?[jt]s))['"`.]/g;
@@ -21,6 +25,8 @@ const CERTAIN_IMPORT =
 
 export interface Loads {
   readonly packages: readonly string[];
+  /** The beginnings of names that it computes. An empty one stands for any development dependency. */
+  readonly prefixes: readonly string[];
   /** Names of files, without an extension. */
   readonly configuration: readonly string[];
 }
@@ -40,6 +46,7 @@ export function possibleLoads(directory: string, patches: readonly string[]): Lo
     const configuration = new Set<string>();
     for (const file of modulesOf(directory)) {
       const code = textOf(file);
+      if (code.includes('devDependencies') && READS_MANIFEST.test(code)) imports.add('');
       for (const { 1: name = '', index } of code.matchAll(IMPORT))
         if (!imports.has(name) && !isInComment(code, index)) imports.add(name);
       for (const { 1: name = '', index } of code.matchAll(CONFIGURATION))
@@ -49,7 +56,8 @@ export function possibleLoads(directory: string, patches: readonly string[]): Lo
     const { name, dependencies = {}, peerDependenciesMeta = {} } = manifestOf(directory);
     const all = packagesAmong([...imports, ...Object.keys(peerDependenciesMeta)]);
     const packages = all.filter((one) => one !== name && !Object.hasOwn(dependencies, one));
-    return { packages, configuration: [...configuration] };
+    const prefixes = [...imports].filter((one) => PREFIX.test(one));
+    return { packages, prefixes, configuration: [...configuration] };
   };
   return factOfAll('possible loads', () => [directory, `${directory}/package.json`, ...patches], read);
 }
