@@ -1,4 +1,8 @@
-/** The settings and ports of a replica. config/ parses the settings from a file; the simulator and `baton dev` construct them. */
+/**
+ * The settings of a replica, and its ports, which are its interfaces to the clock, the bus, disks and other
+ * services. config/ parses the settings from a file, and the simulator and `baton dev` construct them.
+ * Without an optional port, the replica lacks the feature that needs it.
+ */
 import type { ClusterTime } from '../core/clock/cluster-time.ts';
 import type { ClusterId, ReplicaId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
@@ -23,86 +27,104 @@ import type { VoucherSigner } from '../wire/voucher.ts';
 
 export interface MemberAddress {
   readonly id: ReplicaId;
-  /** host:port */
+  /** The HOST:PORT of the replica's gRPC server. */
   readonly grpc: string;
-  /** Base URL. */
+  /** The base URL of the replica's HTTP server. */
   readonly http: string;
 }
 
 export interface ControlPlaneConfig {
   readonly cluster: ClusterId;
   readonly replica: ReplicaId;
-  /** The founders, or for an empty replica the members to contact. The log's membership replaces them (membership/members.ts). Their addresses may change while the replica runs. */
+  /**
+   * The replicas with which the cluster began, or for an empty replica the members to contact. The log's
+   * membership replaces them (members.ts). Their addresses may change while the replica runs.
+   */
   readonly members: readonly MemberAddress[];
-  /** With an empty directory, it starts a new cluster if all founders are empty (membership/founding.ts). */
+  /**
+   * Whether a replica with an empty directory starts a new cluster if all founders are empty (founding.ts).
+   */
   readonly bootstrapIfNew?: boolean;
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
-  /** Least time between two ticks of Raft. */
+  /** The least time between two ticks of Raft. */
   readonly tickMs: number;
-  /** How often a follower asks whether the leader's subjects have a subscriber; 0 never. Beside advisories a quarter as often, and only while a heartbeat is late. */
+  /**
+   * The interval at which a follower asks NATS whether the leader still subscribes to its subject, where 0
+   * means never. With `advisories`, it asks a quarter as often, and only while a heartbeat is late.
+   */
   readonly probeMs: number;
-  /** Use the server's disconnect advisories. */
+  /** Whether to use the NATS server's advisories about closed connections, to detect a lost leader. */
   readonly advisories: boolean;
   readonly beaconMs: number;
+  /** The time without a report after which a worker times out. */
   readonly suspicionMs: number;
+  /** The time for which a data plane is live after its last report. */
   readonly leaseMs: number;
-  /** The whole cluster starts and ends with this process, as under `baton dev`. */
+  /** Whether the whole cluster starts and ends with this process, as under `baton dev`. */
   readonly isTemporary?: true;
   readonly workerHeartbeatMs: number;
-  /** For functions that choose none. */
+  /** The placement strategy of functions that choose none. */
   readonly placement: PlacementStrategy;
   readonly trialTimeoutMs: number;
-  /** How long a mutation may take before the caller hears which replicas are missing. */
+  /** How long a commit may take before its caller gets an error that names the missing replicas. */
   readonly commitTimeoutMs: number;
-  /** How many of a function's last revisions are kept, besides those with traffic or a tag. */
+  /** How many of a function's last revisions are retained, besides those with traffic or a tag. */
   readonly keptRevisions: number;
-  /** Applied entries between snapshots, at least. */
+  /** The least number of applied entries between two snapshots. */
   readonly snapshotEvery: number;
-  /** Open asynchronous calls in the whole cluster. */
+  /** The most open asynchronous calls in the whole cluster. */
   readonly maxBacklog: number;
 }
 
 export interface ControlPlanePorts {
   readonly clock: Clock;
-  /** The source of `clock.wall`, which this role keeps current. Undefined: that is the machine's own time. */
+  /**
+   * The source of `clock.wall`, which this role keeps current. Without it, that is the machine's own time.
+   */
   readonly clusterTime?: ClusterTime;
   readonly random: Random;
   /** Raft's own connection, so that nothing bulky delays an election. */
   readonly raftBus: Bus;
-  /** Undefined: a replica that is blocked for an election timeout loses its term. */
+  /**
+   * The second thread that sends Raft's keep-alives. Without it, a replica that is blocked for an election
+   * timeout loses its term.
+   */
   readonly keepAlive?: KeepAlive | undefined;
-  /** Undefined: a leader with a sick disk or sick links stays. */
+  /** The test of the disk. Without it, a leader with a sick disk or sick links does not hand over. */
   readonly disk?: DiskProbe | undefined;
   readonly bus: Bus;
-  /** Without it, asynchronous calls are refused. */
+  /** The store of asynchronous calls. Without it, they are refused. */
   readonly callStore?: CallStore | undefined;
-  /** Only in a cluster whose NATS servers change. */
+  /** Moves the queue between NATS servers. Only a cluster whose servers change has it. */
   readonly queueServers?: QueueServers | undefined;
-  /** Undefined: the queue's NATS servers cannot be asked. */
+  /** Asks the queue's NATS servers for their health. */
   readonly serverHealth?: ServerHealth | undefined;
   readonly sources?: MessageSources | undefined;
   readonly store: LogStore;
   readonly artifacts: ArtifactStore;
   readonly peers: ArtifactPeers;
-  /** Undefined: nobody can call internal functions. */
+  /** Signs vouchers. Without it, nobody can call internal functions. */
   readonly vouchers?: VoucherSigner;
-  /** Undefined: it can neither store nor deliver secrets. */
+  /** Encrypts secrets. Without it, the replica can neither store nor deliver them. */
   readonly cipher?: SecretCipher;
-  /** Loads the ACME client. Undefined: it orders no certificates. */
+  /** Loads the ACME client. Without it, the replica orders no certificates. */
   readonly acme?: () => Promise<Acme>;
-  /** Loads the S3 client. Undefined: it makes no scheduled backups. */
+  /** Loads the S3 client. Without it, the replica makes no scheduled backups. */
   readonly buckets?: (() => Promise<OpenBucket>) | undefined;
-  /** Undefined: it sends no alerts. */
+  /** Calls the receivers of alerts. Without it, the replica sends no alerts. */
   readonly callWebhook?: CallWebhook | undefined;
-  /** For alerts: this replica's own status reply, without functions and most workers. */
+  /** Returns this replica's own status reply for alerts, without functions and most workers. */
   readonly readStatus?: () => Promise<ClusterStatus>;
-  /** Undefined: `baton host` does not manage this cluster. */
+  /** The keys for managing hosts. It is absent unless `baton host` manages this cluster. */
   readonly hostCrypto?: HostCrypto | undefined;
   readonly logger: Logger;
-  /** Distinguishes two processes that claim the same incarnation. */
+  /** A number that distinguishes two processes with the same incarnation. */
   readonly nonce: number;
-  /** The replica cannot go on: its disk failed, or its log has entries that this build does not know. */
+  /**
+   * Called when the replica cannot go on, as when its disk has failed, or its log has entries that this build
+   * does not know.
+   */
   readonly onFatal: (error: Error) => void;
 }
 

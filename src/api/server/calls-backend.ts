@@ -1,4 +1,8 @@
-/** The part of the API's backend for asynchronous calls. Leader only. */
+/**
+ * The part of the API's backend (backend.ts) for asynchronous calls, which operations.ts implements on the
+ * leader. Such calls are stored in the queue, a NATS stream. A call is open until it has ended, a function's
+ * backlog is its open calls, and a dead letter is a call that has failed for good.
+ */
 import type { QueueFigures } from '../../core/calls/queue.ts';
 import type { FunctionUse } from '../../core/calls/usage.ts';
 import type { CallContent, CallHead, CallId } from '../../core/model/call.ts';
@@ -24,32 +28,35 @@ export interface QueueState {
 
 export interface QueueView extends QueueState {
   readonly backlog: number;
-  /** Functions whose new calls are refused. */
+  /** The number of functions whose new calls are refused. */
   readonly fullBacklogs: number;
   readonly fullFunctions: string[];
   readonly bytes: number;
-  /** 0: not known. */
+  /** The queue's size limit, or 0 if that is not known. */
   readonly maxBytes: number;
 }
 
 export interface CallQuery {
-  /** Undefined: all functions. */
+  /** The function whose calls to list, or undefined for all functions. */
   readonly uid: FunctionUid | undefined;
   readonly isFailed: boolean;
   readonly limit: number;
-  /** Only ended calls, before this cursor; 0: from the start. */
+  /**
+   * The cursor before which to list, which selects only ended calls. With 0, the list starts with the open
+   * ones.
+   */
   readonly before: number;
-  /** Only functions whose names begin with this. */
+  /** Only the calls of functions whose names begin with this are listed. */
   readonly prefix: string;
 }
 
 export interface UsageRow extends FunctionUse {
   readonly name: FunctionName;
-  /** Its new calls are refused. */
+  /** Whether the function's new calls are refused. */
   readonly isFull: boolean;
 }
 
-/** `failed`: only dead letters. */
+/** The calls that a purge deletes. `failed` selects only dead letters. */
 export type PurgeScope = 'all' | 'ended' | 'failed';
 
 export interface Purged {
@@ -59,33 +66,60 @@ export interface Purged {
 }
 
 export interface CallsBackend {
-  /** @param waitMs for a new check of the store; after that, the last one counts */
+  /**
+   * Returns the state of the queue.
+   * @param waitMs how long to wait for a new check of the store. After that, the last one counts
+   */
   status(waitMs?: number): Promise<QueueView>;
-  /** Undefined: it has no open calls and is not paused, or the leader is still reading the queue. */
+  /**
+   * Returns a function's backlog. It is undefined if the function has no open calls and is not paused, or if
+   * the leader is still reading the queue.
+   */
   backlog(uid: FunctionUid): (QueueFigures & { readonly paused: boolean }) | undefined;
-  /** Of all functions that have open calls. */
+  /** Returns the backlogs of all functions that have open calls. */
   backlogs(): (QueueFigures & { readonly name: FunctionName; readonly paused: boolean })[];
-  /** Of all functions that have records. It is incomplete while a new leader is still counting. */
+  /**
+   * Returns the use of the queue by each function that has records. It is incomplete while a new leader is
+   * still counting.
+   */
   usage(): { readonly rows: readonly UsageRow[]; readonly isComplete: boolean };
-  /** Open calls, oldest first; then ended ones, latest first. @returns `before` is 0 if there are no more ended calls */
+  /**
+   * Lists the open calls, oldest first, and then the ended ones, latest first. The result's `before` is 0 if
+   * there are no more ended calls.
+   */
   list(query: CallQuery): Promise<{ readonly rows: readonly CallHead[]; readonly before: number }>;
   read(id: CallId): Promise<{ readonly head: CallHead; readonly content: CallContent } | undefined>;
-  /** @throws BatonError `conflict` if it has succeeded or failed */
+  /**
+   * Cancels a call.
+   * @throws BatonError `conflict` if it has succeeded or failed
+   */
   cancel(head: CallHead, why: string): Promise<CallHead>;
-  /** One batch of the calls that were open at `until`; 0: now. @returns `until` is 0 after the last batch */
+  /**
+   * Cancels one batch of the calls that were open at `until`, where 0 means now. The result's `until` is 0
+   * after the last batch.
+   */
   cancelAll(
     fn: FunctionRecord,
     until: number,
   ): Promise<{ readonly canceled: number; readonly until: number }>;
   purge(fn: FunctionRecord, scope: PurgeScope): Promise<Purged>;
-  /** @throws BatonError `conflict` unless it is a dead letter; `no-capacity` */
+  /**
+   * Queues a dead letter again.
+   * @throws BatonError `conflict` if the call is none; `no-capacity`
+   */
   retry(id: CallId): Promise<CallHead>;
-  /** One batch of the dead letters up to `until`; 0: those that exist now. @returns `until` is 0 after the last batch */
+  /**
+   * Retries one batch of the dead letters up to `until`, where 0 means those that exist now. The result's
+   * `until` is 0 after the last batch.
+   */
   retryFailed(
     fn: FunctionRecord,
     until: number,
   ): Promise<{ readonly retried: number; readonly until: number }>;
   setPaused(uid: FunctionUid, isPaused: boolean): Promise<void>;
-  /** For a function that was just deleted: waits a little for the cancellations. Undefined: the queue is not available. */
+  /**
+   * Returns the number of cancelled calls of a function that was just deleted, after a short wait for the
+   * cancellations. It is undefined if the queue is not available.
+   */
   cancelledOf(uid: FunctionUid): Promise<number | undefined>;
 }

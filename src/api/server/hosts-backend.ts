@@ -1,4 +1,9 @@
-/** The part of the backend for hosts. Inputs are validated. Each method throws BatonError `unsupported` on a replica without `hosts.keyFile`. */
+/**
+ * The part of the API's backend (backend.ts) for the hosts that `baton host` manages, which
+ * control-plane/hosts/hosts.ts implements. The handlers have validated the inputs. A host identifies itself
+ * by its secret, of which the backend gets the hash. A replica without `hosts.keyFile` manages no hosts, and
+ * refuses their calls with BatonError `unsupported`.
+ */
 import type { Applicant } from '../../core/hosts/admission.ts';
 import type { HostKeys } from '../../core/model/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
@@ -10,7 +15,7 @@ export interface Credentials {
   readonly tokens: api.ClusterTokens;
   readonly systemPassword: string;
   readonly routePassword: string;
-  /** Hexadecimal, newest first. */
+  /** The keys for secrets, in hexadecimal, newest first. */
   readonly secretsKeys: readonly string[];
 }
 
@@ -30,23 +35,26 @@ export interface InitialHosts {
 }
 
 export interface JoinRequest extends Applicant {
-  /** Not validated: a repeated join ignores it. */
+  /** The join token. It is not validated yet, because a repeated join ignores it. */
   readonly token: string;
   readonly isDryRun: boolean;
-  /** Undefined only in a dry run. */
+  /** The public keys of the host's processes, which are undefined only in a dry run. */
   readonly keys: HostKeys | undefined;
 }
 
 export type HostAction = 'prepare-restart' | 'end-restart' | 'leave';
 
 export interface HostsBackend {
-  /** On any replica. */
+  /** Serves the long poll of a host's agent, on any replica. */
   sync(secretHash: string, request: api.SyncHostRequest): Promise<api.SyncHostReply>;
 
-  /** On any replica: the public addresses of the replica hosts, by replica. Empty in a cluster without hosts. */
+  /**
+   * Returns the public addresses of the replica hosts, by replica, on any replica. There are none in a
+   * cluster without hosts.
+   */
   publicAddresses(): ReadonlyMap<string, string>;
 
-  // Leader only.
+  // The rest work only on the leader.
   init(initial: InitialHosts, by: ApiToken): Promise<api.InitHostsReply>;
   createToken(
     token: {
@@ -61,12 +69,15 @@ export interface HostsBackend {
   revokeToken(id: string, by: ApiToken): Promise<api.JoinToken>;
   join(request: JoinRequest): Promise<api.JoinHostReply>;
   list(): Promise<api.ListHostsReply>;
-  /** For `baton status`. Does not throw in a cluster without hosts. */
+  /** Returns the hosts' problems for `baton status`. It does not throw in a cluster without hosts. */
   problems(): api.Problem[];
   remove(address: string, isForced: boolean, by: ApiToken): Promise<api.HostProgress>;
   removal(receipt: string): api.HostProgress;
   change(secretHash: string, action: HostAction, isForced: boolean): Promise<api.HostProgress>;
-  /** @param publicAddress undefined: it stays. Empty: the host has none */
+  /**
+   * Changes a host's addresses.
+   * @param publicAddress if it is undefined, the present one stays. An empty text removes it
+   */
   setAddress(secretHash: string, address: string, publicAddress?: string): Promise<api.HostProgress>;
   setDataPlanes(secretHash: string, count: number): Promise<api.HostProgress>;
   rotateAuthority(by: ApiToken): Promise<api.AuthorityState>;

@@ -1,4 +1,8 @@
-/** The part of the backend for certificates. All of it is for the leader only. */
+/**
+ * The part of the API's backend (backend.ts) for the certificates that data planes present to callers.
+ * control-plane/https/https.ts implements it on the leader. A certificate is uploaded, or ordered from an
+ * ACME authority.
+ */
 import type { CertificateRow } from '../../core/https/states.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
 import type { AcmeAccount, AcmeOptions, Certificate, Chain } from '../../core/model/https.ts';
@@ -19,7 +23,7 @@ export interface EnableRequest extends AcmeOptions {
 
 export interface CertificatesChanged {
   readonly removed: readonly Certificate[];
-  /** Live data planes that have not confirmed the change in time. */
+  /** The live data planes that have not confirmed the change in time. */
   readonly laggards: readonly string[];
   readonly silent: readonly string[];
 }
@@ -28,22 +32,28 @@ export interface HttpsBackend {
   /** Registers the account at the authority. */
   enable(request: EnableRequest, change: HttpsChange): Promise<AcmeAccount>;
   disable(change: HttpsChange): Promise<void>;
-  /** @param key PEM */
+  /** Stores an uploaded certificate, with its private key as PEM. */
   set(chain: Chain, key: string, change: HttpsChange): Promise<CertificatesChanged>;
-  /** @param name one of its names, or its fingerprint */
+  /** Deletes a certificate, given one of its names or its fingerprint. */
   delete(name: string, change: HttpsChange): Promise<CertificatesChanged>;
   /** Makes the host's next order due. Its present certificate is served until that succeeds. */
   renew(host: string, change: HttpsChange): Promise<void>;
-  /** Rows that the cluster has already are left as they are. @param read parses a certificate and its key, or throws */
+  /**
+   * Restores an entry of a backup. Rows that the cluster already has are left as they are.
+   * @param read parses a certificate and its key, or throws
+   */
   restore(entry: EditHttps, read: (chain: string, key: string) => Chain, by: ApiToken): Promise<void>;
-  /** As applied on this replica. */
+  /** Returns the table as it is applied on this replica. */
   table(): ReadonlyTables['https'];
-  /** Empty while the cluster neither has nor orders certificates. */
+  /**
+   * Returns a row for each certificate and each host that waits for one. There are none while the cluster
+   * neither has nor orders certificates.
+   */
   rows(): readonly CertificateRow[];
-  /** The certificates that callers of these hosts and wildcards get. */
+  /** Returns the certificates that callers of these hosts and wildcards get. */
   served(names: readonly string[]): readonly CertificateRow[];
-  /** Waits briefly for the first check of the function's new hosts. */
+  /** Returns the rows of one function, after a brief wait for the first check of its new hosts. */
   rowsOf(uid: FunctionUid): Promise<readonly CertificateRow[]>;
-  /** Why some private keys cannot be sent to data planes. Empty: all can. */
+  /** Returns why some private keys cannot be sent to data planes, or an empty text if all can. */
   deliveryProblem(): string;
 }

@@ -1,23 +1,29 @@
-/** The part of the backend for quotas. All of it is for the leader only. */
+/**
+ * The part of the API's backend (backend.ts) for quotas, which limit the functions whose names begin with a
+ * prefix. control-plane/access/quotas.ts implements it on the leader.
+ */
 import type { DeleteQuota, PutQuota } from '../../core/model/metadata.ts';
 import type { Quota, QuotaLimits } from '../../core/model/quota.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 
 export interface QuotaView extends Quota {
   readonly used: Required<QuotaLimits>;
-  /** By functions and their minimums. */
+  /** The amounts that the functions and their minimums reserve. */
   readonly reserved: QuotaLimits;
-  /** The functions that wait for a sandbox because of it. */
+  /** The functions that wait for a sandbox because of this quota. */
   readonly waiting: readonly string[];
-  /** False: the leader is still counting. */
+  /** Whether the leader has finished counting the use. */
   readonly isComplete: boolean;
 }
 
 export interface QuotaBackend {
-  /** Sorted by prefix. */
+  /** Returns the quotas, sorted by prefix. */
   list(): Promise<readonly QuotaView[]>;
   set(command: PutQuota, by: ApiToken): Promise<void>;
   delete(command: DeleteQuota, by: ApiToken): Promise<void>;
-  /** A quota that is there already is left as it is. @throws BatonError `already-exists` if it differs */
+  /**
+   * Restores a quota from a backup. One that already exists is left as it is.
+   * @throws BatonError `already-exists` if it differs
+   */
   restore(entry: PutQuota, by: ApiToken): Promise<void>;
 }

@@ -1,4 +1,7 @@
-/** The backend's types for request records. */
+/**
+ * The types with which the API's handlers read the records of recent requests from the backend (backend.ts).
+ * Each data plane stores its own records, so a query has one cursor for each data plane.
+ */
 import type { KeptRecord, RequestQuery } from '../../core/requests/record.ts';
 
 interface RequestCursor {
@@ -9,12 +12,14 @@ interface RequestCursor {
 export type RequestsQuery = Omit<RequestQuery, 'after'> & { readonly cursors: readonly RequestCursor[] };
 
 export interface RequestPage {
-  /** The latest that match, in the order of their arrival. */
+  /** The latest records that match, in the order of their arrival. */
   readonly rows: readonly (KeptRecord & { readonly dataPlane: string })[];
-  /** A new leader does not know every data plane yet. Their cursors are kept. */
+  /**
+   * The cursors for the next query. They include those of data planes that a new leader does not know yet.
+   */
   readonly cursors: readonly RequestCursor[];
   readonly unanswered: readonly string[];
   readonly truncated: boolean;
-  /** The latest of the data planes' times. 0: unknown. */
+  /** The time since which all responding data planes have complete records, or 0 if that is unknown. */
   readonly completeSinceMs: number;
 }

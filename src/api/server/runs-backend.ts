@@ -1,4 +1,8 @@
-/** The part of the backend for runs, release commands and restarts. All of it is for the leader only. */
+/**
+ * The part of the API's backend (backend.ts) for runs, release commands and restarts, which
+ * control-plane/tasks/runs.ts implements on the leader. A run is a one-off command in a new sandbox of a
+ * function. A release command runs once for a deployment, before its revision starts.
+ */
 import type { RunRow } from '../../core/leader/types.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
 import type { TaskReply, TaskRequest, TerminalSize } from '../../core/model/task.ts';
@@ -8,14 +12,14 @@ import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
 export interface RunRequest {
   readonly requestId: RequestId;
   readonly name: FunctionName;
-  /** Empty: a shell. */
+  /** The program and its arguments. An empty list starts a shell. */
   readonly command: readonly string[];
-  /** Undefined: the one with the most traffic. */
+  /** The number of the revision, or undefined for the one with the most traffic. */
   readonly revision: number | undefined;
   readonly timeoutMs: number;
   readonly isAttached: boolean;
   readonly terminal: TerminalSize | undefined;
-  /** The variable TERM, for a terminal. */
+  /** The value of the variable TERM, for a terminal. */
   readonly term: string;
 }
 
@@ -28,12 +32,18 @@ export type ReleaseStart = StartedRun | { readonly waitsFor: string };
 
 export interface RunsBackend {
   start(request: RunRequest, by: ApiToken): Promise<StartedRun>;
-  /** @throws BatonError `not-found` if the outcome of the command is unknown */
+  /**
+   * Sends a request for a command's input or output to its worker.
+   * @throws BatonError `not-found` if the outcome of the command is unknown
+   */
   exchange(worker: WorkerId, request: TaskRequest): Promise<TaskReply>;
-  /** @param name undefined: of all functions */
+  /** Lists the commands of one function, or without `name` of all. */
   list(name: FunctionName | undefined): Promise<readonly RunRow[]>;
-  /** @returns only the name of its function if an earlier leader has lost it */
+  /**
+   * Stops a command, and returns its row. If an earlier leader has lost it, only the name of its function is
+   * returned.
+   */
   stop(id: SandboxId, isForced: boolean, by: ApiToken): Promise<RunRow | FunctionName>;
-  /** @returns the number of sandboxes that were replaced */
+  /** Replaces a function's sandboxes, and returns their number. */
   restart(name: FunctionName, by: ApiToken): Promise<number>;
 }

@@ -1,4 +1,8 @@
-/** The parts of the backend for alerts and scheduled backups. All of it is for the leader only. */
+/**
+ * The parts of the API's backend (backend.ts) for upkeep, which is alerts and scheduled backups. Services of
+ * the leader implement them (alerts.ts and scheduled-backups.ts in control-plane/upkeep). A receiver is a URL
+ * to which alerts are sent.
+ */
 import type { RequestId } from '../../core/model/metadata.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import type { BackupSchedule, Receiver } from '../../core/model/upkeep.ts';
@@ -14,21 +18,30 @@ export interface UpkeepChange {
 export type NewReceiver = Omit<Receiver, 'url' | 'isPaused'> & { readonly url: string };
 export type NewSchedule = Omit<BackupSchedule, 'credentials' | 'isPaused'>;
 
-/** The problems of `baton status`, one for each object. `isPlanned`: the join, removal or upgrade of a host explains it. */
+/**
+ * The problems of `baton status`, one for each object. One is planned if the join, removal or upgrade of a
+ * host explains it.
+ */
 export type CountedProblems = readonly { readonly kind: string; readonly isPlanned: boolean }[];
 
 export interface AlertsBackend {
-  /** @param brief the leader's status, without its workers and functions */
+  /**
+   * Returns the problems for the metric `baton_problems`.
+   * @param brief the leader's status, without its workers and functions
+   */
   countProblems(brief: api.ClusterStatus): CountedProblems;
   list(): api.AlertReceiver[];
   problems(): api.Problem[];
-  /** Replaces a receiver of the same name. */
+  /** Adds a receiver, or replaces the one of the same name. */
   add(receiver: NewReceiver, change: UpkeepChange): Promise<api.AlertReceiver>;
   remove(name: string, change: UpkeepChange): Promise<void>;
-  /** @throws BatonError `io` if the receiver does not accept the message */
+  /**
+   * Sends a test message.
+   * @throws BatonError `io` if the receiver does not accept it
+   */
   test(name: string): Promise<api.AlertReceiver>;
   resume(change: UpkeepChange): Promise<void>;
-  /** A receiver of the same name is left as it is. */
+  /** Restores a receiver from a backup. A present one of the same name is left as it is. */
   restore(receiver: Receiver, change: UpkeepChange): Promise<void>;
 }
 
@@ -41,8 +54,8 @@ export interface ScheduleBackend {
   run(change: UpkeepChange): Promise<api.RunBackupReply>;
   resume(change: UpkeepChange): Promise<api.RunBackupReply>;
   disable(change: UpkeepChange): Promise<void>;
-  /** A client has received a whole backup. */
+  /** Records that a client has received a whole backup. */
   noteManual(): Promise<void>;
-  /** A present schedule is left as it is. */
+  /** Restores the schedule from a backup. A present one is left as it is. */
   restore(schedule: BackupSchedule, change: UpkeepChange): Promise<void>;
 }

@@ -1,4 +1,8 @@
-/** Reads the last lines of a failed attempt from the workers, for the data plane that is about to write its dead letter. */
+/**
+ * Fetches the last log lines of an asynchronous call's failed attempt from the workers. A data plane asks the
+ * leader for them when it is about to write the call's dead letter, and leader-calls.ts passes that request
+ * here. The lines are stored with the dead letter.
+ */
 import { uidOfCall, type AttemptOutput, type OutputRequest } from '../../core/model/call.ts';
 import { NO_FILTER } from '../../core/model/query.ts';
 import type { DataPlaneId, SandboxId } from '../../lib/ids.ts';
@@ -8,9 +12,9 @@ import { encodeAttemptOutput } from '../../wire/call-codec.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { workerLogs } from '../monitoring/worker-logs.ts';
 
-/** A worker reads output a little after the response. */
+/** The wait before the query, because a worker reads a sandbox's output a little after the response. */
 const SETTLE_MS = 20;
-/** Queries to workers in flight. */
+/** The most queries to workers in flight. */
 const AT_ONCE = 4_096;
 const LINE_CHARACTERS = 1_000;
 
@@ -33,7 +37,7 @@ export class AttemptOutputs {
   async #read({ id, sandbox, fromMs, toMs }: OutputRequest): Promise<AttemptOutput['lines']> {
     const { ports, subjects, config, leader } = this.#term;
     if (this.#queries >= AT_ONCE) return undefined;
-    // The leader no longer knows the worker of a sandbox that has crashed.
+    // The leader no longer knows the worker of a sandbox that has crashed, so it then asks all.
     const known = leader.workerOf(sandbox as SandboxId);
     const workers = known
       ? [known]

@@ -1,4 +1,12 @@
-/** The scheduler of one leader over one stream, wired to the store and the bus. A replaced stream gets a new one. */
+/**
+ * The leader's index of the open asynchronous calls in one stream of the store. It connects the pure
+ * scheduler (core/calls/scheduler.ts) to the store and the bus: follower.ts feeds it the records, and it
+ * sends the scheduler's orders to the data planes, which run the calls. In a roll call, it asks each data
+ * plane which calls it has.
+ *
+ * Ended calls go on to settlement.ts and retention.ts. leader-calls.ts creates an index for each term, and a
+ * new one if the stream is replaced.
+ */
 import type { CallRecords, Patience } from '../../calls/records.ts';
 import { CallScheduler, type ScheduledFunction } from '../../core/calls/scheduler.ts';
 import { isRestarting } from '../../core/hosts/restart.ts';
@@ -24,7 +32,10 @@ import { Retention } from './retention.ts';
 import { Settlement } from './settlement.ts';
 
 const ROLL_CALL_MS = 1_000;
-/** Roll calls after the last open call has ended. They carry the final counts, and abort what still runs. */
+/**
+ * The number of roll calls after the last open call has ended. They carry the final counts, and abort calls
+ * that still run.
+ */
 const LAST_ROUNDS = 3;
 const RETRY_MS = 250;
 const CANCELS_AT_ONCE = 64;
@@ -41,7 +52,7 @@ export class CallIndex {
   readonly #records: CallRecords;
   readonly #alarm: Alarm;
   readonly #cancelling = new Set<FunctionUid>();
-  /** Calls of deleted functions that have ended, until the deletion's reply has reported them. */
+  /** The numbers of cancelled calls of deleted functions, until the deletion's reply has reported them. */
   readonly #orphansEnded = new Map<FunctionUid, number>();
   readonly #onFirstCall: () => void;
   hasSeenCalls = false;
@@ -94,7 +105,7 @@ export class CallIndex {
     this.retention.stop();
   }
 
-  /** The function was changed or deleted. */
+  /** Call this when a function was changed or deleted. */
   changed(uid: FunctionUid, isDeleted: boolean): void {
     if (isDeleted && this.scheduler.isPaused(uid)) this.follower.setPaused(uid, false).catch(() => undefined);
     if (isDeleted) this.retention.deleted(uid, this.follower.seq);
@@ -109,7 +120,10 @@ export class CallIndex {
     this.greet();
   }
 
-  /** A data plane that has just started learns the cluster's backlog limit from a roll call. */
+  /**
+   * Starts a few roll calls, from which a data plane that has just started learns the cluster's backlog
+   * limit.
+   */
   greet(): void {
     this.#roundsLeft = LAST_ROUNDS;
     this.#flushSoon();
@@ -122,26 +136,29 @@ export class CallIndex {
     this.#flushSoon();
   }
 
-  /** The calls of a deleted function that are cancelled, or about to be. */
+  /** Returns the number of a deleted function's calls that are cancelled, or about to be. */
   takeOrphanCount(uid: FunctionUid): number {
     const ended = this.#orphansEnded.get(uid) ?? 0;
     this.#orphansEnded.delete(uid);
     return ended + (this.scheduler.queues.get(uid)?.byAge.size ?? 0);
   }
 
-  /** The function's ended calls are settled up to this record. */
+  /** Returns the sequence number up to which the function's ended calls are settled. */
   settledSeq(uid: FunctionUid): number {
     return Math.min(this.follower.seq, this.settlement.firstUnsettledSeqOf(uid) - 1);
   }
 
-  /** These records of open calls were removed, which the follower does not report. Roll calls abort the calls that run. */
+  /**
+   * Call this after removing these records of open calls, because the follower reports no removals. Roll
+   * calls abort the calls that run.
+   */
   removed(heads: readonly CallHead[]): void {
     for (const { id, seq } of heads)
       if ((this.scheduler.head(id)?.seq ?? 0) <= seq) this.scheduler.forget(id);
     this.greet();
   }
 
-  /** Starts no further cancellation once its patience has ended. */
+  /** Cancels these calls. It starts no further cancellation once its patience has ended. */
   async cancel(
     heads: readonly CallHead[],
     why: string,
@@ -169,7 +186,7 @@ export class CallIndex {
     if (head.state === 'cancelled' && isNew && this.#host.raft.state.byUid(uid) === undefined)
       this.#orphansEnded.set(uid, (this.#orphansEnded.get(uid) ?? 0) + 1);
     this.scheduler.record(head);
-    // A record that was read has no size, and the follower delivers it too.
+    // A record that was read directly has no size, and is counted when the follower delivers it.
     if (head.storedBytes !== undefined) this.retention.record(head);
     this.#roundsLeft = LAST_ROUNDS;
     if (this.hasSeenCalls) return;
@@ -177,7 +194,10 @@ export class CallIndex {
     this.#onFirstCall();
   }
 
-  /** A data plane found no open record. Usually the follower is about to deliver the end. */
+  /**
+   * Reads a call of which a data plane found no open record. Usually the follower is about to deliver its
+   * end.
+   */
   async #check(id: CallId): Promise<void> {
     const known = this.scheduler.head(id);
     if (known === undefined) return;
@@ -234,7 +254,8 @@ export class CallIndex {
     if (isActive && nowMs >= this.#nextRollCallMs) {
       this.#nextRollCallMs = nowMs + ROLL_CALL_MS;
       this.#roundsLeft--;
-      // The restart of a host's worker would end the calls that start after the restart of its data plane.
+      // Restarting hosts are left out. The restart of a host's worker would end the calls that start after
+      // the restart of its data plane.
       const restarting = new Set(
         raft.state.tables.hosts
           .list()
@@ -254,7 +275,10 @@ export class CallIndex {
     if (isActive) this.#alarm.set(Math.min(this.#nextRollCallMs, dueMs));
   }
 
-  /** The calls of a deleted function, including those that a data plane accepted before it learnt of the deletion. */
+  /**
+   * Cancels the calls of a deleted function, including those that a data plane accepted before it learnt of
+   * the deletion.
+   */
   async #cancelAll(uid: FunctionUid): Promise<void> {
     if (this.#cancelling.has(uid)) return;
     const { raft, ports } = this.#host;

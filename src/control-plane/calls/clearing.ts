@@ -1,4 +1,8 @@
-/** Cancels or deletes all calls of a function. Both work in a full store. */
+/**
+ * Cancels or deletes all asynchronous calls of a function, for the API's operations (operations.ts). A
+ * cancelled call ends with a record that its caller can read, while a purge removes the records. Both work in
+ * a full store.
+ */
 import type { Purged, PurgeScope } from '../../api/server/calls-backend.ts';
 import type { CallRecords } from '../../calls/records.ts';
 import { asyncPolicy, type CallHead } from '../../core/model/call.ts';
@@ -11,7 +15,7 @@ import { PURGE_STEP } from './retention.ts';
 
 const WHY = 'canceled with all calls of its function';
 const CANCEL_BATCH = 5_000;
-/** For one batch of cancellations, and for the settlement of ended calls. */
+/** The time for one batch of cancellations, and for the settlement of ended calls. */
 const WAIT_MS = 3_000;
 const POLL_MS = 10;
 
@@ -19,11 +23,14 @@ export interface Clearing {
   readonly fn: FunctionRecord;
   readonly records: CallRecords;
   readonly clock: Clock;
-  /** The index, with every record that was written before. */
+  /** Returns the index, once it has every record that was written before. */
   readonly current: () => Promise<CallIndex>;
 }
 
-/** One batch of the calls that were open at `given`; 0: now. @returns `until` is 0 after the last batch */
+/**
+ * Cancels one batch of the calls that were open at the sequence number `given`, where 0 means now. The
+ * result's `until` is 0 after the last batch.
+ */
 export async function cancelAll(
   clearing: Clearing,
   given: number,
@@ -47,7 +54,9 @@ export async function purge(clearing: Clearing, scope: PurgeScope): Promise<Purg
   return { open, results, deadLetters };
 }
 
-/** Removes the records without a write for each, so a large backlog takes seconds. */
+/**
+ * Removes the records of the open calls without a write for each, so that a large backlog takes only seconds.
+ */
 async function purgeOpen(clearing: Clearing): Promise<number> {
   const { fn, records, current } = clearing;
   const index = await current();
@@ -63,7 +72,7 @@ async function purgeOpen(clearing: Clearing): Promise<number> {
     index.removed(heads.slice(from, at + 1));
     [from, bytes] = [at + 1, 0];
   }
-  // A call that was claimed or retried meanwhile has a later record.
+  // A call that was begun or retried meanwhile has a later record, so it is cancelled instead.
   await current();
   await cancel(
     clearing,

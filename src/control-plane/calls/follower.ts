@@ -1,8 +1,10 @@
 /**
- * Rebuilds the leader's index from the store, and then keeps it current.
+ * Reads the store of asynchronous calls for the leader's index (call-index.ts): first the records that are
+ * there, and then each new one. It also stores which functions are paused.
  *
- * The rebuild reads the open calls but no results. An open record is a leftover if its call has ended and is not settled yet. So the
- * store also holds a watermark, up to which all ended calls are settled, and the records after it are read too.
+ * The first read takes the open calls, but no results. An open record may be a leftover of a call that has
+ * ended and is not settled yet (settlement.ts). So the store also has a watermark, a sequence number up to
+ * which all ended calls are settled, and the records after it are read too.
  */
 import type { CallRecords } from '../../calls/records.ts';
 import type { CallHead } from '../../core/model/call.ts';
@@ -11,10 +13,13 @@ import type { RecordHead, StoreInfo } from '../../ports/call-store.ts';
 import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
 
 const WATERMARK = 'settled.seq';
-/** The next leader reads all records after the watermark before it runs a call, so a busy queue needs it more often than at each check. */
+/**
+ * The watermark is saved after this many records. The next leader reads all records after it before it runs a
+ * call, so a busy queue needs it more often than at each check.
+ */
 const WATERMARK_RECORDS = 500;
 const NO_BODY: Uint8Array = new Uint8Array(0);
-/** The record of a resume only has to reach the follower. */
+/** The lifetime of the record of a resume, which only has to reach the follower. */
 const RESUMED_TTL_SECONDS = 600;
 
 const pauseKey = (uid: FunctionUid): string => `pause.${uid.toString(36)}.state`;
@@ -22,17 +27,17 @@ const pauseKey = (uid: FunctionUid): string => `pause.${uid.toString(36)}.state`
 export interface FollowerHooks {
   onCall(head: CallHead): void;
   onPause(uid: FunctionUid, isPaused: boolean): void;
-  /** After each record, once the index is complete. */
+  /** Called after each record, once the index is complete. */
   onProgress(): void;
   /** Runs the work on one record, and drops a malformed one. */
   guard(work: () => void): void;
 }
 
 export class StoreFollower {
-  /** All records up to here were passed on. */
+  /** The sequence number up to which all records were passed on. */
   seq = 0;
   isCaughtUp = false;
-  /** Why {@link follow} last rejected. Cleared once it receives again. */
+  /** The reason why {@link follow} last rejected. It is cleared once records arrive again. */
   failure: Error | undefined;
   readonly #records: CallRecords;
   readonly #hooks: FollowerHooks;
@@ -53,13 +58,17 @@ export class StoreFollower {
     this.#following?.stop();
   }
 
-  /** Never resolves. After it has rejected, another call continues where this one ended. */
+  /**
+   * Follows the store, and never resolves. After it has rejected, another call continues where this one
+   * ended.
+   */
   async follow({ lastSeq }: StoreInfo): Promise<never> {
     const { store } = this.#records;
     if (!this.#hasScanned) {
-      // Read first: a previous leader may still be settling calls that the scan finds open.
+      // The watermark is read first, because a previous leader may still be settling calls that the scan
+      // finds open.
       const stored = await store.read(WATERMARK);
-      // One beyond its own record was saved after the stream had gone back.
+      // A watermark beyond its own record was saved after the stream had gone back, and is ignored.
       this.#watermark = stored !== undefined && Number(stored.meta) < stored.seq ? Number(stored.meta) : 0;
       await Promise.all(
         ['pause.>', callFilter('waiting')].map((filter) =>
@@ -92,7 +101,10 @@ export class StoreFollower {
     return this.seq - this.#lastSaveSeq >= WATERMARK_RECORDS;
   }
 
-  /** Does nothing at rest. @param unsettledSeq the first record of an ended call that is not settled yet */
+  /**
+   * Stores the watermark, unless no call has changed since the last one.
+   * @param unsettledSeq the first record of an ended call that is not settled yet
+   */
   async saveWatermark(unsettledSeq: number): Promise<void> {
     this.#lastSaveSeq = this.seq;
     const seq = Math.min(this.seq, unsettledSeq - 1);
@@ -100,7 +112,9 @@ export class StoreFollower {
     if (await this.#put(WATERMARK, `${seq}`)) this.#watermark = seq;
   }
 
-  /** @returns false: another write came first, or the store is full */
+  /**
+   * Stores whether a function is paused. It returns false if another write came first, or the store is full.
+   */
   setPaused(uid: FunctionUid, isPaused: boolean): Promise<boolean> {
     return this.#put(
       pauseKey(uid),

@@ -1,4 +1,9 @@
-/** Asynchronous calls during one term of leadership: keeps an index over the store's stream, and accepts the leader's own calls. */
+/**
+ * The leader's service for asynchronous calls during one term. Their records are in the store, a NATS stream,
+ * to which data planes write the calls that they accept. This file checks the store periodically, and keeps
+ * an index over it (call-index.ts), which assigns the calls to data planes. It also accepts the leader's own
+ * calls, those of triggers, and reports the queue's state.
+ */
 import type { QueueView } from '../../api/server/calls-backend.ts';
 import { CallRecords, isFull, noStore, STORE_FULL, type Written } from '../../calls/records.ts';
 import type { QueueFigures } from '../../core/calls/queue.ts';
@@ -22,37 +27,43 @@ import { CallIndex } from './call-index.ts';
 import { queueState, StoreNote } from './store-status.ts';
 import { StoreWatch } from './store-watch.ts';
 
-/** The first cold starts of a term go first. */
+/** The delay of the first check, so that the first cold starts of a term go first. */
 const START_MS = 200;
 const CHECK_MS = 5_000;
 const RETRY_MS = 500;
 const POLL_MS = 5;
-/** After this, the status is that of the last check. */
+/** How long the status waits for a new check. After that, it uses the last one. */
 const STATUS_MS = 500;
-/** The store's last record may have been removed, and is then never delivered. */
+/**
+ * How long `current` waits for the store's last record. That may have been removed, and is then never
+ * delivered.
+ */
 const CATCH_UP_MS = 1_000;
 
 /** A call that the leader makes, for a schedule or a source. Access rules do not apply to it. */
 export interface OwnCall {
-  /** The same parts give the same call, under any leader. The first part names the kind of trigger. Undefined: always a new call. */
+  /**
+   * The parts of the call's id. The same parts give the same call under any leader, and the first names the
+   * kind of trigger. Without a key, the call is always new.
+   */
   readonly key: readonly string[] | undefined;
-  /** Asked when the backlog is at a limit. True: the call is accepted all the same. */
+  /** Called when the backlog is at a limit. If it returns true, the call is accepted all the same. */
   readonly isReserved?: () => Promise<boolean>;
   readonly method: string;
   readonly target: string;
-  /** Stored with the call, in place of the hash of a request. */
+  /** A text that is stored with the call, in place of the hash of a request. */
   readonly fingerprint?: string;
-  /** As the function receives them, in lower case. Those of `ownHeaders` are added. */
+  /** The headers as the function receives them, in lower case. Those of `ownHeaders` are added. */
   readonly headers: CallHeaders;
   readonly body: Uint8Array;
 }
 
 export interface CallFigures {
-  /** Only those with open calls. */
+  /** The figures of the functions that have open calls. */
   readonly functions: readonly (readonly [name: string, figures: QueueFigures])[];
-  /** Those whose new calls are refused. */
+  /** The functions whose new calls are refused. */
   readonly full: readonly string[];
-  /** The share of the store that is in use; undefined: it does not respond. */
+  /** The share of the store that is in use, or undefined if the store does not respond. */
   readonly fill: number | undefined;
 }
 
@@ -114,23 +125,29 @@ export class LeaderCalls implements LeaderService {
     });
   }
 
-  /** @throws BatonError `unsupported` */
+  /**
+   * The access to the store's records.
+   * @throws BatonError `unsupported` if the replica has no store
+   */
   get records(): CallRecords {
     if (this.#records === undefined) throw noStore();
     return this.#records;
   }
 
-  /** Undefined while it is being rebuilt. */
+  /** The index, which is undefined while it is being rebuilt. */
   get index(): CallIndex | undefined {
     return this.#index?.follower.isCaughtUp === true ? this.#index : undefined;
   }
 
-  /** Undefined before the first check. */
+  /** The result of the last check of the store, which is undefined before the first. */
   get health(): StoreInfo | Error | undefined {
     return this.#records === undefined ? noStore() : this.#health;
   }
 
-  /** The index, with every call that was accepted before. @throws BatonError `unsupported`, `unavailable` or `not-leader` */
+  /**
+   * Returns the index, once it has every call that was accepted before.
+   * @throws BatonError `unsupported`, `unavailable` or `not-leader`
+   */
   async current(timeoutMs: number): Promise<CallIndex> {
     const { clock } = this.#host.ports;
     const endMs = clock.now() + timeoutMs;
@@ -157,14 +174,16 @@ export class LeaderCalls implements LeaderService {
 
   // ---- for triggers -------------------------------------------------------------------------------------------------
 
-  /** The id that {@link submit} gives a call with this key. */
+  /** Returns the id that {@link submit} gives a call with this key. */
   idOf(uid: FunctionUid, key: readonly string[]): Promise<CallId> {
     return this.records.idOf(uid, key, this.records.patience());
   }
 
   /**
-   * Resolves once the call is durable. A key is remembered while its call is open, and for at least ten minutes after the end.
-   * @throws BatonError `no-capacity` (a backlog or the store is full), `too-large`, `unsupported`, or `unavailable` (repeat with the same key)
+   * Enqueues a call, and resolves once it is durable. A key is remembered while its call is open, and for at
+   * least ten minutes after the end.
+   * @throws BatonError `no-capacity` (a backlog or the store is full), `too-large`, `unsupported`, or
+   * `unavailable` (repeat with the same key)
    */
   async submit(fn: FunctionRecord, call: OwnCall): Promise<{ readonly id: CallId; readonly isNew: boolean }> {
     const { records } = this;
@@ -179,7 +198,7 @@ export class LeaderCalls implements LeaderService {
     const id = await records.idOf(uid, key, isPatient);
     const info = await records.info(isPatient);
     const bytes = recordBytesOf(call);
-    // No `await` between this check and `admit`, so that concurrent submits count each other.
+    // There must be no `await` between this check and `admit`, so that concurrent submits count each other.
     const occupancy = this.occupancyOf(uid, this.index ?? (await this.current(CHECK_MS)));
     const refusal = refusalOf(name, occupancy, bytes) ?? (isFull(info) ? STORE_FULL : undefined);
     if (refusal !== undefined) {
@@ -208,7 +227,7 @@ export class LeaderCalls implements LeaderService {
     return { id, isNew: written.kind === 'written' };
   }
 
-  /** Includes the leader's own calls that the index does not have yet. */
+  /** Returns how full the backlogs are, including the leader's own calls that the index does not have yet. */
   occupancyOf(uid: FunctionUid, { scheduler, follower }: CallIndex): Occupancy {
     const indexed = scheduler.occupancyOf(uid);
     const uncounted = this.#uncounted;
@@ -236,7 +255,8 @@ export class LeaderCalls implements LeaderService {
     const isUnserved = index?.scheduler.isUnserved ?? false;
     return {
       ...queueState({
-        // A stream that responds and cannot be followed accepts calls, and none of them runs.
+        // A stream that responds but cannot be followed counts as failed, because it accepts calls and none
+        // of them runs.
         health: health instanceof Error ? health : (this.#index?.follower.failure ?? health),
         findings: this.#watch?.findings,
         isUnserved,
@@ -256,7 +276,7 @@ export class LeaderCalls implements LeaderService {
     return (scheduler?.counts.full ?? []).flatMap((uid) => scheduler?.queues.get(uid)?.name ?? []).sort();
   }
 
-  /** For metrics. Undefined while the index is being rebuilt. */
+  /** Returns the figures for metrics, or undefined while the index is being rebuilt. */
   figures(): CallFigures | undefined {
     const { health, index } = this;
     if (index === undefined) return undefined;

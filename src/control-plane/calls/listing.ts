@@ -1,4 +1,8 @@
-/** Lists calls: open ones from the leader's index, ended ones from the end of the stream backwards. */
+/**
+ * Lists asynchronous calls for the API (operations.ts). The open ones come from the leader's index. The index
+ * has no ended calls, so those are read from the store's stream, latest first. A stream can only be read
+ * forwards, so it is read in growing ranges from its end.
+ */
 import type { CallQuery, CallsBackend } from '../../api/server/calls-backend.ts';
 import type { CallRecords } from '../../calls/records.ts';
 import { isExpired } from '../../core/calls/transitions.ts';
@@ -8,7 +12,7 @@ import type { FunctionUid } from '../../lib/ids.ts';
 import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
 import type { CallIndex } from './call-index.ts';
 
-/** A stream can only be read forwards. Each range of it that is read is this many times as long as the one before. */
+/** Each range of the stream that is read is this many times as long as the one before. */
 const GROWTH = 8;
 
 export interface Listed {
@@ -47,7 +51,10 @@ function oldestOpen({ index: { scheduler }, exists }: Listed, { uid, prefix, lim
     .slice(0, limit);
 }
 
-/** @returns at least `limit` calls if there are as many, in no particular order */
+/**
+ * Returns the latest calls that ended in this state, in no particular order. There are at least `limit` if as
+ * many exist.
+ */
 async function latestEnded(
   listed: Listed,
   { uid, prefix, limit, before }: CallQuery,

@@ -1,4 +1,8 @@
-/** The API's operations on asynchronous calls. */
+/**
+ * The part of the API's backend for asynchronous calls: it lists, reads, cancels, retries, purges and pauses
+ * them. It works on the present term's service (leader-calls.ts), whose index has the open calls, and on the
+ * records in the store. A dead letter is a call that has failed for good, and a retry makes it open again.
+ */
 import type {
   CallQuery,
   CallsBackend,
@@ -23,7 +27,10 @@ import { LeaderCalls } from './leader-calls.ts';
 import { listCalls } from './listing.ts';
 import { inParallel } from './pool.ts';
 
-/** For the leader's index, and for the cancellations after a deletion. Shorter than the timeout of an API call. */
+/**
+ * How long an operation waits for the leader's index, and for the cancellations after a deletion. It is
+ * shorter than the timeout of an API call.
+ */
 const WAIT_MS = 4_000;
 const ROOM_POLL_MS = 50;
 const RETRY_BATCH = 500;
@@ -166,7 +173,10 @@ export class CallOperations implements CallsBackend {
     return index.takeOrphanCount(uid);
   }
 
-  /** Waits a little for the calls of the previous batch to end. @returns how many of these dead letters fit the function's share */
+  /**
+   * Returns how many of these dead letters fit the function's share of the queue. It first waits a little for
+   * the calls of the previous batch to end.
+   */
   async #fitting(fn: FunctionRecord, index: CallIndex, heads: readonly CallHead[]): Promise<number> {
     const count = (): number => {
       const room = roomOf(this.#calls.occupancyOf(fn.uid, index));
@@ -179,7 +189,10 @@ export class CallOperations implements CallsBackend {
     return count();
   }
 
-  /** A retry replaces a record with a smaller one, so a full stream does not refuse it. */
+  /**
+   * Checks the limits of the backlog. A retry replaces a record with a smaller one, so a full stream does not
+   * refuse it.
+   */
   #demandRoom({ uid, name }: FunctionRecord, index: CallIndex, bytes: number): void {
     const refusal = refusalOf(name, this.#calls.occupancyOf(uid, index), bytes);
     if (refusal !== undefined) throw new BatonError('no-capacity', refusal);
@@ -190,7 +203,9 @@ export class CallOperations implements CallsBackend {
     return { fn, records: calls.records, clock: this.#clock, current: () => calls.current(WAIT_MS) };
   }
 
-  /** @returns the new record, or the state of a call that is no dead letter */
+  /**
+   * Makes a dead letter open again. It returns the new record, or the state of a call that is no dead letter.
+   */
   async #retry(id: CallId): Promise<CallHead | string> {
     const { records, index } = this.#calls;
     const isPatient = this.#patience();
@@ -200,7 +215,7 @@ export class CallOperations implements CallsBackend {
       throw new BatonError('conflict', `call ${id} cannot be retried: ${call.head.error}`, {
         hint: 'read the message with nats stream get STREAM NUMBER, and publish a smaller one',
       });
-    // The call to `onFailure` is made from this record.
+    // The retry waits for the call's settlement, because the call to `onFailure` is made from this record.
     if (!(await this.#replica.until(WAIT_MS, () => index?.settlement.isUnsettled(call.head) !== true)))
       throw new BatonError('unavailable', `the outcome of call ${id} is not stored yet`, {
         hint: 'try again',

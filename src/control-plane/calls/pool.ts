@@ -1,4 +1,7 @@
-/** Runs the work on each item, with a bounded number at once. After a failure no further item starts. */
+/**
+ * A helper for the leader's bulk operations on asynchronous calls, such as cancelling or retrying many. It
+ * runs the work on each item, with at most `most` at once. After a failure no further item starts.
+ */
 export async function inParallel<T>(
   items: Iterable<T>,
   most: number,

@@ -1,7 +1,11 @@
 /**
- * Keeps the records of ended calls within their limit, and removes those of deleted functions.
+ * Limits the room that ended asynchronous calls take in the store, for call-index.ts. It counts the results
+ * and dead letters of each function, and evicts the oldest ones when they exceed their limit. It also removes
+ * those of deleted functions. A call is settled once its outcome is passed on and its open record is removed
+ * (settlement.ts).
  *
- *   EV1  the record of an end is removed only after its call is settled. Otherwise the open record would be current again, and run.
+ *   EV1  The record of an end is removed only after its call is settled. Otherwise the open record would be
+ *        current again, and run.
  */
 import type { CallRecords } from '../../calls/records.ts';
 import { keptLimit, type Use } from '../../core/calls/shares.ts';
@@ -15,16 +19,19 @@ import { callFilter, decodeCallHead, isEndKey } from '../../wire/call-codec.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { inParallel } from './pool.ts';
 
-/** NATS takes no write during a purge, so a large one has several steps. */
+/** The most that one purge removes. NATS takes no write during a purge, so a large one has several steps. */
 export const PURGE_STEP: Use = { calls: 10_000, bytes: 67_108_864 };
 /** A purge searches all blocks in its range. For this few records, single removals cost less. */
 const FEW_RECORDS = 16;
 const SWEEP_MS = 100;
 const RETRY_MS = 1_000;
 const EVICTIONS_AT_ONCE = 4;
-/** A sweep has events for its largest holders, and for each at most this often. */
+/** A sweep adds events only for the functions that use the most, and for each at most this often. */
 const EVENTS = { perSweep: 3, everyMs: 600_000 } as const;
-/** A new leader counts the ended calls after its index is complete, and slowly: they delay nothing. */
+/**
+ * The pace at which a new leader counts the ended calls. It begins after its index is complete, and is slow,
+ * because no call waits for it.
+ */
 const INVENTORY = { afterMs: 2_000, records: 4_000, pauseMs: 150 } as const;
 
 const STATES = { results: 'succeeded', deadLetters: 'failed' } as const;
@@ -34,15 +41,17 @@ export interface RetentionOptions {
   readonly host: Leadership;
   readonly records: CallRecords;
   readonly usage: QueueUsage;
-  /** EV1: the function's ended calls are settled up to here. */
+  /** Returns the sequence number up to which the function's ended calls are settled (EV1). */
   readonly settledSeq: (uid: FunctionUid) => number;
 }
 
 export class Retention {
-  /** The usage includes the calls that ended before this term. */
+  /** Whether the usage includes the calls that ended before this term. */
   isComplete = false;
   readonly #options: RetentionOptions;
-  /** Deleted functions, with the last record to remove. Later cancellations stay for their callers. */
+  /**
+   * The deleted functions, each with the last record to remove. Later cancellations stay for their callers.
+   */
   readonly #orphans = new Map<FunctionUid, number>();
   readonly #reportedMs = new Map<string, number>();
   #sweep: Timer | undefined;
@@ -53,7 +62,10 @@ export class Retention {
     this.#options = options;
   }
 
-  /** Call this once the index is complete. @param seq later records are passed to {@link record} */
+  /**
+   * Starts to count the records up to `seq`. Call this once the index is complete, and pass later records to
+   * {@link record}.
+   */
   start(seq: number): void {
     if (this.#inventory !== undefined) return;
     this.#countAfter(INVENTORY.afterMs, 0, seq);
@@ -81,7 +93,10 @@ export class Retention {
     this.#sweepIfDue(SWEEP_MS);
   }
 
-  /** Removes the function's settled records up to `seq`, also those that are not counted yet. @returns their number */
+  /**
+   * Removes the function's settled records up to `seq`, also those that are not counted yet, and returns
+   * their number.
+   */
   async remove(uid: FunctionUid, kind: KeptKind, seq: number): Promise<number> {
     const { records, usage, settledSeq } = this.#options;
     const untilSeq = Math.min(seq, settledSeq(uid));

@@ -1,8 +1,11 @@
 /**
- * Settles ended calls: submits the call to `onSuccess` or `onFailure`, and then removes the record that made the call open.
+ * Settles the asynchronous calls that have ended, for call-index.ts. It first submits the follow-up, the call
+ * that passes the outcome to the function in `onSuccess` or `onFailure`, if there is one. It then removes the
+ * record that made the call open.
  *
- *   SE1  the follow-up's id derives from the record of the end, so a repeat by this or another leader finds it and adds nothing;
- *   SE2  the open record is removed last, so a new leader finds every call whose follow-up may be missing.
+ *   SE1  The follow-up's id derives from the record of the end, so a repeat by this or another leader finds
+ *        it and adds nothing.
+ *   SE2  The open record is removed last, so a new leader finds every call whose follow-up may be missing.
  */
 import type { CallRecords, Patience } from '../../calls/records.ts';
 import { outcomeOf } from '../../calls/status.ts';
@@ -18,7 +21,10 @@ import { limits } from '../../lib/limits.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 
-/** Removals and follow-ups have separate bounds: in a full store, follow-ups wait for the space that removals free. */
+/**
+ * The most calls that each lane settles at once. Removals and follow-ups have separate lanes, because in a
+ * full store follow-ups wait for the space that removals free.
+ */
 const AT_ONCE = 128;
 const RETRY_MS = 1_000;
 
@@ -26,7 +32,7 @@ export interface SettlementOptions {
   readonly records: CallRecords;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Undefined only if a linearizable read confirms it. */
+  /** Finds a function. It returns undefined only if a linearizable read confirms that there is none. */
   readonly findFunction: (name: string) => Promise<FunctionRecord | undefined>;
   readonly onSkipped: (head: CallHead, why: string) => void;
 }
@@ -38,7 +44,7 @@ interface Lane {
 
 export class Settlement {
   readonly #options: SettlementOptions;
-  /** By the `seq` of the end. */
+  /** The calls that are not settled yet, by the sequence number of their end. */
   readonly #unsettled = new Map<number, CallHead>();
   readonly #removals: Lane = { waiting: new Set(), active: 0 };
   readonly #followUps: Lane = { waiting: new Set(), active: 0 };
@@ -97,7 +103,10 @@ export class Settlement {
     lane.active--;
   }
 
-  /** Ignores the backlog limits: the ended call has made room for it, in the share for which both count. */
+  /**
+   * Submits the follow-up. It ignores the backlog limits, because the ended call has made room for it, in the
+   * share for which both count.
+   */
   async #followUp(ended: CallHead): Promise<void> {
     const { records, clock, findFunction, onSkipped } = this.#options;
     if (ended.depth >= limits.callChain)

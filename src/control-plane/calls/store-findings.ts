@@ -1,10 +1,17 @@
-/** The findings of store-watch.ts as states of the queue, each with its host, its cause and the repair. */
+/**
+ * Turns the findings of store-watch.ts into states of the queue for `baton status`, each with its host, its
+ * cause and the repair. store-status.ts chooses among them. The queue is a NATS stream, of which several
+ * servers may each have a copy.
+ */
 import type { QueueState } from '../../api/server/calls-backend.ts';
 import type { StorageFault } from '../../lib/jetstream-health.ts';
 import type { StoreInfo } from '../../ports/call-store.ts';
 import { REWOUND, type StoreFindings } from './store-watch.ts';
 
-/** The leader has repaired the queue by then, so the loss is a problem only briefly, and a notice afterwards. */
+/**
+ * How long a stream that went back is shown. The leader repairs the queue, so the loss is a problem only
+ * briefly, and a notice afterwards.
+ */
 const REWOUND_MS = { problem: 60_000, notice: 86_400_000 } as const;
 
 const REFILL =
@@ -23,7 +30,7 @@ function causeOf({ kind, error }: StorageFault): string {
   return kind === 'full' ? 'the disk was full' : 'JetStream is off, as after a full disk';
 }
 
-/** Undefined: no server of the queue reports a failed write. */
+/** Returns the state for servers of the queue that have stopped storing, or undefined if none has. */
 export function storageState(
   findings: StoreFindings,
   health: StoreInfo | Error | undefined,
@@ -49,7 +56,7 @@ export function storageState(
   };
 }
 
-/** Undefined: all copies respond. */
+/** Returns the state for copies that do not respond, or undefined if all do. */
 export function copiesState(
   findings: StoreFindings,
   { silentCopies = [] }: StoreInfo,
@@ -66,7 +73,7 @@ export function copiesState(
   };
 }
 
-/** Undefined: the stream has not gone back lately. */
+/** Returns the state for a stream that has gone back to older contents, or undefined if it has not lately. */
 export function rewoundState({ rewoundMs }: StoreFindings, nowMs: number): QueueState | undefined {
   const ageMs = Math.abs(nowMs - rewoundMs);
   if (rewoundMs === 0 || ageMs > REWOUND_MS.notice) return undefined;

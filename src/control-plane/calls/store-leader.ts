@@ -1,4 +1,9 @@
-/** Surveys the queue's NATS servers after a slow check of the store, and asks a sick leader of the stream to step down. */
+/**
+ * Moves the leadership of the queue's stream away from a sick NATS server. The stream has a leader of its
+ * own, which NATS elects. store-watch.ts calls `suspect` after a slow check, or if a copy is silent. This
+ * file then surveys the servers for a few seconds, and asks that leader to hand over if `queueHandover` finds
+ * it sick.
+ */
 import type { CallRecords } from '../../calls/records.ts';
 import {
   queueHandover,
@@ -14,14 +19,14 @@ import type { Leadership } from '../leader/leadership.ts';
 
 const ROUNDS = 20;
 const ROUND_MS = 200;
-/** A sound leader of the stream responds sooner. */
+/** How long to wait for the stream's present leader. A sound one responds sooner. */
 const CONFIRM_MS = 500;
 
 export interface SurveyedStore {
   readonly records: CallRecords;
-  /** The last record that the leader has received. */
+  /** Returns the sequence number of the last record that baton's leader has received. */
   seq(): number;
-  /** The server's name, with its host if that is known. */
+  /** Returns the server's name, with its host if that is known. */
   describe(server: string): string;
 }
 
@@ -66,7 +71,10 @@ export class StoreLeader {
     return group && queueHandover({ silent, rounds, recordsPerSecond, ...group });
   }
 
-  /** JetStream may have elected another leader meanwhile. A sick one may not respond, and then the last response counts. */
+  /**
+   * Reads the stream's state again, because JetStream may have elected another leader meanwhile. A sick one
+   * may not respond, and then the last response counts.
+   */
   async #latestInfo(): Promise<StoreInfo | undefined> {
     const { records } = this.#store;
     await Promise.race([records.refresh().catch(() => undefined), sleep(this.#term.ports.clock, CONFIRM_MS)]);

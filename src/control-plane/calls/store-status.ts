@@ -1,4 +1,9 @@
-/** The state of the call store for `baton status`, and the note in Raft by which a lost stream is noticed. */
+/**
+ * Decides the state of the queue that `baton status` shows, for leader-calls.ts. The queue is the NATS stream
+ * that stores asynchronous calls. If it is lost, a new and empty one takes its place. So once it has had a
+ * call, a note with a hash of its identity is committed through Raft, by which a later leader notices the
+ * loss.
+ */
 import { createHash } from 'node:crypto';
 import type { QueueState } from '../../api/server/calls-backend.ts';
 import { isFull } from '../../calls/records.ts';
@@ -13,7 +18,7 @@ const LOSS_SHOWN_MS = 86_400_000;
 const MIB = 1_048_576;
 const LOST = 'the stream of the queue was lost, with all calls in it';
 
-/** The identity itself is the key of call ids, and must not be in the log. */
+/** Hashes the stream's identity. The identity itself is the key of call ids, and must not be in the log. */
 const streamOf = (identity: string): string =>
   createHash('sha256').update(identity).digest('hex').slice(0, 16);
 
@@ -25,12 +30,15 @@ export class StoreNote {
     this.#host = host;
   }
 
-  /** Undefined: no call was ever queued. */
+  /** The stored note, which is undefined if no call was ever queued. */
   get note(): CallStoreNote | undefined {
     return this.#host.raft.state.tables.callStore.note;
   }
 
-  /** Call this repeatedly: a proposal may fail. */
+  /**
+   * Stores the note for this stream, and reports a loss if it replaces another. Call this repeatedly, because
+   * a proposal may fail.
+   */
   async update(identity: string, hasCalls: boolean): Promise<void> {
     const { raft, ports, config } = this.#host;
     const before = this.note;
@@ -51,17 +59,17 @@ export class StoreNote {
 }
 
 export interface StoreFacts {
-  /** Undefined: not checked yet. */
+  /** The result of the last check, or undefined before the first. */
   readonly health: StoreInfo | Error | undefined;
-  /** Undefined: there is no store. */
+  /** The findings of store-watch.ts, or undefined if there is no store. */
   readonly findings: StoreFindings | undefined;
   readonly note: CallStoreNote | undefined;
-  /** Calls are open, and no data plane answers the roll calls. */
+  /** Whether calls are open, and no data plane responds to the leader's roll calls. */
   readonly isUnserved: boolean;
   readonly nowMs: number;
 }
 
-/** The cause of a failure comes before its symptoms. */
+/** Returns the state to show. The cause of a failure comes before its symptoms. */
 export function queueState(facts: StoreFacts): QueueState {
   const { findings, nowMs } = facts;
   if (findings === undefined) return streamState(facts);
@@ -74,7 +82,7 @@ export function queueState(facts: StoreFacts): QueueState {
 }
 
 function streamState({ health, note, isUnserved, nowMs }: StoreFacts): QueueState {
-  // A queue that has never held a call is no problem of the cluster.
+  // A queue that has never had a call is no problem of the cluster.
   const isUsed = note !== undefined;
   if (health === undefined) return { state: 'starting', isProblem: false, message: '', hint: '' };
   if (health instanceof Error) {

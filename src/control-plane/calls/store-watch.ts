@@ -1,9 +1,13 @@
 /**
- * Checks the call store by writing to it. A stream whose disk was full still answers reads, and one that was put back from a copy accepts
- * writes under sequence numbers that the leader has already passed.
+ * Checks the store of asynchronous calls every few seconds by writing a probe to it, for leader-calls.ts.
+ * Reading is not enough. A stream whose disk was full still serves reads, and one that was put back from a
+ * copy accepts writes under sequence numbers that the leader has already passed. Such a stream is rewound,
+ * and the leader then rebuilds its index.
  *
- *   QW1  a failure counts once two checks in a row have found it: elections and restarts of NATS are shorter;
- *   QW2  only an acknowledged write proves that the stream went back. A read may come from a server that is cut off.
+ *   QW1  A failure counts once two checks in a row have found it, because elections and restarts of NATS
+ *        are shorter.
+ *   QW2  Only an acknowledged write proves that the stream went back. A read may come from a server that is
+ *        cut off.
  */
 import { isFull, type CallRecords } from '../../calls/records.ts';
 import { natsServerOf } from '../../core/model/host.ts';
@@ -16,7 +20,10 @@ import { StoreLeader } from './store-leader.ts';
 const CHECK_MS = 3_000;
 /** After a check that takes longer, the stream's leader is compared with its followers. */
 const SLOW_CHECK_MS = 300;
-/** Its header has the time at which the stream last went back, for later leaders. */
+/**
+ * The key of the probe's record. Its header has the time at which the stream last went back, for later
+ * leaders.
+ */
 const PROBE_KEY = 'probe.leader.write';
 const NO_BODY: Uint8Array = new Uint8Array(0);
 
@@ -27,14 +34,17 @@ export interface StoreFindings {
   readonly writeError: Error | undefined;
   readonly faults: readonly StorageFault[];
   readonly silentCopies: readonly string[];
-  /** On the wall clock; 0: never. */
+  /** The wall-clock time at which the stream last went back, or 0 if it never did. */
   readonly rewoundMs: number;
-  /** Undefined: `baton host` does not manage that server. */
+  /** Returns a NATS server's host, or undefined if `baton host` does not manage that server. */
   readonly hostOf: (server: string) => string | undefined;
 }
 
 export interface WatchedIndex {
-  /** The stream that the index follows, and its last record there. Undefined: there is no index yet. */
+  /**
+   * Returns the stream that the index follows and its last record there, or undefined if there is no index
+   * yet.
+   */
   position(): { readonly identity: string; readonly seq: number } | undefined;
   rebuild(): void;
 }
@@ -122,7 +132,9 @@ export class StoreWatch {
     );
   }
 
-  /** A cluster that has never queued a call writes nothing. @returns the silent copies */
+  /**
+   * Writes the probe, unless the cluster has never queued a call, and returns the copies that do not respond.
+   */
   async #checkStream(): Promise<readonly string[]> {
     const position = this.#index.position();
     if (position === undefined) return [];
@@ -151,7 +163,8 @@ export class StoreWatch {
     if (result.kind !== 'written') return;
     // New calls may have taken the sequence numbers past those that the index knows, so the probe's own record counts too.
     const isProbeLost = this.#probe?.identity === identity && expectedSeq < this.#probe.seq;
-    // QW2. A new stream begins at 1 too, and is reported as a loss.
+    // The write proves that the stream went back (QW2), unless it is a new one. That begins at 1 too, and is
+    // reported as a loss.
     const isRewound =
       (isProbeLost || result.seq <= followedSeq) && (await this.#records.refresh()).identity === identity;
     this.#probe = { identity, seq: result.seq };

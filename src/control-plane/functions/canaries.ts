@@ -1,10 +1,14 @@
-/** The control plane's part in canaries: proposes the leader's verdicts. */
+/**
+ * Commits the leader's verdict on a canary, a deployment whose traffic rises in steps while it is compared
+ * with the earlier revision. core/leader decides the verdict and emits it as an effect, which publisher.ts
+ * passes here.
+ */
 import type { LeaderEffect } from '../../core/leader/types.ts';
 import { explain } from '../../lib/errors.ts';
 import type { ControlPlanePorts } from '../config.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
 
-/** The leader repeats a verdict that does not take effect, so a failure is only logged. */
+/** Proposes the verdict. The leader repeats one that does not take effect, so a failure is only logged. */
 export function proposeVerdict(
   raft: RaftDriver,
   { clock, logger }: Pick<ControlPlanePorts, 'clock' | 'logger'>,

@@ -1,4 +1,9 @@
-/** Gives commands their places in the order that core/metadata/order-table.ts enforces, and explains its refusals. */
+/**
+ * Gives each command that changes a function its place in the order of commands, `begunAt`, which is a log
+ * index. The state machine refuses a command as overtaken if it would change a value, such as the traffic,
+ * that a later one has chosen (core/metadata/order-table.ts). So a slow deployment cannot undo a newer one.
+ * registrations.ts attaches the order to its commands, and uses the errors here to explain a refusal.
+ */
 import { commitText } from '../../api/resources/audit.ts';
 import type { ClosePreviewRequest, PutRequest, RouteRequest } from '../../api/server/backend.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
@@ -19,7 +24,10 @@ import type { Replica } from '../replica.ts';
 interface Placed extends Pick<PutRequest, 'begunAt' | 'author'> {
   /** The index of an earlier step of the same change, if it has one. */
   readonly startedAt?: number | undefined;
-  /** As in {@link Order}. Default: the command chooses only the values that it changes. */
+  /**
+   * The values that the command chooses even if it does not change them. By default it chooses only those
+   * that it changes.
+   */
   readonly stated?: readonly ValueName[];
 }
 
@@ -33,7 +41,7 @@ export class CommandOrder {
     this.#clock = clock;
   }
 
-  /** @returns the command's `begunAt` */
+  /** Commits an entry that changes nothing, and returns its index as the command's `begunAt`. */
   async begin(by: ApiToken): Promise<number | undefined> {
     const { term } = this.#replica.term().fence;
     const driver = this.#replica.driver();
@@ -47,12 +55,16 @@ export class CommandOrder {
     return driver.state.indexOf(requestId);
   }
 
-  /** Call it when the request arrives: one without `begunAt` begins then, after all commands that have an entry. */
+  /**
+   * Returns the order of a request. Call it when the request arrives, because one without `begunAt` begins
+   * then, after all commands that have an entry.
+   */
   of(kind: ChoiceKind, { begunAt, startedAt, author, stated = [] }: Placed, by: ApiToken): Order {
     const arrival = this.#replica.driver().state.appliedIndex + 1;
     return {
       choice: {
-        // An index in the future, as from a log that was replaced since, would overtake the commands to come.
+        // The place is capped, because an index in the future, as from a log that was replaced since, would
+        // overtake the commands to come.
         begunAt: Math.min(begunAt ?? startedAt ?? arrival, arrival),
         kind,
         token: by.name,
@@ -78,7 +90,10 @@ export class CommandOrder {
   }
 }
 
-/** A client without a place in the order that sends back what it has read states nothing, so it chooses only its changes. */
+/**
+ * Returns the values that a deployment chooses even without changing them. There are none if a client without
+ * a place in the order sends back a document that it has read.
+ */
 export function statedByDeployment(request: PutRequest): ValueName[] {
   const { begunAt, ifGeneration, written, percent, secrets, inheritedSettings = [] } = request;
   if (begunAt === undefined && (ifGeneration !== undefined || isReadBack(written.present))) return [];
@@ -87,14 +102,18 @@ export function statedByDeployment(request: PutRequest): ValueName[] {
   return percent > 0 ? ['existence', 'traffic', ...stated] : ['existence', ...stated];
 }
 
-/** The same holds for shares of traffic, which a client reads in the form in which it writes them. */
+/**
+ * Returns those values for a change of routes. A client reads shares of traffic in the form in which it
+ * writes them, so they count only with a place in the order, or in a rollback.
+ */
 export function statedByRoute({ routes, begunAt, isRollback }: RouteRequest): ValueName[] {
   return routes !== 'keep' && (begunAt !== undefined || isRollback) ? ['traffic'] : [];
 }
 
 /**
- * After a failover, an earlier command may have replaced routes that did not start, before their own command was repeated.
- * @param generation the function's, after that command
+ * Checks that a command's choice of traffic still stands. After a failover, an earlier command may have
+ * replaced routes that did not start, before their own command was repeated.
+ * @param generation the function's generation after that command
  * @throws BatonError `conflict`
  */
 export function demandStillChosen(
@@ -115,7 +134,7 @@ export function demandStillChosen(
   );
 }
 
-/** The error for a command that a later one has overtaken. */
+/** Returns the error for a command that a later one has overtaken. */
 export function overtakenError(
   name: FunctionName,
   overtaker: Overtaker | undefined,
@@ -133,7 +152,7 @@ export function overtakenError(
   });
 }
 
-/** Such as `the rollback to revision 3 (generation 7, token ci, 2026-03-01 09:30:12 UTC)`. */
+/** Returns a text such as `the rollback to revision 3 (generation 7, token ci, 2026-03-01 09:30:12 UTC)`. */
 function choiceText({ choice, revision, generation }: LatestChoice): string {
   const change: Record<ChoiceKind, string> = {
     deployment: `the deployment of revision ${revision}`,

@@ -29,7 +29,10 @@ export interface Writes {
   readonly files: readonly WrittenFile[];
 }
 
-/** A preview keeps no data in any case, and the trial of a revision in use only tests new secrets. */
+/**
+ * Whether the check does not apply. A preview keeps no data in any case, and the trial of a revision in use
+ * only tests new secrets.
+ */
 function isExempt(record: FunctionRecord | undefined, request: PutRequest): boolean {
   if (settingsAfter(record?.settings, request)?.preview !== undefined) return true;
   return record !== undefined && revisionInUse(record, request) !== undefined;
@@ -59,7 +62,10 @@ export async function demandNoHeldDatabase(
   if (refused !== undefined) throw refused;
 }
 
-/** @param record undefined: the function is new */
+/**
+ * Returns the refusal if the files include a database that would be lost.
+ * @param record is undefined if the function is new
+ */
 export function databaseRefusalOf(
   record: FunctionRecord | undefined,
   request: PutRequest,
@@ -90,7 +96,10 @@ export function databaseRefusalOf(
   });
 }
 
-/** @param used the mounts of the revisions in use, which may have the file's data already */
+/**
+ * Returns the commands and flags that put these files on volumes, for the hint.
+ * @param used the mounts of the revisions in use, which may have the file's data already
+ */
 function stepsToKeep(
   name: string,
   sandbox: SandboxSpec,
@@ -109,7 +118,7 @@ function stepsToKeep(
     commands.push(`baton volume add ${volume} --for ${name}`);
     return flagOf(mountOf(`${volume}:${path}:file`));
   });
-  // Volumes rule out both.
+  // Volumes rule out both cloning and pausing.
   if (sandbox.clone === true) flags.push('--set clone-');
   if ((sandbox.keepPausedMs ?? 0) > 0) flags.push('--set keepPaused-');
   const add = commands.length === 0 ? '' : `run ${commands.join(' && ')} on its host, and `;

@@ -1,4 +1,8 @@
-/** The leader's part in previews: it keeps them apart from other functions, and deletes them when they expire. */
+/**
+ * The leader's part in previews, which are temporary copies of functions, named `NAME--PREVIEW`. A tag has an
+ * address of the same form, so the checks here keep deployments and changes of tags from mixing the two.
+ * `PreviewExpiry` is the leader's service that deletes previews when they expire.
+ */
 import { invalidField } from '../../api/resources/invalid.ts';
 import type { Applied, MetadataState } from '../../core/metadata/metadata-state.ts';
 import { joinAddress, splitAddress } from '../../core/model/address.ts';
@@ -10,14 +14,18 @@ import type { Timer } from '../../ports/system.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import type { LeaderService } from '../leader/service.ts';
 
-/** The wall clock may jump, so it is polled. */
+/** The interval at which expiries are checked. The wall clock may jump, so it is polled. */
 const POLL_MS = 1_000;
-/** Deletions that are proposed at a time. */
+/** The most deletions that are proposed at a time. */
 const BATCH = 100;
 
 type Functions = Pick<MetadataState, 'get'>;
 
-/** @param settings those after the deployment @throws BatonError `invalid-argument`; `conflict` if the name is taken */
+/**
+ * Checks the deployment of a preview.
+ * @param settings the function's settings after the deployment
+ * @throws BatonError `invalid-argument`; `conflict` if the name is taken
+ */
 export function demandValidPreview(
   functions: Functions,
   name: FunctionName,
@@ -46,7 +54,7 @@ export function demandValidPreview(
     });
 }
 
-/** A preview would get the requests for a tag of its name. @returns an error `conflict` */
+/** Returns a `conflict` error if a tag has the address of a preview, which would get that tag's requests. */
 export function tagRefusalOf(
   functions: Functions,
   name: FunctionName,
@@ -102,7 +110,10 @@ export class PreviewExpiry implements LeaderService {
     });
   }
 
-  /** A deployment that renews the preview meanwhile changes the generation, and wins. The next poll repeats a failure. */
+  /**
+   * Deletes an expired preview. A deployment that renews it meanwhile changes the generation, and wins. After
+   * a failure, the next poll tries again.
+   */
   async #delete({ uid, name, generation }: FunctionRecord): Promise<void> {
     const { raft, ports } = this.#term;
     const requestId = { base: raft.state.appliedIndex, nonce: `expiry-${uid}-${generation}` };

@@ -1,4 +1,7 @@
-/** Refuses a deployment that exceeds a quota before its trial runs. The state machine decides again. */
+/**
+ * Refuses a deployment that would exceed a quota, so that registrations.ts runs no release command or trial
+ * for it. It computes the function's record as the state machine would, and that decides again at the commit.
+ */
 import type { PutRequest } from '../../api/server/backend.ts';
 import { deploy } from '../../core/metadata/changes.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
@@ -7,7 +10,7 @@ import type { FunctionName } from '../../lib/ids.ts';
 import { refusal } from '../raft/refusals.ts';
 
 /**
- * @param requests each is checked as if the earlier ones were applied
+ * Checks the requests, each as if the earlier ones were applied.
  * @throws BatonError `no-capacity` with the figures
  */
 export function demandWithinQuotas(state: MetadataState, requests: readonly PutRequest[]): void {

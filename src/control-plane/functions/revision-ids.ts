@@ -1,6 +1,8 @@
 /**
- * Proposes revision ids from the leader's clock. A log index would be assigned twice after a restore, a recovery or a directory that was put
- * back, while workers and data planes still hold the earlier revision under it (docs/internals/adr/0030-replaced-history.md).
+ * Gives a new revision its id from the leader's clock, when replica.ts proposes the command. A log index
+ * would not do. It would be assigned twice after a restore, a recovery or a directory that was put back,
+ * while workers and data planes still have the earlier revision under it
+ * (docs/internals/adr/0030-replaced-history.md).
  */
 import type { ProposedCommand } from '../../core/model/metadata.ts';
 import { revisionId } from '../../lib/ids.ts';

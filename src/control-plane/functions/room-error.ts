@@ -1,9 +1,16 @@
-/** The error of a command whose change is stored, and whose revision gets no sandbox (core/leader/rollouts/room-waits.ts). */
+/**
+ * Creates the errors that settler.ts throws when a command's change is stored, but its revision gets no
+ * sandbox. The leader's diagnosis comes from core/leader/rollouts/room-waits.ts, and each error names the
+ * cause and the remedy.
+ */
 import type { NextTry, RoomWait } from '../../core/leader/rollouts/room-waits.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 
-/** Its code is `timeout`, because the change may still take effect. */
+/**
+ * Returns the error for a revision that has no room or does not start. Its code is `timeout`, because the
+ * change may still take effect.
+ */
 export function roomError(name: FunctionName, wait: Exclude<RoomWait, { kind: 'coming' }>): BatonError {
   const error = (state: string, hint: string): BatonError =>
     new BatonError('timeout', `${name}: the change is stored, but revision ${wait.number} ${state}`, {
@@ -36,7 +43,7 @@ export function roomError(name: FunctionName, wait: Exclude<RoomWait, { kind: 'c
   }
 }
 
-/** The error of a choice that a later command has replaced, while neither has come to serve. */
+/** Returns the error for a choice that a later command has replaced, while neither has come to serve. */
 export function replacedError(name: FunctionName): BatonError {
   return new BatonError(
     'timeout',

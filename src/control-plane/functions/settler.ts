@@ -1,4 +1,9 @@
-/** Waits for data planes to follow each change of routes, and commits the routes as settled (core/metadata/settled-routes.ts). */
+/**
+ * The leader's service that completes each change of a function's routes, which divide its traffic among
+ * revisions. It waits until the data planes follow the new routes and those serve, and then commits them as
+ * settled (core/metadata/settled-routes.ts). Until then, the function can fall back to its last settled
+ * routes. registrations.ts waits here before it replies, and the service also works when nobody waits.
+ */
 import type { RoomWait } from '../../core/leader/rollouts/room-waits.ts';
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import { areSameRoutes } from '../../core/metadata/settled-routes.ts';
@@ -14,12 +19,12 @@ import type { LeaderService } from '../leader/service.ts';
 import { inTurn } from '../tasks/claims.ts';
 import { replacedError, roomError } from './room-error.ts';
 
-/** For sandboxes that no live data plane waits for. */
+/** The interval of the polls for sandboxes that no live data plane waits for. */
 const POLL_MS = 100;
 const RETRY_MS = 1_000;
 /** How long a command waits for a revision that lacks room or fails to start. A last attempt may add to it. */
 const ROOM_WAIT_MS = 10_000;
-/** The same while the last sandbox exits, or a start has only just begun. */
+/** How long a command waits while the last sandbox exits, or a start has only just begun. */
 const URGENT_WAIT_MS = 45_000;
 
 function patienceOf(wait: RoomWait): number {
@@ -27,7 +32,10 @@ function patienceOf(wait: RoomWait): number {
   return wait.kind === 'down' && wait.nextTry !== 'backoff' ? 0 : ROOM_WAIT_MS;
 }
 
-/** The cause may claim that nothing took effect, but the caller's change did. */
+/**
+ * Returns the error for a failure after the change. Its cause may state that nothing took effect, but the
+ * caller's change did.
+ */
 const unconfirmed = (name: FunctionName, cause: unknown): BatonError =>
   new BatonError('outcome-unknown', `${name} was changed, but its rollout is not confirmed`, {
     hint: 'retry with the same request id: it takes effect only once',
@@ -79,8 +87,9 @@ export class RouteSettler implements LeaderService {
   }
 
   /**
-   * The same for a command that chooses the serving code. It waits longer while room is being made, or a start is repeated.
-   * @param mustStart a function without sandboxes gets one, and the command waits for it
+   * Acts as {@link untilFollowed}, for a command that chooses the serving code. It waits longer while room is
+   * being made, or a start is repeated.
+   * @param mustStart whether a function without sandboxes gets one, for which the command then waits
    * @throws BatonError `timeout` if a revision gets no room, or does not start
    */
   async untilServing(uid: FunctionUid, specIndex: number, mustStart: boolean): Promise<Laggards> {
@@ -122,6 +131,7 @@ export class RouteSettler implements LeaderService {
     return record.settled?.isChoice !== true || this.#commitOutcome(record, 'confirmed');
   }
 
+  /** Commits that the routes have failed to start, if the leader has found that. */
   async #storeFailure(record: FunctionRecord): Promise<void> {
     const { leader, raft } = this.#term;
     // UPGRADE(0.11): until the first deployment, the log must stay readable for that release.
@@ -130,7 +140,10 @@ export class RouteSettler implements LeaderService {
       await this.#commitOutcome(record, 'failed');
   }
 
-  /** Nobody may be waiting: for a canary's step, after a failover, or when a revision starts late. */
+  /**
+   * Repeats attempts to settle the routes. No caller need be waiting, as for a canary's step, after a
+   * failover, or when a revision starts late.
+   */
   async #pursue(record: FunctionRecord): Promise<void> {
     this.#pursued.add(record.specIndex);
     do {
@@ -169,7 +182,8 @@ export class RouteSettler implements LeaderService {
       else await this.#storeFailure(current);
       if (progress === 'serving' || progress === 'resting') return laggards;
       if (progress === 'stalled' || ports.clock.now() >= deadlineMs) {
-        // Those that follow the change go back once a last good revision has a sandbox.
+        // All live data planes count as laggards, because those that follow the change go back once a last
+        // good revision has a sandbox.
         const live = current.specIndex === specIndex ? leader.dataPlanes().filter((row) => row.live) : [];
         return [...new Set([...laggards, ...live.map(({ id }) => id)])];
       }
@@ -190,7 +204,7 @@ export class RouteSettler implements LeaderService {
     });
   }
 
-  /** @returns false if the function has changed meanwhile */
+  /** Commits the outcome of the routes, and returns false if the function has changed meanwhile. */
   async #commitOutcome(
     { name, specIndex, generation }: FunctionRecord,
     outcome: RoutesOutcome,
@@ -220,7 +234,7 @@ export class RouteSettler implements LeaderService {
     }
   }
 
-  /** Ends early with the term. */
+  /** Waits for this time, or until the term ends. */
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#term.ports.clock.after(ms, () => {

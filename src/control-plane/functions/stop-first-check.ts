@@ -1,4 +1,9 @@
-/** A revision with `stopFirst` runs alone, so it shares the traffic with no other. */
+/**
+ * Refuses deployments and changes of traffic that conflict with `stopFirst`. A revision with that key has one
+ * sandbox, which exits before the next starts, so it cannot share the traffic with another revision. The key
+ * is derived, instead of set by the user, for a function that writes to a volume. deployment-checks.ts and
+ * registrations.ts call these checks.
+ */
 import type { PutRequest } from '../../api/server/backend.ts';
 import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';
 import { percentOf, type FunctionRecord, type Revision } from '../../core/model/function.ts';
@@ -17,7 +22,7 @@ function volumeReason({ spec }: Pick<Revision, 'spec'>): string {
   return `a function that writes to volume ${volumes} runs only one sandbox by default`;
 }
 
-/** @param revisions those that exclude each other */
+/** Returns the error for a change that needs these revisions at once, although they exclude each other. */
 function refusal(name: string, what: string, revisions: readonly Numbered[]): BatonError {
   const keyed = revisions.filter(({ spec }) => spec.routing.stopFirst === true);
   const derived = keyed.every(({ spec }) => isDerived(spec)) ? keyed.at(-1) : undefined;
@@ -31,7 +36,10 @@ function refusal(name: string, what: string, revisions: readonly Numbered[]): Ba
 const withTraffic = (record: FunctionRecord): Revision[] =>
   record.revisions.filter(({ id }) => percentOf(record, id) > 0);
 
-/** @throws BatonError `conflict` */
+/**
+ * Refuses a canary or partial traffic if the new revision and one with traffic exclude each other.
+ * @throws BatonError `conflict`
+ */
 export function demandWholeTraffic(record: FunctionRecord | undefined, request: PutRequest): void {
   const { name, spec, percent, canary } = request;
   if (record === undefined || (percent === 100 && canary === undefined)) return;
@@ -42,7 +50,8 @@ export function demandWholeTraffic(record: FunctionRecord | undefined, request: 
 }
 
 /**
- * A derived limit of one sandbox must not take capacity that callers are using.
+ * Refuses a derived `stopFirst` while several sandboxes serve. Its limit of one must not take capacity that
+ * callers are using.
  * @throws BatonError `conflict`
  */
 export function demandOneServing(
@@ -63,6 +72,7 @@ export function demandOneServing(
     );
 }
 
+/** Returns the error for a split of traffic between revisions that exclude each other. */
 export function splitRefusalOf(
   record: FunctionRecord | undefined,
   { name, routes }: RouteFunction,

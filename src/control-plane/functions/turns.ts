@@ -1,7 +1,8 @@
 /**
- * Keeps a command from waiting for the trial of an earlier one. A trial is in the way if it has the room that a start needs, or the
- * function's only turn with `stopFirst`. It then stops, and its command repeats it after the later commands have ended.
- * Deployments, changes of traffic or secrets, and restarts all take part.
+ * Keeps a command from waiting for the trial of an earlier one, which is a test start of a sandbox. A trial
+ * is in the way if it has the room that a start needs, or if `stopFirst` allows the function only that one
+ * sandbox. It then gives way: it stops, and its command repeats it after the later commands have ended.
+ * Deployments, changes of traffic or secrets, and restarts each register a `Turn` here while they run.
  */
 import type { RequestId } from '../../core/model/metadata.ts';
 import type { FunctionName } from '../../lib/ids.ts';
@@ -15,23 +16,23 @@ const EXIT_MS = 5_000;
 
 interface Arrival {
   readonly name: FunctionName;
-  /** The attempts of one request do not give way to each other. */
+  /** The id of the request, whose attempts do not give way to each other. */
   readonly requestId?: RequestId;
-  /** The command's place in the order. Default: it begins on arrival. */
+  /** The command's place in the order. By default it begins on arrival. */
   readonly begunAt?: number | undefined;
 }
 
 /** One request of a command, from its arrival to its reply. */
 export interface Turn extends Arrival {
   readonly begunAt: number;
-  /** Orders the requests that have the same place. */
+  /** The number that orders requests with the same place. */
   readonly number: number;
   isCanceled: boolean;
-  /** Of its running trial. `isSole`: no other sandbox of the function can run beside it. */
+  /** The request's running trial. It is sole if no other sandbox of the function can run beside it. */
   trial: { readonly stop: AbortController; readonly isSole: boolean } | undefined;
-  /** Its last trial was stopped for a later command. */
+  /** Whether its last trial was stopped for a later command. */
   hasGivenWay: boolean;
-  /** When it has last stopped a trial for its room. */
+  /** The time at which it last stopped another's trial for the room. */
   tookRoomMs: number;
 }
 
@@ -109,7 +110,8 @@ export class Turns {
   }
 
   /**
-   * For a trial or a release command that lacks room. The trials of earlier commands give way.
+   * Makes the trials of earlier commands give way. Call this for a trial or a release command that lacks
+   * room.
    * @returns whether their room may still come
    */
   takeRoom(turn: Turn): boolean {
@@ -121,7 +123,10 @@ export class Turns {
     return nowMs - turn.tookRoomMs < EXIT_MS;
   }
 
-  /** For the wait after a change that needs new sandboxes. The trials of earlier commands give way whenever those cannot start. */
+  /**
+   * Runs the wait after a change that needs new sandboxes. The trials of earlier commands give way whenever
+   * those cannot start.
+   */
   async whileStarting<Result>(turn: Turn, wait: () => Promise<Result>): Promise<Result> {
     const { leader, ports, raft } = this.#replica.term();
     const check = (): void => {

@@ -23,17 +23,25 @@ interface Departure {
   readonly mounts: readonly VolumeMount[];
 }
 
-/** Until a change has taken over, the callers are still with the routes that last served. */
+/**
+ * Returns the function with the routes that last served. Until a change has taken over, the callers are still
+ * with those.
+ */
 const asServed = (record: FunctionRecord): FunctionRecord =>
   isSettled(record) ? record : { ...record, routes: record.settled?.routes ?? record.routes };
 
-/** The writable mounts of the revision with most traffic, and of the one that still has its callers. */
+/**
+ * Returns the writable mounts of the revision with most traffic, and of the one that still has its callers.
+ */
 function mountsInUse(record: FunctionRecord): VolumeMount[] {
   const all = [record, asServed(record)].flatMap((one) => writableMounts(mainRevision(one).spec.sandbox));
   return all.filter((mount) => mount === all.find(({ name }) => name === mount.name));
 }
 
-/** @param unmounted the volumes that the command leaves on purpose */
+/**
+ * Finds a revision that gains traffic, and lacks a volume in use.
+ * @param unmounted the volumes that the command leaves on purpose
+ */
 function departureOf(
   before: FunctionRecord,
   after: FunctionRecord,
@@ -47,7 +55,10 @@ function departureOf(
     .find(({ mounts }) => mounts.length > 0);
 }
 
-/** A revision that is bound to another id has other data under the volume's name. */
+/**
+ * Whether the revision mounts this volume's data. One that is bound to another id has other data under the
+ * volume's name.
+ */
 function hasData({ spec }: Revision, { name, id }: VolumeMount): boolean {
   const own = mountsOf(spec.sandbox).find((mount) => mount.name === name && !mount.isTemporary);
   return own !== undefined && (own.id === undefined || id === undefined || own.id === id);
@@ -67,6 +78,7 @@ const mountFlags = ({ mounts }: Departure): string =>
 
 const unmountFlags = (names: readonly string[]): string => names.map((name) => `--volume ${name}-`).join(' ');
 
+/** Returns the refusal of a rollback or a change of traffic, if it would leave a volume. */
 export function volumeRefusalOf(
   record: FunctionRecord | undefined,
   request: RouteRequest,
@@ -86,9 +98,10 @@ export function volumeRefusalOf(
 }
 
 /**
- * A deployment with partial traffic gives the rest to other revisions. One without the key `volumes` inherits
- * it from the revision with most traffic, which may have changed meanwhile, or may never have started.
- * @param request with its inherited volumes
+ * Checks a deployment. One with partial traffic gives the rest to other revisions. One without the key
+ * `volumes` inherits it from the revision with most traffic, which may have changed meanwhile, or may never
+ * have started.
+ * @param request the deployment, with its inherited volumes
  * @param listed the key `volumes` as the client sent it
  * @throws BatonError `conflict`
  */

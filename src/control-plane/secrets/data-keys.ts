@@ -1,8 +1,12 @@
 /**
- * Creates, rotates and restores the data keys.
+ * Creates, rotates and restores the data keys, which encrypt the secrets. They are in the replicated state,
+ * each wrapped, that is encrypted, by a key from the key file that every replica has on its disk. This is the
+ * part `secrets.keys` of the API's backend.
  *
- *   SK1  a key of the key file wraps data keys only once every replica has it: any of them may lead next;
- *   SK2  a rotation rewraps the data keys and adds a new one, so no value is rewritten, and the earlier key opens no later value.
+ *   SK1  A key of the key file wraps data keys only once every replica has it, because any of them may lead
+ *        next.
+ *   SK2  A rotation rewraps the data keys and adds a new one. So no value is rewritten, and the earlier key
+ *        opens no later value.
  */
 import type { KeyCheck, ReplicaKeys, SecretKeysBackend } from '../../api/server/backend.ts';
 import type { PutDataKeys, RequestId } from '../../core/model/metadata.ts';
@@ -70,7 +74,10 @@ export class SecretKeys implements SecretKeysBackend {
     return { key, unchanged: false };
   }
 
-  /** Undefined: the key that wraps it is lost, and nothing is encrypted with it. */
+  /**
+   * Wraps a data key with the key `by`. It returns undefined if its present key is lost, and nothing is
+   * encrypted with it.
+   */
   #rewrapped(dataKey: DataKey, by: string): DataKey | undefined {
     try {
       return cipherOf(this.#ports).rewrap(dataKey, by);
@@ -86,7 +93,10 @@ export class SecretKeys implements SecretKeysBackend {
     }
   }
 
-  /** Wraps the data keys of a backup with this cluster's key. @throws BatonError `not-found` that names the key of the backup */
+  /**
+   * Wraps the data keys of a backup with this cluster's key.
+   * @throws BatonError `not-found` that names the key of the backup
+   */
   async restore({ requestId, keys }: PutDataKeys, check: KeyCheck, by: ApiToken): Promise<void> {
     await this.#replica.driver().readIndex();
     const cipher = cipherOf(this.#ports);
@@ -107,7 +117,9 @@ export class SecretKeys implements SecretKeysBackend {
     await this.#commit({ requestId, keys: [...rewrapped, cipher.newDataKey(key)], retired: [] }, by);
   }
 
-  /** SK1. @returns the id of the first key in this replica's file */
+  /**
+   * Returns the id of the first key in this replica's file, after checking that all replicas have it (SK1).
+   */
   async #newestOfAll(check: KeyCheck): Promise<string> {
     const replicas = await check();
     const [key = ''] = this.here().keys;

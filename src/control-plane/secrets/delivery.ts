@@ -1,4 +1,8 @@
-/** Decrypts a function's secrets on the leader, and seals them into each create command for the worker that receives it. */
+/**
+ * The leader's service that delivers secrets to sandboxes. publisher.ts passes it each command for a worker.
+ * It decrypts the function's secrets, and seals them into a create command, so that only that worker can read
+ * them. The command's `secretsStamp` identifies which list of values the sandbox gets.
+ */
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import type { CommandEnvelope, CreateSandbox } from '../../core/model/command.ts';
 import { stampOf, type DataKey, type Secret, type SecretValue } from '../../core/model/secret.ts';
@@ -16,12 +20,18 @@ export function cipherOf({ cipher }: Pick<ControlPlanePorts, 'cipher'>): SecretC
   return cipher;
 }
 
-/** Binds a ciphertext to its function and key. The cluster and the function's uid are left out, because a restore changes them. */
+/**
+ * Returns the text that binds a ciphertext to its function and key. The cluster and the function's uid are
+ * left out, because a restore changes them.
+ */
 export function contextOf(name: FunctionName, { key, asFile }: Pick<Secret, 'key' | 'asFile'>): string {
   return `${asFile ? 'file' : 'variable'} ${key} of ${name}`;
 }
 
-/** @throws BatonError `not-found` that names the missing key; `damaged` */
+/**
+ * Decrypts a secret.
+ * @throws BatonError `not-found` that names the missing key; `damaged`
+ */
 export function valueOf(
   cipher: SecretCipher,
   dataKeys: readonly DataKey[],
@@ -36,14 +46,17 @@ export function valueOf(
 
 export class SecretDelivery implements LeaderService {
   readonly #term: Leadership;
-  /** Lists that are in a trial, and not proposed yet. */
+  /** The lists of secrets that are in a trial, and not proposed yet. */
   readonly #tried = new Set<readonly Secret[]>();
 
   constructor(term: Leadership) {
     this.#term = term;
   }
 
-  /** Has the leader replace the sandboxes that have earlier values. */
+  /**
+   * Records a change of secrets as an event, and has the leader replace the sandboxes that have earlier
+   * values.
+   */
   applied({ secretsChange }: Applied, token: string | undefined): void {
     if (secretsChange === undefined) return;
     const { name, keys, isLive } = secretsChange;
@@ -65,7 +78,10 @@ export class SecretDelivery implements LeaderService {
     return { ...envelope, command: this.#sealed(command, this.#term.leader.sealingKeyOf(worker)) };
   }
 
-  /** If the secrets cannot be decrypted, the command carries the reason, and the worker fails the start with it. */
+  /**
+   * Adds the sealed secrets to a command. If they cannot be decrypted, the command carries the reason, and
+   * the worker fails the start with it.
+   */
   #sealed(create: CreateSandbox, sealingKey: string | undefined): CreateSandbox {
     const { sandbox, name, spec } = create;
     const table = this.#term.raft.state.tables.secrets;

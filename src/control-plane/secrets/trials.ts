@@ -1,4 +1,8 @@
-/** Tests a change of secrets before it is stored: each revision with traffic or a tag starts once with the new values. */
+/**
+ * Tests a change of secrets before secrets.ts stores it. Each revision with traffic or a tag gets a trial, in
+ * which one sandbox starts with the new values. Revisions that `stopFirst` keeps from running beside the main
+ * one are left out.
+ */
 import { isInUse, mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
 import { excludeEachOther } from '../../core/model/one-instance.ts';
 import { stampOf, withSecretsStamp, type Secret } from '../../core/model/secret.ts';
@@ -18,7 +22,10 @@ export interface SecretsTrial {
   readonly secrets: readonly Secret[];
 }
 
-/** @returns why a trial was skipped, or nothing. Undefined: it overlapped with another command, and must be planned again */
+/**
+ * Runs the trials, and returns why one was skipped, or an empty text. It returns undefined if they overlapped
+ * with another command, and must be planned again.
+ */
 export async function trySecrets(trial: SecretsTrial): Promise<string | undefined> {
   const { leadership, turns, turn, record, secrets } = trial;
   const main = mainRevision(record);

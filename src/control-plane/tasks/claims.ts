@@ -1,9 +1,11 @@
 /**
- * Starts a run or a release command at most once for its request id (docs/internals/adr/0058-tasks.md):
+ * Starts a run or a release command at most once for its request id, even across failovers
+ * (docs/internals/adr/0058-tasks.md). runs.ts and releases.ts use it. It takes three steps:
  *
- *   1. a worker creates the sandbox and holds it;
- *   2. the replicated state claims that sandbox for the request id. A retry gets the first claim;
- *   3. the leader sends `begin` for the claimed sandbox. Any leader may repeat that.
+ *   1. A worker creates the sandbox, but does not begin the command.
+ *   2. The leader commits a `claim-task` entry, which binds that sandbox to the request id. A retry gets the
+ *      sandbox of the first such entry.
+ *   3. The leader sends `begin` for that sandbox. Any leader may repeat this.
  */
 import type { StartedRun } from '../../api/server/runs-backend.ts';
 import type { TaskLack, TaskPlan } from '../../core/leader/tasks/tasks.ts';
@@ -22,9 +24,9 @@ import { exchange } from './exchange.ts';
 
 const POLL_MS = 5;
 const PLACE_EVERY_MS = 100;
-/** For idle sandboxes to make room. */
+/** How long a command waits for idle sandboxes to make room. */
 const ROOM_MS = 10_000;
-/** A repeated claim changes nothing, so the sandbox in it does not matter. */
+/** The placeholder in a repeated `claim-task`, which changes nothing, so its sandbox does not matter. */
 const NO_SANDBOX = { id: 'none' as SandboxId, worker: 'none' as WorkerId };
 
 export type Claimer = Pick<Replica, 'commit' | 'term' | 'driver' | 'audit'>;
@@ -32,17 +34,23 @@ export type Claimer = Pick<Replica, 'commit' | 'term' | 'driver' | 'audit'>;
 export interface Wanted {
   readonly requestId: RequestId;
   readonly name: FunctionName;
-  /** Tells a retry from another request with the same id. */
+  /** A text that distinguishes a retry from another request with the same id. */
   readonly content: string;
-  /** @param key for the task's `request`. It is not called for a retry whose sandbox is claimed */
+  /**
+   * Returns the plan of the task, with `key` for its `request`. It is not called for a retry whose sandbox is
+   * already bound.
+   */
   readonly plan: (key: string) => TaskPlan;
-  /** Called just before the claim. If it throws, nothing is claimed. */
+  /** Returns the fields of a release command, just before the commit. If it throws, nothing is committed. */
   readonly release?: () => NonNullable<ClaimTask['release']>;
-  /** Called while there is no room. @returns whether some is being freed */
+  /** Called while there is no room. It returns whether some is being freed. */
   readonly takeRoom?: (() => boolean) | undefined;
 }
 
-/** @throws BatonError `no-capacity` or `trial-failed` if the command cannot start; as a commit does */
+/**
+ * Starts the command, unless an earlier attempt has.
+ * @throws BatonError `no-capacity` or `trial-failed` if the command cannot start; as a commit does
+ */
 export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken): Promise<StartedRun> {
   const { requestId, name, content } = wanted;
   const term = replica.term();
@@ -50,7 +58,8 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
   const held = term.raft.state.hasDecided(requestId)
     ? undefined
     : await hold(term, wanted, wanted.plan(key)).catch(async (error: unknown) => {
-        // The error says that nothing has run, so no other attempt may claim a sandbox. If one has, that claim is the answer.
+        // The error means that nothing has run, so no other attempt may bind a sandbox. If one has, that
+        // sandbox is the result.
         if (isTransient(error) || (await spend(replica, wanted, by))) throw error;
         return undefined;
       });
@@ -72,7 +81,7 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
     });
   if (outcome.kind === 'request-id-reused' && (await spend(replica, wanted, by))) throw refusedBefore(name);
   if (outcome.kind !== 'claimed') throw refusal(outcome, name);
-  // If its worker is lost, the next request about it says so.
+  // The reply is ignored. If the worker is lost, the next request about the command reports that.
   await exchange(term, outcome.worker, {
     sandbox: outcome.sandbox,
     function: name,
@@ -86,7 +95,10 @@ function stopRun(term: Leadership, sandbox: SandboxId, why: string): void {
   term.loop.bulk(() => term.leader.stopRun(sandbox, why, term.ports.clock.now()));
 }
 
-/** A new leader knows the running commands only then. @throws BatonError `not-leader`, `not-synced` */
+/**
+ * Waits until the leader has reconstructed its state, because only then does it know the running commands.
+ * @throws BatonError `not-leader`, `not-synced`
+ */
 export async function untilReconstructed(term: Leadership): Promise<void> {
   const waiting = new Obstacle(
     '',
@@ -104,6 +116,7 @@ export function inTurn<Result>(term: Leadership, work: (nowMs: number) => Result
   });
 }
 
+/** Places the sandbox, and waits until its worker has prepared it (step 1). */
 async function hold(term: Leadership, { requestId, takeRoom }: Wanted, plan: TaskPlan): Promise<StartedRun> {
   const { clock } = term.ports;
   const { function: name, kind } = plan.task;

@@ -1,4 +1,8 @@
-/** Sends a sealed request to the worker of a run or a release command. The leader keeps nothing of it. */
+/**
+ * Sends one request to the worker of a run or a release command, and returns its reply. The request begins
+ * the command, passes input, reads output, or waits for the end. Both directions are sealed with the worker's
+ * key, and the leader stores none of it, so any leader can continue.
+ */
 import type { TaskReply, TaskRequest } from '../../core/model/task.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { WorkerId } from '../../lib/ids.ts';
@@ -9,12 +13,16 @@ import { encodeNotice } from '../../wire/worker-codec.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { cipherOf } from '../secrets/delivery.ts';
 
-/** A worker answers `begin` at once, and may take five seconds for the others. */
+/**
+ * The timeouts of a reply. A worker responds to `begin` at once, and may take five seconds for the others.
+ */
 const REPLY_MS = { begin: 1_000, other: 6_500 } as const;
 const RETRY_MS = 50;
 
 /**
- * @returns why nothing is known about the command, if its worker is lost or does not have it
+ * Repeats the request until the worker replies.
+ * @returns the reply, or the reason why nothing is known about the command, if its worker is lost or does not
+ * have it
  * @throws BatonError `not-leader`; `timeout` if the worker reports, and does not reply
  */
 export function exchange(

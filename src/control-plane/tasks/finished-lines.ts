@@ -1,10 +1,13 @@
-/** Commits that a Procfile's line has exited early with status 0, so that no later leader starts it again. */
+/**
+ * Commits that a background process from a Procfile's line has exited early with status 0, so that no later
+ * leader starts it again. core/leader emits that as an effect, which publisher.ts passes here.
+ */
 import type { LeaderEffect } from '../../core/leader/types.ts';
 import { explain } from '../../lib/errors.ts';
 import type { ControlPlanePorts } from '../config.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
 
-/** The leader repeats the effect until it is stored, so a failure is only logged. */
+/** Proposes the command. The leader repeats the effect until it is stored, so a failure is only logged. */
 export function proposeFinished(
   raft: RaftDriver,
   { logger }: Pick<ControlPlanePorts, 'logger'>,

@@ -1,4 +1,9 @@
-/** Runs the release command of a deployment: once, after the function's previous one, and after the results of later commands. */
+/**
+ * Runs the release command of a deployment, such as a migration, for preparation.ts. Its effect cannot be
+ * undone, so it runs at most once (claims.ts), and only after the function's previous one has ended. It also
+ * waits for the results of later commands, which may still overtake its deployment. Each step is committed
+ * under an id that derives from the deployment's `releaseId`, so a retry finds how far it got.
+ */
 import type { PutRequest } from '../../api/server/backend.ts';
 import type { ReleaseStart, StartedRun } from '../../api/server/runs-backend.ts';
 import type { TrialPlan } from '../../core/leader/nodes.ts';
@@ -20,7 +25,10 @@ import { exchange } from './exchange.ts';
 import { argvOf } from '../../core/model/procfile.ts';
 
 const WAIT_EVERY_MS = 250;
-/** Besides its timeout: the wait for `begin`, its grace period, and a margin for the clocks of two leaders. */
+/**
+ * The time for which a command may outlast its timeout: the wait for `begin`, its grace period, and a margin
+ * for the clocks of two leaders.
+ */
 const OVERRUN_MS = 2 * limits.runClientMs + limits.runGraceMs;
 /** After a release command has succeeded, the next one waits this long for its client to send the deployment. */
 const HANDOVER_MS = 5_000;
@@ -35,29 +43,40 @@ export interface Release extends Pick<Wanted, 'takeRoom'> {
   readonly begunAt: number;
   /** Whether a later command that is still under way may overtake the deployment. */
   readonly isUndecided: () => boolean;
-  /** @throws BatonError if the deployment would be refused now */
+  /** Throws a BatonError if the deployment would be refused now. */
   readonly demandApplicable: () => void;
-  /** Why the deployment is refused after the command has succeeded, and has written these data files. */
+  /**
+   * Returns why the deployment is refused after the command has succeeded, and has written these data files.
+   */
   readonly refusalOf: (files: readonly WrittenFile[]) => BatonError | undefined;
 }
 
-/** The client's nonces have no dot. */
+/** Returns the request id of one step. It cannot collide with a client's, whose nonces have no dot. */
 const idFor = ({ base, nonce }: RequestId, step: string): RequestId => ({ base, nonce: `${nonce}.${step}` });
 
 export class Releases {
   readonly #replica: Claimer;
-  /** The functions with a release command between its check and its claim. Others wait, instead of being refused by the state machine. */
+  /**
+   * The functions with a release command between its check and its commit. Others wait, instead of being
+   * refused by the state machine.
+   */
   readonly #claiming = new Set<FunctionName>();
   /** The deployments that this replica is working on. */
   readonly #deployments = new Set<Deployment & Pick<Release, 'begunAt'>>();
-  /** By function: the place in the order of the release command that this replica has started, until its end is stored. */
+  /**
+   * For each function, the release command that this replica has started, with its place in the order, until
+   * its end is stored.
+   */
   readonly #started = new Map<FunctionName, { readonly sandbox: SandboxId; readonly begunAt: number }>();
 
   constructor(replica: Claimer) {
     this.#replica = replica;
   }
 
-  /** Runs a deployment. From the start of its release command until it is decided, none of an earlier deployment starts. */
+  /**
+   * Runs a deployment's work. From the start of its release command until it is decided, no earlier
+   * deployment starts its own.
+   */
   async during<Result>(
     deployment: Deployment,
     begunAt: number,
@@ -72,12 +91,12 @@ export class Releases {
     }
   }
 
-  /** The log index at which the deployment's release command started. Undefined: it has not started. */
+  /** Returns the log index at which the deployment's release command started, or undefined if it has not. */
   startedAt({ requestId, releaseId = requestId }: Deployment): number | undefined {
     return this.#replica.driver().state.indexOf(idFor(releaseId, 'release'));
   }
 
-  /** Keeps the release command from beginning. @returns its sandbox if it has begun */
+  /** Keeps the release command from beginning, and returns its sandbox if it has already begun. */
   async cancel(name: FunctionName, releaseId: RequestId, by: ApiToken): Promise<SandboxId | undefined> {
     const claim = { name, requestId: idFor(releaseId, 'release') };
     await spend(this.#replica, claim, by);
@@ -85,7 +104,10 @@ export class Releases {
     return outcome?.kind === 'claimed' ? outcome.sandbox : undefined;
   }
 
-  /** Call this after a linearizable read. @throws BatonError if it cannot start */
+  /**
+   * Starts the command, or returns the condition that it waits for. Call this after a linearizable read.
+   * @throws BatonError if it cannot start
+   */
   async start(given: Release, by: ApiToken): Promise<ReleaseStart> {
     const { releaseId, command, plan, begunAt, demandApplicable } = given;
     const { name, spec } = plan;
@@ -99,7 +121,7 @@ export class Releases {
     if (waitsFor !== '') return { waitsFor };
     const timeoutMs = spec.scaling.releaseTimeoutMs ?? limits.releaseMs;
     const release = (): { follows: string; atMs: number; untilMs: number } => {
-      // The worker may have needed minutes for the code.
+      // The deployment is checked again, because the worker may have needed minutes to fetch the code.
       if (!term.raft.state.hasDecided(requestId)) demandApplicable();
       const atMs = Math.floor(term.ports.clock.wall());
       return { follows: open?.sandbox ?? '', atMs, untilMs: atMs + timeoutMs + OVERRUN_MS };
@@ -137,7 +159,10 @@ export class Releases {
     }
   }
 
-  /** Empty: a release command may start. @throws BatonError `conflict` if the last one is lost, and may still be running */
+  /**
+   * Returns the earlier release command that a new one must wait for, or an empty text if there is none.
+   * @throws BatonError `conflict` if the last one is lost, and may still be running
+   */
   #obstacle(term: Leadership, name: FunctionName, open: OpenRelease | undefined): string {
     const { leader } = term;
     if (this.#claiming.has(name)) return 'the release command of another deployment';
@@ -166,7 +191,10 @@ export class Releases {
     );
   }
 
-  /** The result of a later command decides whether the deployment is refused, which should happen before its release command. */
+  /**
+   * Returns the later command whose result this one waits for, or an empty text. That result decides whether
+   * the deployment is refused, which should happen before its release command.
+   */
   #undecided({ leader, ports, raft }: Leadership, release: Release, open: OpenRelease | undefined): string {
     const { begunAt, plan } = release;
     if (release.isUndecided()) return 'the result of a command that began later';
@@ -186,7 +214,7 @@ export class Releases {
   }
 
   /**
-   * Starts it unless an earlier attempt has, and waits for its end.
+   * Starts the command unless an earlier attempt has, and waits for its end.
    * @param whileWaiting is called every few seconds
    * @throws BatonError `trial-failed` if it has failed, or if its outcome is unknown
    */
@@ -223,7 +251,7 @@ export class Releases {
           hint: `${unchanged}; it is not repeated, so check its effect before you deploy again`,
         },
       );
-    // One that was stopped has not done its work, whatever its exit status.
+    // A command that was stopped has not done its work, whatever its exit status.
     const hasSucceeded = end.reason === 'exit 0';
     const refused = hasSucceeded ? release.refusalOf(end.written?.rows ?? []) : undefined;
     await this.end(hasSucceeded && !refused ? succeeded : idFor(releaseId, 'failed'), name, sandbox, by);
@@ -236,7 +264,10 @@ export class Releases {
     });
   }
 
-  /** The next release command of the function may start, even if the worker of this one is lost. */
+  /**
+   * Commits the command's end. The function's next release command may then start, even if the worker of this
+   * one is lost.
+   */
   async end(requestId: RequestId, name: FunctionName, sandbox: SandboxId, by: ApiToken): Promise<void> {
     await this.#replica.commit({ kind: 'end-release', requestId, name, sandbox }, by);
     if (this.#started.get(name)?.sandbox === sandbox) this.#started.delete(name);

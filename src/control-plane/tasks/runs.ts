@@ -1,4 +1,8 @@
-/** One-off commands and restarts, as the API asks for them. */
+/**
+ * The part of the API's backend for runs and restarts, on the leader. A run is a one-off command in a new
+ * sandbox of a function, which claims.ts starts at most once. Release commands are listed, read and stopped
+ * here too. A restart has the leader replace a function's sandboxes, and waits for that.
+ */
 import { unknownFunction } from '../../api/errors.ts';
 import type { RunRequest, RunsBackend, StartedRun } from '../../api/server/runs-backend.ts';
 import type { TaskPlan } from '../../core/leader/tasks/tasks.ts';
@@ -22,7 +26,10 @@ import { exchange } from './exchange.ts';
 import type { Releases } from './releases.ts';
 import { argvOf } from '../../core/model/procfile.ts';
 
-/** An interactive shell ignores SIGTERM. */
+/**
+ * The time from SIGTERM to SIGKILL for a run with a terminal. It is short, because an interactive shell
+ * ignores SIGTERM.
+ */
 const TERMINAL_GRACE_MS = 2_000;
 
 export class Runs implements RunsBackend {
@@ -103,13 +110,16 @@ export class Runs implements RunsBackend {
   }
 }
 
-/** A line for the shell is shown as it was written. */
+/** Returns the command as lists show it. A line for the shell is shown as it was written. */
 function textOf(command: readonly string[]): string {
   const [program, flag, ...line] = command;
   return (program === '/bin/sh' && flag === '-c' ? line : command).join(' ') || 'sh';
 }
 
-/** As on Heroku, the name of a process stands for its command. With arguments, a program of the same name wins, as in `celery inspect`. */
+/**
+ * Returns the arguments to execute. As on Heroku, the name of a process stands for its command. With
+ * arguments, a program of the same name wins, as in `celery inspect`.
+ */
 function argvOfRun({ scaling, sandbox }: FunctionSpec, command: readonly string[]): readonly string[] {
   const [name, ...args] = command;
   if (name === undefined) return SHELL;

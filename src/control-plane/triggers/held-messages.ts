@@ -1,24 +1,26 @@
 /**
- * The messages that one connection to a source has received and not yet enqueued, and their order (ADR 105). It is the turn of a message
- * when no earlier one is held here, and none is unacknowledged elsewhere, as at a previous leader. The source delivers those again.
+ * Tracks the messages that one connection to a source has received and not yet enqueued, for stream.ts, and
+ * keeps their order (ADR 105). It is a message's turn when no earlier one is in this set, and none is
+ * unacknowledged elsewhere, as at a previous leader. The source delivers those again.
  */
 import { sleep } from '../../lib/waiting.ts';
 import type { SourceMessage } from '../../ports/message-sources.ts';
 import type { Clock } from '../../ports/system.ts';
 
-/** Between two checks whether the missing messages have arrived. */
+/** The pause between two checks whether the missing messages have arrived. */
 const GAP_POLL_MS = 250;
 /**
- * A frozen leader's request for messages expires after 30 s, and they are delivered again after 5 s more. A message that is missing for
- * longer is held by another reader, and must not stop the trigger.
+ * The longest wait for missing messages. A frozen leader's request for messages expires after 30 s, and they
+ * are delivered again after 5 s more. A message that is missing for longer is with another reader, and must
+ * not stop the trigger.
  */
 const GAP_MS = 40_000;
 
 export class HeldMessages {
   readonly #clock: Clock;
-  /** By sequence number. The value ends the message's wait for its turn. */
+  /** The messages, by sequence number. The value ends the message's wait for its turn. */
   readonly #held = new Map<number, (() => void) | undefined>();
-  /** The gaps in the deliveries so far, and how many of them are known to be filled. */
+  /** The number of gaps in the deliveries so far, and how many of them are known to be filled. */
   #gaps = 0;
   #filledGaps = 0;
 
@@ -30,7 +32,7 @@ export class HeldMessages {
     return this.#held.has(seq);
   }
 
-  /** @returns false: it is already held */
+  /** Adds a message, and returns false if it is already in the set. */
   add({ seq, followsGap }: SourceMessage): boolean {
     if (followsGap) this.#gaps++;
     if (this.#held.has(seq)) return false;
@@ -38,20 +40,22 @@ export class HeldMessages {
     return true;
   }
 
-  /** @returns false: it was no longer held */
+  /** Removes a message and wakes the next one. It returns false if the message was no longer in the set. */
   delete(seq: number): boolean {
     const wasHeld = this.#held.delete(seq);
     this.#held.get(this.#firstSeq())?.();
     return wasHeld;
   }
 
-  /** The connection has ended, and the next one receives them again. */
+  /**
+   * Drops all messages. Call this when the connection has ended, because the next one receives them again.
+   */
   clear(): void {
     for (const endWait of this.#held.values()) endWait?.();
     this.#held.clear();
   }
 
-  /** Resolves at the message's turn, or when it is no longer held. Rejects if the source fails. */
+  /** Resolves at the message's turn, or when it has left the set. It rejects if the source fails. */
   async turn(message: SourceMessage): Promise<void> {
     const { seq } = message;
     while (this.#held.has(seq)) {

@@ -1,4 +1,7 @@
-/** Connects triggers to the leader's asynchronous calls. */
+/**
+ * The environment that all running triggers of one term share. A trigger calls its function by enqueuing an
+ * asynchronous call, so this class mainly connects them to the leader's service for those (leader-calls.ts).
+ */
 import { exceedsQuota } from '../../core/calls/shares.ts';
 import { submitted, tooLarge } from '../../core/calls/transitions.ts';
 import { recordBytesOf } from '../../core/calls/uncounted.ts';
@@ -23,7 +26,7 @@ export class TriggerHost {
     this.term = term;
   }
 
-  /** False once another replica may have been elected. */
+  /** Whether the leader may act. It may not once another replica could have been elected. */
   mayAct(): boolean {
     return this.term.raft.mayAct();
   }
@@ -33,12 +36,15 @@ export class TriggerHost {
     return this.term.raft.state.byUid(uid)?.settings?.async?.concurrency === 1;
   }
 
-  /** Resolves once the call is durable. The same key gives the same call. @throws BatonError as {@link LeaderCalls.submit} */
+  /**
+   * Enqueues a call, and resolves once it is durable. The same key gives the same call.
+   * @throws BatonError as {@link LeaderCalls.submit}
+   */
   async submit(uid: FunctionUid, call: OwnCall): Promise<CallId> {
     return (await this.calls.submit(this.#function(uid), call)).id;
   }
 
-  /** A quota that can take calls with a smaller body, but never this one. */
+  /** Returns a quota that can take calls with a smaller body, but never this one. */
   quotaBelow(uid: FunctionUid, call: OwnCall): QueueQuota | undefined {
     const bytes = recordBytesOf(call);
     const { quotas } = this.calls.index?.scheduler.occupancyOf(uid) ?? {};

@@ -1,4 +1,8 @@
-/** The requests that triggers send to their functions. */
+/**
+ * Builds the HTTP requests that triggers send to their functions: one for each tick of a schedule, and one
+ * for each message of a stream. Headers that begin with `x-baton-` describe the trigger. A message's own
+ * headers are passed on if they are valid, safe and small enough.
+ */
 import { SINCE_HEADER, type Schedule, type StreamTrigger, type Trigger } from '../../core/model/trigger.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SourceMessage } from '../../ports/message-sources.ts';
@@ -7,9 +11,15 @@ import type { OwnCall } from '../calls/leader-calls.ts';
 type CallRequest = Omit<OwnCall, 'key'>;
 
 const NO_BODY: Uint8Array = new Uint8Array(0);
-/** RFC 9110, section 5.1, without `_`, which CGI programs cannot distinguish from `-`. */
+/**
+ * Matches a header's name (RFC 9110, section 5.1), but without `_`, which CGI programs cannot distinguish
+ * from `-`.
+ */
 const FIELD_NAME = /^[a-z0-9!#$%&'*+.^`|~-]+$/;
-/** A publisher must not frame the request, or pose as a proxy or as baton. */
+/**
+ * The headers of a message that are dropped. A publisher must not frame the request, or pose as a proxy or as
+ * baton.
+ */
 const RESERVED =
   /^(host|content-length|transfer-encoding|connection|keep-alive|upgrade|te|trailer|expect|forwarded|x-real-ip|x-call-id|(proxy|x-forwarded|x-baton)-.*)$/;
 
@@ -47,7 +57,7 @@ export function messageRequest(trigger: StreamTrigger, message: SourceMessage): 
   return requestOf(trigger, headers, message.body);
 }
 
-/** NATS allows any UTF-8 in subjects and headers. */
+/** Percent-encodes all but printable ASCII, because NATS allows any UTF-8 in subjects and headers. */
 function printable(text: string): string {
   return text.replaceAll(/[^\x20-\x7e]+/g, (other) =>
     Buffer.from(other).toString('hex').toUpperCase().replaceAll(/../g, '%$&'),

@@ -1,4 +1,9 @@
-/** One trigger of one function under one leader: the part that schedules and streams share. */
+/**
+ * The base class of a running trigger: one trigger of one function, under one leader. schedule.ts and
+ * stream.ts extend it, and triggers.ts creates them. It has the trigger's state for the status, and reports
+ * its problems as events. A trigger's position, or cursor, is its progress, which is in the store of
+ * asynchronous calls so that it outlasts the leader.
+ */
 import type { EventKind } from '../../core/leader/event-kinds.ts';
 import type { CallId } from '../../core/model/call.ts';
 import { triggerText, type Trigger } from '../../core/model/trigger.ts';
@@ -17,16 +22,16 @@ export interface Owner {
 }
 
 export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
-  /** A deployment may change the keys that are not part of its identity. */
+  /** The trigger as it is deployed. A deployment may change the keys that are not part of its identity. */
   trigger: Kind;
   readonly owner: Owner;
-  /** In the function's key `triggers`. */
+  /** The trigger's index in the function's key `triggers`. */
   index = 0;
-  /** Empty: it works. */
+  /** The present failure, or an empty text if the trigger works. */
   problem = '';
-  /** Why it makes no calls, although it works. */
+  /** The reason why the trigger makes no calls, although it works. */
   heldBecause: string | undefined;
-  /** Its position is stored, or the first attempt has failed. */
+  /** Whether its position is stored, or the first attempt has failed. */
   hasStarted = false;
   isStopped = false;
   protected readonly host: TriggerHost;
@@ -38,13 +43,13 @@ export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
     this.trigger = trigger;
   }
 
-  /** Of its record in the call store. */
+  /** The key of its cursor's record in the call store. */
   abstract get cursorKey(): string;
 
-  /** The last call that it enqueued; empty: none is known. */
+  /** The last call that it enqueued, or an empty id if none is known. */
   abstract get lastCall(): CallId;
 
-  /** The line of `baton status`. Empty: it has none. */
+  /** The line that `baton status` shows for it, which is empty if it has no problem. */
   get shownProblem(): string {
     return this.heldBecause ?? this.problem;
   }
@@ -56,7 +61,10 @@ export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
   /** Deletes its position, after the trigger was removed. */
   abstract forget(): Promise<void>;
 
-  /** @param outlook follows the error and its hint */
+  /**
+   * Records and reports a failure.
+   * @param outlook a text to append after the error and its hint
+   */
   protected fail(error: unknown, outlook?: string): void {
     if (this.isStopped) return;
     const hint = isBatonError(error) && error.hint !== undefined ? ` (${error.hint})` : '';

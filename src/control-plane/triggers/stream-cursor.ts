@@ -1,11 +1,18 @@
-/** The copy of a stream trigger's position in the call store. The leader's own copy is never older than the stored one. */
+/**
+ * Reads and writes the cursor of a stream trigger, for stream.ts. The cursor is a copy of the trigger's
+ * position in its stream, from which it continues if the source loses its consumer. It is a record in the
+ * store of asynchronous calls. The leader's own copy is never older than the stored one.
+ */
 import type { StreamCursor } from '../../core/triggers/position.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { decodeStreamCursor, encodeCursor } from '../../wire/cursor-codec.ts';
 import type { TriggerHost } from './host.ts';
 import type { Owner } from './running.ts';
 
-/** Not under `tick`, where leaders of earlier releases remove all that is no schedule's. */
+/**
+ * The keys of these records. They are not under `tick`, where leaders of earlier releases remove all that is
+ * no schedule's.
+ */
 export const STREAM_CURSORS = 'stream.*.*.cursor';
 
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -13,7 +20,7 @@ const NO_RETRY = (): boolean => false;
 
 export class KeptCursor {
   readonly key: string;
-  /** Undefined: this leader has neither read nor moved it. */
+  /** The leader's own copy, which is undefined until it has read or moved the cursor. */
   known: StreamCursor | undefined;
   readonly #host: TriggerHost;
   #lastChange: Promise<unknown> = Promise.resolve();

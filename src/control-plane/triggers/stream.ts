@@ -1,12 +1,19 @@
 /**
- * Turns the messages of one stream into calls.
+ * Runs one stream trigger on the leader. It reads a stream of a source, which is a NATS server that the
+ * replicas' configuration names, and enqueues an asynchronous call for each message. triggers.ts creates it.
+ * Its cursor is a copy of its position (stream-cursor.ts). If it has lost both that and its consumer at the
+ * source, it waits for an operator.
  *
- *   SRC1  a message is acknowledged only after its call is durable;
- *   SRC2  the call's id derives from the message, so a second delivery adds nothing;
- *   SRC3  a message that cannot be enqueued is held. The source sends no more once `limits.sourceMessages` are unacknowledged;
- *   SRC4  the cursor is stored before the first message arrives, and follows the acknowledged ones. It may lag, which SRC2 makes harmless;
- *   SRC5  a message that is too large is never acknowledged if that could delete it. It is left in its stream, where it holds up no other;
- *   SRC6  with `async.concurrency: 1`, a message is enqueued only after all earlier ones, so that its call runs after theirs.
+ *   SRC1  A message is acknowledged only after its call is durable.
+ *   SRC2  The call's id derives from the message, so a second delivery adds nothing.
+ *   SRC3  A message that cannot be enqueued is retried. The source sends no more once
+ *         `limits.sourceMessages` are unacknowledged.
+ *   SRC4  The cursor is stored before the first message arrives, and follows the acknowledged ones. It may
+ *         lag, which SRC2 makes harmless.
+ *   SRC5  A message that is too large is never acknowledged if that could delete it. It is left in its
+ *         stream, where it delays no other.
+ *   SRC6  With `async.concurrency: 1`, a message is enqueued only after all earlier ones, so that its call
+ *         runs after theirs.
  */
 import type { CallId } from '../../core/model/call.ts';
 import type { StreamTrigger } from '../../core/model/trigger.ts';
@@ -34,9 +41,12 @@ import { KeptCursor } from './stream-cursor.ts';
 
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = { message: 500, source: 3_000 } as const;
-/** Between two writes of the cursor. */
+/** The pause between two writes of the cursor. */
 const SAVE_MS = 250;
-/** Well within the source's wait for an acknowledgement. */
+/**
+ * The interval at which a waiting message's deadline is extended. It is well within the source's wait for an
+ * acknowledgement.
+ */
 const EXTEND_MS = 1_000;
 const OUTLOOK = 'afterwards it waits for baton trigger --from, unless the source knows its position';
 
@@ -47,13 +57,15 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
   /** The highest message that was acknowledged over this connection. */
   #ackedSeq = 0;
   #isFollowing = false;
-  /** It has neither a consumer nor a usable position. */
+  /** Whether the trigger has neither a consumer nor a usable position. */
   #isWaiting = false;
-  /** The request that ended its last wait. */
+  /** The id of the request that ended its last wait. */
   #chosenBy: string | undefined;
   #lastCall: CallId = '';
 
-  /** @param isNew it was deployed in this term, and not restored, so it has no position to lose */
+  /**
+   * @param isNew whether it was deployed in this term, and not restored, so that it has no position to lose
+   */
   constructor(
     host: TriggerHost,
     owner: Owner,
@@ -64,7 +76,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     super(host, owner, trigger);
     this.#sources = sources;
     this.#cursor = new KeptCursor(host, owner, isNew ? { kind: 'unstarted' } : undefined);
-    // After the turn in which a new leader announces itself.
+    // It starts after the turn in which a new leader announces itself.
     host.clock.after(0, () => void this.#run());
   }
 
@@ -149,7 +161,8 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     ) {
       const sinceMs = this.host.clock.now();
       const { subject } = this.trigger;
-      // A later leader must know that it is new, even if its source is down until then.
+      // The cursor is saved now, because a later leader must know that the trigger is new, even if its source
+      // is down until then.
       const noted = this.#cursor.known?.kind === 'unstarted' && this.#cursor.save().catch(() => undefined);
       const reason = await this.#consume().catch((error: unknown) => error);
       await noted;
@@ -160,7 +173,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     }
   }
 
-  /** @returns the reason for its end */
+  /** Reads over one connection until that ends, and returns the reason. */
   async #consume(): Promise<Error> {
     const held = new HeldMessages(this.host.clock);
     const consumer = this.#consumer();
@@ -191,7 +204,10 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     return reason;
   }
 
-  /** @throws BatonError with the command that ends the wait */
+  /**
+   * Decides where a new consumer starts.
+   * @throws BatonError with the command that ends the wait, if the trigger must wait
+   */
   async #startIn(stream: SourceStream | undefined): Promise<{ from: StreamStart; note?: string }> {
     const next = resumption(await this.#cursor.load(), this.trigger.start ?? 'first', stream);
     if (next.kind === 'start') return next;
@@ -205,7 +221,10 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     });
   }
 
-  /** Only its source can decide whether a trigger without a cursor must wait, so a failure to reach the source announces that. */
+  /**
+   * Returns the notice that a trigger without a cursor may have to wait. Only its source can decide that, so
+   * a failure to reach the source announces it.
+   */
   async #outlook(): Promise<string | undefined> {
     if (this.#isWaiting) return undefined;
     const hasNoCursor = await this.#cursor.load().then(
@@ -222,7 +241,10 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     await this.#cursor.save();
   }
 
-  /** Only the source knows whether an earlier message is still unacknowledged, as after a change of leader. */
+  /**
+   * Moves the cursor after acknowledgements. It asks the source, because only that knows whether an earlier
+   * message is still unacknowledged, as after a change of leader.
+   */
   async #followAcks(): Promise<void> {
     if (this.#isFollowing) return;
     this.#isFollowing = true;
@@ -241,7 +263,10 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     this.#isFollowing = false;
   }
 
-  /** A large message may wait for its turn at the store for longer than the source waits for its acknowledgement. */
+  /**
+   * Enqueues a message, and extends its deadline meanwhile. A large one may wait for its turn at the store
+   * for longer than the source waits for its acknowledgement.
+   */
   async #enqueue(message: SourceMessage, held: HeldMessages): Promise<void> {
     const { clock } = this.host;
     const extend = (): void => {
@@ -292,7 +317,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     } catch (error) {
       const quota = isBatonError(error, 'no-capacity') ? this.host.quotaBelow(uid, call) : undefined;
       if (quota === undefined) throw error;
-      // It gets no dead letter, so that a later delivery can still run.
+      // The message gets no dead letter, so that a later delivery can still run.
       const advice = `it stays in the stream, and runs after baton quota set ${quota.prefix} --queue SIZE`;
       this.report(
         'message-refused',
@@ -302,7 +327,10 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     }
   }
 
-  /** Stores its dead letter, and acknowledges it only if the stream then keeps it (SRC5). */
+  /**
+   * Stores the dead letter of a message that is too large, and acknowledges it only if the stream then keeps
+   * it (SRC5).
+   */
   async #refuse(message: SourceMessage, key: readonly string[]): Promise<'ack' | 'leave'> {
     const why = `${this.#sizeOf(message)}, and the limit is ${limits.callBodyBytes}`;
     const { id, isNew } = await this.host.refuse(this.owner.uid, key, why);

@@ -1,21 +1,28 @@
-/** Advances all schedules of a leader with one timer. Without schedules it has none. */
+/**
+ * Advances all running schedules of a leader with one timer, for triggers.ts. They wait in a heap by the
+ * wall-clock time of their next step, and a limited number step at once. If the clock is set back, all become
+ * due again. Without schedules, no timer runs.
+ */
 import { Heap } from '../../core/calls/heap.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Clock } from '../../ports/system.ts';
 import { Alarm } from '../loop/alarm.ts';
 import type { RunningSchedule } from './schedule.ts';
 
-/** Timers follow the monotonic clock, so a change of the wall clock is noticed only by reading it. */
+/**
+ * The longest sleep. Timers follow the monotonic clock, so a change of the wall clock is noticed only by
+ * reading it.
+ */
 const CLOCK_CHECK_MS = 1_000;
 
 export class Ticker {
   readonly #clock: Clock;
   readonly #alarm: Alarm;
-  /** Monotonic. */
+  /** The monotonic time at which this leader began. */
   readonly #sinceMs: number;
   #waiting = newHeap();
   #active = 0;
-  /** Of the wall clock against the monotonic one, at the last check. */
+  /** The offset of the wall clock from the monotonic one, at the last check. */
   #offsetMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -25,7 +32,7 @@ export class Ticker {
   }
 
   add(schedule: RunningSchedule): void {
-    // Not the present time, which may be set back before the first check.
+    // It is due at 0 instead of now, because the clock may be set back before the first check.
     schedule.dueMs = 0;
     this.#waiting.add(schedule);
     this.#alarm.set(this.#clock.now());
@@ -69,7 +76,7 @@ export class Ticker {
     // The clock may have been set back during the step.
     schedule.dueMs = this.#offsetMs < offsetMs - CLOCK_CHECK_MS ? this.#clock.wall() : dueMs;
     if (!schedule.isStopped) this.#waiting.add(schedule);
-    // By a timer, so that a long catch-up does not delay the leader's other work.
+    // The next step goes through a timer, so that a long catch-up does not delay the leader's other work.
     this.#alarm.set(this.#clock.now());
   }
 }

@@ -1,4 +1,9 @@
-/** The triggers of all functions during one term of leadership (ADR 38). */
+/**
+ * The leader's service that runs the triggers of all functions during one term, and the API's backend for
+ * them (ADR 38). A trigger enqueues asynchronous calls on a schedule (schedule.ts), or for the messages of a
+ * stream (stream.ts). This file starts and stops them as functions change. Each stores its position, or
+ * cursor, with the calls, so the next leader continues from it.
+ */
 import { createHash } from 'node:crypto';
 import { invalidField } from '../../api/resources/invalid.ts';
 import { doubtsAbout } from '../../api/resources/schedule-dialects.ts';
@@ -51,11 +56,14 @@ export class Triggers implements LeaderService, TriggerBackend {
   readonly #host: TriggerHost;
   readonly #sources: MessageSources;
   readonly #ticker: Ticker;
-  /** Only functions with triggers, each in the order of its setting. */
+  /** The running triggers of each function that has any, in the order of its setting. */
   readonly #running = new Map<FunctionUid, readonly RunningTrigger[]>();
   /** The last steps of removed schedules, which may still enqueue a tick. */
   readonly #lastSteps = new Set<Promise<unknown>>();
-  /** Changes that wait until the triggers of the earlier term run again, so that removed ones are forgotten. */
+  /**
+   * The changes that wait until the triggers of the earlier term run again, so that removed ones are
+   * forgotten.
+   */
   #deferred: FunctionChange[] | undefined = [];
   #sweepTimer: Timer | undefined;
 
@@ -91,7 +99,11 @@ export class Triggers implements LeaderService, TriggerBackend {
     else this.#deferred.push(change);
   }
 
-  /** @param record undefined: the function was deleted @param isNew false: its triggers come from an earlier term or a backup */
+  /**
+   * Starts, updates and removes a function's triggers to match its record.
+   * @param record is undefined if the function was deleted
+   * @param isNew is false if its triggers come from an earlier term or a backup
+   */
   #changed(uid: FunctionUid, record: FunctionRecord | undefined, isNew: boolean): void {
     const before = this.#running.get(uid) ?? [];
     const after = (record?.settings?.triggers ?? []).map((trigger, index) => {
@@ -122,7 +134,10 @@ export class Triggers implements LeaderService, TriggerBackend {
     for (const running of before) if (!after.includes(running)) void this.#remove(running);
   }
 
-  /** The reasons why these triggers cannot run here, each with its fix. A store or a source that is only down is none. */
+  /**
+   * Returns the reasons why these triggers cannot run here, each with its fix. A store or a source that is
+   * only down is no such reason.
+   */
   async obstacles(name: FunctionName, triggers: readonly Trigger[]): Promise<BatonError[]> {
     const found: BatonError[] = [];
     const { names } = this.#sources;
@@ -279,6 +294,7 @@ export class Triggers implements LeaderService, TriggerBackend {
     }
   }
 
+  /** Removes the cursors that belong to no running trigger. */
   async #sweep(): Promise<void> {
     const records = this.#host.calls.records;
     const unused: number[] = [];

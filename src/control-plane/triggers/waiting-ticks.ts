@@ -1,4 +1,8 @@
-/** The open calls of schedules that a deployment has removed or changed. */
+/**
+ * Cancels the waiting calls of schedules that a deployment has removed, for triggers.ts. Such a call is a
+ * tick. The leader's index of calls has no requests, so each tick carries a fingerprint of its path and its
+ * schedule, by which it is found.
+ */
 import { createHash } from 'node:crypto';
 import { asyncPolicy, type CallHead } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
@@ -13,15 +17,16 @@ const TICK = 'tick ';
 const markOf = ({ path = '/' }: Trigger): string =>
   `${TICK}${createHash('sha256').update(path).digest('hex').slice(0, 8)} `;
 
-/** Identifies a tick's path and schedule in the leader's index, which has no requests. */
+/** Returns the fingerprint that identifies a tick's path and schedule in the leader's index. */
 export const tickFingerprint = (schedule: Trigger, key: string): string => markOf(schedule) + key;
 
 const calls = (count: number): string => (count === 1 ? '1 call' : `${count} calls`);
 
 /**
- * Cancels the waiting ticks for whose path no schedule is left. A schedule that only has another time still wants its work done.
- * @param keys of the function's present triggers
- * @returns a line for each kind of call that was found
+ * Cancels the waiting ticks for whose path no schedule is left. A schedule that only has another time still
+ * wants its work done.
+ * @param keys the keys of the function's present triggers
+ * @returns a line for the cancelled calls, and one for those that remain
  */
 export async function cancelRemovedTicks(
   leaderCalls: LeaderCalls,
