@@ -1,8 +1,8 @@
 /**
- * Connects the leader to the rules for ephemeral hosts, which are removed automatically after they have been
- * dead for their stated time. This file observes which hosts are dead, and commits the decisions of
- * core/hosts/ephemeral.ts. driver.ts calls it in its ticks, and hosts.ts when a new host wants the address of
- * an existing one.
+ * Connects the leader to the rules for ephemeral hosts. Such a host is removed automatically after it has
+ * been dead for its stated time, unless it has volumes. This file observes which hosts are dead, and commits
+ * the decisions of core/hosts/ephemeral.ts. driver.ts calls it in its ticks, and hosts.ts when a new host
+ * wants the address of an existing one.
  */
 import { decideVolumes } from '../../core/hosts/ephemeral.ts';
 import type { Decision, Facts } from '../../core/hosts/facts.ts';

@@ -54,7 +54,10 @@ export class Cordons {
     });
   }
 
-  /** @throws BatonError `not-found`, once reconstruction has ended */
+  /**
+   * Returns the progress of a worker's drain.
+   * @throws BatonError `not-found` for an unknown worker, once reconstruction has ended
+   */
   drainOf(worker: WorkerId): DrainRow {
     const row = this.#host.leader().drainOf(worker);
     if (row === undefined) throw noWorker(worker);
