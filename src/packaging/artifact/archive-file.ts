@@ -1,4 +1,8 @@
-/** A temporary file for an archive. It has no name, so the system frees it however this process ends. */
+/**
+ * Provides the temporary file into which archive.ts and compress.ts write an archive. It computes the
+ * archive's digest and enforces the size limit while it is written. The file is unlinked at once, so the
+ * system frees it however this process ends.
+ */
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
 import type { Uploaded } from '../../api/client/client.ts';
@@ -9,7 +13,7 @@ import { temporaryPath, writeFailure } from './temporary-file.ts';
 import { fileContent } from './file-content.ts';
 
 export interface Archive {
-  /** A gzip tar. */
+  /** The bytes of the archive, a tar file compressed with gzip. */
   readonly artifact: Uploaded;
   readonly digest: Digest;
 }
@@ -38,6 +42,7 @@ export class ArchiveFile {
     writing(() => writeFileSync(this.#descriptor, piece));
   }
 
+  /** Returns the finished archive, which takes over the open file. */
   finish(): Archive {
     return { artifact: fileContent(this.#descriptor), digest: digest(this.#hash.digest('hex')) };
   }

@@ -1,30 +1,41 @@
 /**
- * Writes gzip files on all cores. Each block is deflated by itself and ends at a byte boundary, so the blocks form one ordinary stream
- * (RFC 1951, 3.2.3), which does not depend on the number of threads.
+ * Compresses the parts of an artifact to gzip files on all cores, for parts.ts. Each block is deflated by
+ * itself and ends at a byte boundary. So the blocks form one ordinary stream (RFC 1951, 3.2.3), which does
+ * not depend on the number of threads.
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { constants, crc32, deflateRawSync } from 'node:zlib';
 import { ArchiveFile, type Archive } from './archive-file.ts';
 
-/** RFC 1952, 2.3: deflate, without flags and time, from an unknown system. */
+/** The gzip header (RFC 1952, 2.3): deflate, without flags and time, from an unknown system. */
 const HEADER = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
 const EMPTY_LAST_BLOCK = [3, 0];
 const OPTIONS = { level: 4, finishFlush: constants.Z_SYNC_FLUSH, chunkSize: 262_144 };
-/** One thread reads and hashes the files, and cannot keep more than these busy. */
+/** One thread reads and hashes the files, and cannot keep more threads than these busy. */
 const MAX_THREADS = 16;
 const BLOCKS_PER_THREAD = 8;
-/** These take about as long as the start of a thread. */
+/**
+ * The first bytes are compressed on the main thread, because this many take about as long as the start of a
+ * thread.
+ */
 const BYTES_WITHOUT_THREADS = 2_097_152;
 const SAMPLE_BYTES = 4_096;
 
-/** zlib's asynchronous functions share a pool of four threads. */
+/**
+ * The code of a compressing thread. zlib's asynchronous functions are not used, because they share a pool of
+ * four threads.
+ */
 const THREAD = `
 const { parentPort, workerData } = require('node:worker_threads');
 const { deflateRawSync } = require('node:zlib');
 parentPort.on('message', (block) => parentPort.postMessage(deflateRawSync(block, workerData)));`;
 
-/** @param contents the blocks of each file @throws the errors of `contents` and of ArchiveFile */
+/**
+ * Returns one gzip file for each content.
+ * @param contents the blocks of each file
+ * @throws the errors of `contents` and of ArchiveFile
+ */
 export async function compress(contents: readonly Iterable<Buffer>[]): Promise<readonly Archive[]> {
   const deflater = new Deflater();
   const files: ArchiveFile[] = [];
@@ -70,7 +81,10 @@ function trailer(checksum: number, bytes: number): Buffer {
   return Buffer.from([...EMPTY_LAST_BLOCK, ...words]);
 }
 
-/** Images and archives do not shrink, and deflate is slowest on them. */
+/**
+ * Whether a sample of the block does not shrink. Such blocks, as of images and archives, are stored as they
+ * are, since deflate is slowest on them.
+ */
 function isCompressed(block: Buffer): boolean {
   if (block.length < SAMPLE_BYTES) return false;
   const step = block.length / SAMPLE_BYTES;
@@ -80,7 +94,7 @@ function isCompressed(block: Buffer): boolean {
 
 interface Thread {
   readonly worker: Worker;
-  /** In the order of its blocks. */
+  /** The callbacks for the blocks that were sent to the thread, in their order. */
   readonly waiting: ((result: Uint8Array | Error) => void)[];
 }
 
@@ -90,7 +104,10 @@ class Deflater {
   #bytes = 0;
   #turn = 0;
 
-  /** An error is a result, because the caller awaits it only later. */
+  /**
+   * Compresses one block. An error is returned rather than thrown, because the caller awaits the result only
+   * later.
+   */
   deflate(block: Buffer): Promise<Uint8Array | Error> | Buffer {
     if (isCompressed(block)) return deflateRawSync(block, { ...OPTIONS, level: 0 });
     this.#bytes += block.length;

@@ -1,4 +1,8 @@
-/** Refuses a directory with too many files by their names alone, before any of them is read or copied. */
+/**
+ * Refuses a directory with too many files by their names alone, before any of them is read or copied.
+ * package-path.ts calls this for programs, and site-listing.ts for sites. The exact limit is checked later,
+ * on the files of the artifact (sizes.ts).
+ */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { limits } from '../../lib/limits.ts';
@@ -9,7 +13,11 @@ import { tooManyFiles } from './sizes.ts';
 /** Whether an entry, given by its absolute path, may stay out of the artifact. */
 type IsSkipped = (path: string, isDirectory: boolean) => boolean;
 
-/** @param isBuilt its build installs the packages anew, and does not get the hidden directories of tools */
+/**
+ * Returns the test for the entries of a program's directory that are not counted.
+ * @param isBuilt whether the program is built, which installs its packages anew, and leaves out the hidden
+ * directories of tools
+ */
 export function skippedOfProgram(home: string, isBuilt: boolean): IsSkipped {
   const rules = existsSync(join(home, IGNORE_FILE)) ? ignoreRules(home, IGNORE_FILE) : undefined;
   return (path, isDirectory) =>
@@ -18,7 +26,8 @@ export function skippedOfProgram(home: string, isBuilt: boolean): IsSkipped {
 }
 
 /**
- * Counts only entries that would surely be packaged, so it follows no links. The exact count comes later.
+ * Refuses a directory with more than `max` entries. It counts only those that would surely be packaged, so it
+ * follows no links.
  * @throws BatonError `too-large`
  */
 export function demandFewFiles(
@@ -27,13 +36,17 @@ export function demandFewFiles(
   isSkipped: IsSkipped,
   max: number = limits.unpackedFiles,
 ): void {
-  // Rules take longer than names, and few directories need them.
+  // The first count ignores `isSkipped`, because its rules are slow, and few directories are large enough to
+  // need them.
   if (countsOver(max, home, () => false) === undefined) return;
   const counts = countsOver(max, home, isSkipped);
   if (counts !== undefined) throw tooManyFiles(shown, counts, max);
 }
 
-/** By the first name of each path. @returns undefined if there are at most `max` */
+/**
+ * Counts entries until there are more than `max`, and returns their numbers by top-level directory. Returns
+ * undefined if there are at most `max`.
+ */
 function countsOver(
   max: number,
   home: string,

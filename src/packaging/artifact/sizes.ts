@@ -1,4 +1,8 @@
-/** The size of an artifact's files, and the directories that account for it. */
+/**
+ * Checks the number and the size of an artifact's files against the limits, and creates notices about large
+ * directories. Both name the directories or packages that account for the size, so that the user can leave
+ * them out.
+ */
 import { sep } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -9,7 +13,7 @@ const MIB = 1_048_576;
 /** A directory of this size gets a notice. */
 const LARGE_BYTES = 20 * MIB;
 const MAX_NAMED = 3;
-/** The innermost one, since pnpm nests all packages in its store. */
+/** Captures the name of the innermost package of a path, since pnpm nests all packages in its store. */
 const PACKAGE = /^.*\/(?:node_modules|site-packages)\/((?:@[^/]+\/)?[^/]+)\//;
 const OF_CUDA = /\/site-packages\/(?:nvidia\/|torch\/lib\/libtorch_cuda)/;
 const HINT =
@@ -18,12 +22,15 @@ const MODEL_HINT = 'large models belong in a volume (examples/embeddings/README.
 const TORCH_HINT =
   'sandboxes have no GPU, so install torch without CUDA: add the line "--extra-index-url https://download.pytorch.org/whl/cpu" to requirements.txt, or that index to your package manager, and remove pins of nvidia and triton (examples/embeddings/README.md#weights-in-the-artifact)';
 
-/** By absolute place. */
+/** The contents of an artifact, by their absolute paths, as a tree has them (tree.ts). */
 type Contents = ReadonlyMap<string, Content>;
 
-/** @throws BatonError `too-large` that names the size and the largest directories and packages */
+/**
+ * Refuses an artifact with too many files or bytes.
+ * @throws BatonError `too-large` that names the size and the largest directories and packages
+ */
 export function demandWithinLimits(shown: string, home: string, contents: Contents): void {
-  // The root is no entry.
+  // The contents include the root directory, which does not count.
   if (contents.size > limits.unpackedFiles + 1)
     throw tooManyFiles(
       shown,
@@ -45,7 +52,10 @@ export function demandWithinLimits(shown: string, home: string, contents: Conten
   throw tooLarge(`${shown}: ${facts.join('; ')}`, hasCuda ? TORCH_HINT : `${HINT}; ${MODEL_HINT}`);
 }
 
-/** @param counts by the first name of each path */
+/**
+ * Creates the error for too many files.
+ * @param counts the numbers of files by the first name of their paths
+ */
 export function tooManyFiles(shown: string, counts: ReadonlyMap<string, number>, max: number): BatonError {
   return tooLarge(`${shown}: over the limit of ${max} files; largest: ${largest(counts, 'files')}`, HINT);
 }
@@ -63,7 +73,7 @@ function largest(parts: ReadonlyMap<string, number>, unit: string): string {
     .join(', ');
 }
 
-/** In MiB, by the name of the package's directory. */
+/** Returns the size of each installed package in MiB, by the name of its directory. */
 function packageSizes(contents: Contents): ReadonlyMap<string, number> {
   const sizes = new Map<string, number>();
   for (const [place, content] of contents) {
@@ -73,7 +83,10 @@ function packageSizes(contents: Contents): ReadonlyMap<string, number> {
   return sizes;
 }
 
-/** @param isOptional whether .batonignore can exclude a directory of this name */
+/**
+ * Returns a notice for each large top-level directory.
+ * @param isOptional whether .batonignore can exclude a directory of this name
+ */
 export function sizeNotices(
   home: string,
   contents: Contents,
@@ -89,7 +102,9 @@ export function sizeNotices(
     );
 }
 
-/** By the first name of each path from `home`: `file`, `directory/` or `../directory/`. */
+/**
+ * Sums a measure by the first name of each path from `home`, such as `file`, `directory/` or `../directory/`.
+ */
 function sums(
   home: string,
   contents: Contents,

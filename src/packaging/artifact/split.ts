@@ -1,8 +1,10 @@
 /**
- * Splits the entries of an artifact into parts. The split depends only on paths and sizes, so a fresh clone gets the same one, and an edit
- * rarely moves a file to another part.
+ * Splits the entries of an artifact into parts, so that a later deployment uploads only the parts that have
+ * changed (parts.ts). The split depends only on paths and sizes, so a fresh clone gets the same one, and an
+ * edit rarely moves a file to another part.
  *
- * An edit that makes the parts grow sends most of them again, and so may a Node with another zlib.
+ * There are two exceptions. If an edit makes all parts grow (`GROWTH`), most of them are sent again. So they
+ * may be by a Node with another zlib.
  */
 import { crc32 } from 'node:zlib';
 import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
@@ -10,9 +12,15 @@ import { limits } from '../../lib/limits.ts';
 import { bytesOf, type Entry } from './archive.ts';
 
 const KIB = 1_024;
-/** About the size of a compressed tar header. It bounds the number of empty files in a part. */
+/**
+ * Each entry weighs this much more than its content, which is about the size of a compressed tar header. That
+ * bounds the number of empty files in a part.
+ */
 const ENTRY_BYTES = 64;
-/** The bytes of files in one part. Each part costs synced writes on all replicas, so files that change rarely get large parts. */
+/**
+ * The bytes of files in one part, by the kind of file. Each part costs synced writes on all replicas, so
+ * files that change rarely get large parts.
+ */
 const PART_BYTES = { source: 768 * KIB, generated: 768 * KIB, installed: 4_096 * KIB, binary: 8_192 * KIB };
 /** All parts grow by this factor until their number is within the limit. */
 const GROWTH = 1.25;
@@ -23,12 +31,15 @@ const BINARY =
 type Group = keyof typeof PART_BYTES;
 type Entries = readonly Entry[];
 
-/** A small artifact is one archive. */
+/** Whether the artifact is small enough to be one archive. */
 export function isSmall(entries: Entries): boolean {
   return entries.reduce((sum, entry) => sum + weightOf(entry), 0) <= PART_BYTES.source;
 }
 
-/** The result has only the empty directories; {@link withDirectories} adds the others. Of two entries with one path, the later one counts. */
+/**
+ * Returns the entries of each part. Of the directories it has only the empty ones, and
+ * {@link withDirectories} adds the others. Of two entries with one path, the later one counts.
+ */
 export function split(entries: Entries, maxParts: number = limits.artifactParts): readonly Entries[] {
   const parents = new Set(entries.map(({ path }) => parentOf(path)));
   const groups = new Map<Group, Entry[]>();
@@ -70,7 +81,7 @@ function groupOf({ kind, path }: Entry): Group {
   return BINARY.test(path) ? 'binary' : 'source';
 }
 
-/** A large file is a part of its own. */
+/** Splits one kind of files into parts. A large file is a part of its own. */
 function partsOf(entries: Entries, maxBytes: number): readonly Entries[] {
   const large = entries.filter((entry) => weightOf(entry) > maxBytes);
   const small = entries.filter((entry) => weightOf(entry) <= maxBytes);
@@ -78,11 +89,12 @@ function partsOf(entries: Entries, maxBytes: number): readonly Entries[] {
 }
 
 /**
- * Joins neighbours while they fit: first those in the deepest directories, and among these in the order of a hash of their paths. If parts
- * were filled from the first file on, one new file would shift all later boundaries.
+ * Splits entries into runs of neighbours. Neighbours are joined while they fit: first those in the deepest
+ * directories, and among these in the order of a hash of their paths. If parts were filled from the first
+ * file on, one new file would shift all later boundaries.
  */
 function runsOf(entries: Entries, maxBytes: number): readonly Entries[] {
-  // Only the elements at both ends of a run are up to date.
+  // Element i is the run that contains entry i, but only the elements at both ends of a run are up to date.
   const runs = entries.map((entry, at) => ({ first: at, last: at, bytes: weightOf(entry) }));
   const boundaries = entries
     .map(({ path }, at) => ({ at, depth: sharedDepth(entries[at - 1]?.path ?? '', path), hash: crc32(path) }))

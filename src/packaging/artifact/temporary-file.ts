@@ -1,4 +1,7 @@
-/** The place of a command's large temporary files: artifacts, and backups of them. */
+/**
+ * Chooses the path of a command's large temporary file, and creates the error for a failure to write it. Such
+ * files are artifacts (archive-file.ts) and downloaded backups (backup-download.ts).
+ */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';

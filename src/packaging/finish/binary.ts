@@ -1,8 +1,16 @@
-/** Reads the needs of a compiled file from its headers. The names of fields and numbers are those of elf(5). */
+/**
+ * Reads from the headers of a compiled file which platform it is for, and which shared libraries and symbols
+ * it needs. Builds and machine-code.ts use that to decide whether the workers can run it. Only 64-bit
+ * little-endian ELF files are read beyond their platform. The names of fields and numbers are those of
+ * elf(5).
+ */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { factOf, type FileVersion } from '../files/file-facts.ts';
 
-/** By `e_machine`. Other numbers, such as those of eBPF and of GPUs, are no programs of a host. */
+/**
+ * The processors by their `e_machine`. Files with other numbers, such as those of eBPF and of GPUs, are no
+ * programs of a host.
+ */
 const PROCESSORS: Readonly<Record<number, string>> = {
   3: '386',
   21: 'ppc64',
@@ -15,6 +23,10 @@ const PROCESSORS: Readonly<Record<number, string>> = {
 };
 const ELF_MAGIC = 0x7f_45_4c_46;
 const MACH_O_MAGICS = new Set([0xcf_fa_ed_fe, 0xca_fe_ba_be]);
+/**
+ * The size of the ELF header, and the offsets of its fields. The next two constants describe a section header
+ * and a row of the dynamic section in the same way.
+ */
 const HEADER = { bytes: 64, class: 4, data: 5, machine: 18, shoff: 40, shnum: 60 };
 const SECTION = { bytes: 64, type: 4, offset: 24, size: 32, link: 40 };
 const DYNAMIC = { bytes: 16, value: 8 };
@@ -27,11 +39,11 @@ const DT_RUNPATH = 29;
 const TELLING_SYMBOL = /GLIBC_2\.\d+|node_register_module_v\d+|node_module_register|Py_Initialize/g;
 
 export interface Binary {
-  /** `linux/amd64`, `darwin` or `windows`. */
+  /** The platform that the file is for, such as `linux/amd64`, `darwin` or `windows`. */
   readonly platform: string;
   /** The shared libraries that it links. */
   readonly needed?: readonly string[];
-  /** It searches them also in absolute directories of its own choice. */
+  /** Whether it also searches for libraries in absolute directories of its own choice. */
   readonly hasSearchPath?: boolean;
   /** The dynamic symbols and their versions that tie it to glibc, Node or Python, with spaces between them. */
   readonly symbols?: string;
@@ -39,7 +51,7 @@ export interface Binary {
 
 type Read = (at: number, bytes: number) => Buffer;
 
-/** @returns undefined for other content, and for a file that cannot be read */
+/** Describes a compiled file. Returns undefined for other content, and for a file that cannot be read. */
 export function binaryOf(file: string, version?: FileVersion): Binary | undefined {
   return factOf('binary', file, () => readBinary(file) ?? false, version) || undefined;
 }

@@ -1,4 +1,8 @@
-/** Warns of Puppeteer or Playwright without a browser. Their installers put it into the user's home, and the trial still passes. */
+/**
+ * Warns of a function that uses Puppeteer or Playwright, but has no browser. Their installers put the browser
+ * into the user's home directory, so it is not packaged, and the trial start still passes. finish.ts runs
+ * this check.
+ */
 import { dirname, relative } from 'node:path';
 import type { Plan } from '../artifact/plan.ts';
 import { factOf } from '../files/file-facts.ts';
@@ -30,15 +34,19 @@ const IN_PYTHON = {
 } as const;
 const BROWSER =
   /(?:^|\/)(?:chrome|chromium(?:\.br)?|chrome-headless-shell|headless_shell|firefox|pw_run\.sh)$/;
-/** One of the worker, or a remote one. */
+/** Matches code that chooses its browser itself: one on the worker, or a remote one. */
 const NAMES_BROWSER =
   /\bexecutable_?path\b(?!\(\)|: process\.env\.PUPPETEER_)|channel\s*[:=]\s*['"](?:chrome|msedge)|browserWSEndpoint|browserURL|connect_?over_?cdp|(?:chromium|firefox|webkit)\.connect\(/i;
-/** With an absolute path, these lead to the worker's files or to a volume. */
+/** If one of these variables is an absolute path, the browser is among the worker's files or in a volume. */
 const VARIABLES = new Set(['PUPPETEER_EXECUTABLE_PATH', 'PUPPETEER_CACHE_DIR', 'PLAYWRIGHT_BROWSERS_PATH']);
 const MAX_READ_FILES = 2_000;
 const READ_BYTES = 262_144;
 
-/** @param path the function's directory or file @param env its variables, which may not be checked yet */
+/**
+ * Returns at most one warning.
+ * @param path the function's directory or file
+ * @param env its variables, which may not be validated yet
+ */
 export function browserWarnings({ entries, sources }: Plan, path: string, env: unknown): readonly string[] {
   const isDirectory = statOf(path)?.isDirectory() === true;
   const home = isDirectory ? path : (packageDirectory(dirname(path)) ?? dirname(path));

@@ -1,4 +1,8 @@
-/** Compiles Python modules into the build cache, on all cores. An unchanged module is neither read nor compiled again. */
+/**
+ * Compiles Python modules to bytecode for bytecode.ts, on all cores. The results are stored in the build
+ * cache under a hash of each module's path and content, so an unchanged module is neither read nor compiled
+ * again.
+ */
 import { spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -14,18 +18,22 @@ const MODULES_PER_PROCESS = 50;
 export type Module = Entry & { readonly kind: 'file' };
 
 export interface Compiler {
-  /** Such as `3.12`. */
+  /** The version of Python, such as `3.12`. */
   readonly version: string;
-  /** The first that has this version is used. */
+  /** The interpreters to try. The first that has this version is used. */
   readonly programs: readonly string[];
-  /** For when none has it. @returns a program that does, if one is worth a download @throws BatonError `unavailable` */
+  /**
+   * Is called if none of them has the version. It returns a downloaded interpreter, if a download can help.
+   * @throws BatonError `unavailable`
+   */
   readonly download: () => Promise<string | undefined>;
 }
 
 type Job = readonly [source: string, path: string, target: string];
 
 /**
- * @param variant tells apart the functions of one origin
+ * Compiles the modules that the cache lacks, and removes the bytecode that is no longer used.
+ * @param variant distinguishes the functions of one origin
  * @returns the bytecode by the path of its module, without the modules that do not compile
  * @throws BatonError `unavailable` if no program has the version; `io`
  */
@@ -39,7 +47,8 @@ export async function compileModules(
   const entry = new CacheEntry('bytecode', digestOf([origin, script, compiler.version, variant]));
   const directory = join(entry.path, 'bytecode');
   return entry.exclusively(async () => {
-    // The files are not synced. An entry without an installation is emptied after a reboot.
+    // The files are not synced to the disk. That is safe, because a cache entry without an installation is
+    // emptied after a reboot.
     if (entry.state.boot === undefined) {
       entry.state = {};
       trimCache(cacheDirectory());
@@ -80,7 +89,10 @@ async function compile(
   });
 }
 
-/** The order of a set's constants follows their hashes, so the seed is fixed. */
+/**
+ * Runs one compiling process. The hash seed is fixed, because the order of a set's constants in bytecode
+ * follows their hashes.
+ */
 function succeeds(program: string, args: readonly string[], jobs: readonly Job[]): Promise<boolean> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('PYTHON'));
   const env = { ...Object.fromEntries(inherited), PYTHONHASHSEED: '0' };

@@ -1,15 +1,22 @@
-/** Searches an artifact for the secrets that its build got. */
+/**
+ * Searches an artifact for the values of the secrets that its build got (`--build-secret`), because a build
+ * may write them into its output. finish.ts runs this check. Common encodings of a value are found too, but
+ * compressed files are not searched.
+ */
 import { createReadStream } from 'node:fs';
 import type { Entry } from '../artifact/archive.ts';
 import type { Variables } from '../builds/step.ts';
 import { listed } from '../files/file-choice.ts';
 import { invalidPath } from '../files/source.ts';
 
-/** A shorter value is in many files by chance, so it gets only a warning. */
+/** A secret with fewer characters is in many files by chance, so it gets only a warning. */
 const DISTINCT_CHARS = 12;
 const ARCHIVE = /\.(?:[jw]ar|zip|t?gz|br|zst|xz|bz2)$/;
 
-/** @returns warnings @throws BatonError `invalid-argument` that names the file and the secret */
+/**
+ * Refuses an artifact that contains a secret, and returns warnings for uncertain cases.
+ * @throws BatonError `invalid-argument` that names the file and the secret
+ */
 export async function checkSecrets(
   shown: string,
   entries: readonly Entry[],
@@ -37,7 +44,7 @@ export async function checkSecrets(
   return warnings;
 }
 
-/** The value as it is, and as bundlers and templates write it. */
+/** Returns the value as it is, and in the encodings in which bundlers and templates write it. */
 function formsOf(value: string): readonly Buffer[] {
   const forms = new Set([
     value,
@@ -50,13 +57,19 @@ function formsOf(value: string): readonly Buffer[] {
   return [...forms].filter(Boolean).map((form) => Buffer.from(form));
 }
 
-/** In whole groups of three bytes, since the value may be a part of a longer text. */
+/**
+ * Encodes the value from the byte `start` on. Only whole groups of three bytes are encoded, since the value
+ * may be a part of a longer text.
+ */
 function base64From(value: string, start: number): string {
   const bytes = Buffer.from(value).subarray(start);
   return bytes.toString('base64', 0, bytes.length - (bytes.length % 3));
 }
 
-/** A compressed copy beside its original has been searched with it. */
+/**
+ * Warns of compressed files outside of installed packages. A compressed copy beside its original needs no
+ * warning, because the original is searched.
+ */
 function archiveWarnings(entries: readonly Entry[]): string[] {
   const paths = new Set(entries.flatMap(({ kind, path }) => (kind === 'directory' ? [] : path)));
   const archives = [...paths].filter(
@@ -70,6 +83,7 @@ function archiveWarnings(entries: readonly Entry[]): string[] {
     : [`warning: compressed files are not searched for the build’s secrets: ${listed(archives)}`];
 }
 
+/** Reads an entry in pieces that overlap, so that a value on a boundary is found. */
 async function* piecesOf(entry: Entry, overlapBytes: number): AsyncGenerator<Buffer> {
   if (entry.kind === 'text') yield entry.text;
   if (entry.kind !== 'file') return;

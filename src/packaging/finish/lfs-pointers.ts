@@ -1,8 +1,9 @@
 /**
- * Finds the small text files that a checkout without Git LFS has in place of large files (https://github.com/git-lfs/git-lfs/blob/main/docs/spec.md).
+ * Finds Git LFS pointers in an artifact, for finish.ts. These are the small text files that a checkout
+ * without Git LFS has in place of large files (https://github.com/git-lfs/git-lfs/blob/main/docs/spec.md).
  *
- * A pointer is refused if its use is certain: a site or a framework serves it, a build has inlined it, or the code, a command or a variable
- * names it or its directory. Any other gets a warning.
+ * A pointer is refused if its use is certain: a site or a framework serves it, a build has inlined it, or the
+ * code, a command or a variable names it or its directory. Any other gets a warning.
  */
 import { readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -20,12 +21,15 @@ const POINTER =
   /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\n(?:ext-.*\r?\n)*oid sha256:[\da-f]{64}\r?\nsize \d+\s*$/;
 const MIN_BYTES = 125;
 const MAX_BYTES = 1_024;
-/** Bundlers write small images into their output as data URLs, and every pointer is small. */
+/**
+ * The beginning of a pointer in a data URL. Bundlers write small images into their output in that form, and
+ * every pointer is small.
+ */
 const INLINED = `;base64,${Buffer.from('version https://git-lfs.github.com/spec/v1').toString('base64')}`;
 const BUNDLE = /\.(?:[cm]?js|css|html)$/;
 const SITE = `${ADAPTER_DIRECTORY}/${SITE_DIRECTORY}/`;
 const ATTRIBUTES = '.gitattributes';
-/** Git's way to take a file out of LFS. Group 1 or 2 is its pattern. */
+/** Matches a line of .gitattributes that takes files out of LFS. Group 1 or 2 is its pattern. */
 const WITHOUT_FILTER = /^(?:"(.+)"|(\S+))\s(?:.*\s)?[-!]filter(?:\s|$)/;
 
 export interface PointerSearch {
@@ -42,7 +46,10 @@ export interface PointerSearch {
 
 type File = Entry & FileContent;
 
-/** @returns warnings @throws BatonError `invalid-argument` */
+/**
+ * Refuses the pointers that are certainly used, and returns a warning about the others.
+ * @throws BatonError `invalid-argument`
+ */
 export function checkPointers(plan: Plan, search: PointerSearch): readonly string[] {
   const { shown, builtIn, output } = search;
   const files = plan.entries.filter((one): one is File => one.kind === 'file' && !IN_PACKAGE.test(one.path));
@@ -98,13 +105,19 @@ function hasInlinedPointer({ path, source, version }: File): boolean {
   );
 }
 
-/** The names, without directories, of the files that the project takes out of LFS. A build may move a file. */
+/**
+ * Returns the names of the files that the project takes out of LFS, whose pointer text is therefore meant.
+ * They have no directories, because a build may move a file.
+ */
 function literalNames(project: string): ReadonlySet<string> {
   const matches = linesOf(join(project, ATTRIBUTES)).map((line) => WITHOUT_FILTER.exec(line));
   return new Set(matches.flatMap((match) => (match === null ? [] : basename(match[1] ?? match[2] ?? ''))));
 }
 
-/** Absolute paths of files and directories. The directories of the code itself say nothing about the other files in them. */
+/**
+ * Returns the absolute paths of the files and directories that the code, a command or a variable names. The
+ * directories of the code itself are left out, because they show nothing about the other files in them.
+ */
 function namedPaths(
   plan: Plan,
   files: readonly File[],

@@ -1,10 +1,17 @@
-/** Decides whether the workers can run one compiled file. */
+/**
+ * Decides whether the workers can run one compiled file, from its headers (binary.ts) and the workers'
+ * reports. A misfit is the reason why they cannot: another platform, C library, Node or Python, or a missing
+ * shared library. machine-code.ts and native-packages.ts decide what follows from it.
+ */
 import { basename } from 'node:path';
 import { glibcMinor, REPORTED_LIBRARIES, type Machine } from '../../lib/machine.ts';
 import type { Surroundings } from '../kinds/project.ts';
 import type { Binary } from './binary.ts';
 
-/** `process.versions.modules` by major version: doc/abi_version_registry.json in Node's sources. */
+/**
+ * Node's ABI number (`process.versions.modules`) by its major version, from doc/abi_version_registry.json in
+ * Node's sources.
+ */
 const NODE_ABIS: Readonly<Record<number, number>> = {
   20: 115,
   21: 120,
@@ -18,16 +25,19 @@ const PART_OF_LIBC = /^(?:lib(?:c|m|mvec|dl|rt|pthread|util|resolv|anl)\.|ld-|ld
 const REBUILD = 'deploy from a machine like the workers, or write a Dockerfile and add --dockerfile';
 
 export interface Misfit {
-  /** Continues a sentence about the file. */
+  /** The rest of a sentence that starts with the file's name. */
   readonly reason: string;
   readonly hint: string;
-  /** The file is for the workers, but links a library that they may lack. */
+  /** Whether the file is for the workers, but links a library that they may lack. */
   readonly isOfLibrary?: boolean;
-  /** The workers' reports cannot confirm it. */
+  /** Whether the workers' reports leave it open that the file runs after all. */
   readonly isUncertain?: boolean;
 }
 
-/** @returns undefined if the file is for the workers' system, processor, C library and interpreter */
+/**
+ * Returns the misfit, or undefined if the file is for the workers' system, processor, C library and
+ * interpreter.
+ */
 export function misfitOf(path: string, binary: Binary, surroundings: Surroundings): Misfit | undefined {
   const { workers } = surroundings;
   const reason =
@@ -35,7 +45,10 @@ export function misfitOf(path: string, binary: Binary, surroundings: Surrounding
   return reason === undefined ? otherPython(path, workers) : { reason, hint: REBUILD };
 }
 
-/** @param packaged the names of the artifact's files */
+/**
+ * Returns a misfit if the file links a library that is not in the artifact, and that the workers may lack.
+ * @param packaged the names of the artifact's libraries
+ */
 export function missingLibrary(
   { needed = [], hasSearchPath }: Binary,
   { workers, variables }: Surroundings,
@@ -77,7 +90,10 @@ function otherLibc({ needed = [], symbols = '' }: Binary, { libraries }: Machine
   return minor > glibcMinor(libc) ? `needs glibc 2.${minor}, and a worker has ${libc}` : undefined;
 }
 
-/** An addon for Node-API loads in all versions. Others register by a symbol with the ABI's number, or by a call, which hides it. */
+/**
+ * Checks a Node addon. One for Node-API loads in all versions. Others register by a symbol with the ABI's
+ * number, or by a call, which hides the number. In that case, the Node that has compiled the addon decides.
+ */
 function otherNode(
   path: string,
   { symbols = '' }: Binary,
@@ -96,7 +112,10 @@ function otherNode(
   return isOther ? `was compiled for another Node than the workers’ Node ${major}` : undefined;
 }
 
-/** An environment selects its own interpreter, and a command may do so too. */
+/**
+ * Checks a Python extension. The misfit is uncertain, because an environment selects its own interpreter, and
+ * a command may do so too.
+ */
 function otherPython(path: string, { pythons }: Machine): Misfit | undefined {
   const minor = /\.cpython-3(\d+)[^/]*\.so$/.exec(path)?.[1];
   if (minor === undefined || pythons.includes(`3.${minor}`) || path.includes(`/python3.${minor}/`))

@@ -1,4 +1,8 @@
-/** Tells the code that a project runs in a sandbox from its documents, tests, build scripts and dependencies. */
+/**
+ * Searches a project's own code: the files that run in a sandbox, as opposed to its dependencies and its
+ * auxiliary files, which are documents, tests and build scripts. own-heap.ts uses this, so that a heap
+ * setting in a build script does not count as one of the program.
+ */
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Sources } from '../artifact/plan.ts';
@@ -25,27 +29,33 @@ export type Script = readonly [name: string, line: string];
 export const CODE: RegExp =
   /\.(?:[cm]?[jt]sx?|astro|vue|svelte|coffee|py|rb|php|go|rs|java|kt|scala|clj|groovy)$/;
 const NOT_AT_RUN_TIME = [
-  // Documents, and copies of dependencies.
+  // These are documents, and copies of dependencies.
   /^(?:docs?|examples?|vendor|third[_-]party)\/|^\.pnp\./,
-  // Tests.
+  // These are tests.
   /^(?:spec|cypress|bench(?:marks?)?)\/|_test\.(?:go|py)$|(?:^|\/)conftest\.py$/,
-  // Build scripts.
+  // These are build scripts.
   /^(?:(?:scripts?|tools|bin)\/)?(?:pre|post|es)?build\b[^/]*$|^(?:scripts?|tools)\/build\//,
   /(?:^|\/)(?:(?:gulpfile|Gruntfile|webpack|rollup|esbuild|karma|babel)\.[^/]*|setup\.py)$/,
 ];
-/** React Router and Remix keep the server's modules there. */
+/** The hidden directories that are searched too. React Router and Remix keep the server's modules there. */
 const HIDDEN_CODE = ['.server'];
 const BUILD_SCRIPT = /build|bundle|install|prepare|compile/;
-/** The file that a script runs, as opposed to those that it gives to a compiler. */
+/** Captures the file that a script runs, as opposed to those that it gives to a compiler. */
 const RUN_FILE = /\b(?:node|tsx|ts-node|zx|python3?)(?: +-\S+)* +([^\s;&|]+)/g;
 const RUNS_SCRIPTS = /\b(?:npm|pnpm|yarn|bun|turbo|run-[sp])\b|--run\b/;
 
-/** Whether its place or name suggests that it does not run in a sandbox. @param path relative to the project */
+/**
+ * Whether a file's place or name suggests that it does not run in a sandbox.
+ * @param path the path relative to the project
+ */
 export function isAuxiliary(path: string): boolean {
   return isForDevelopment(path) || NOT_AT_RUN_TIME.some((pattern) => pattern.test(path));
 }
 
-/** An auxiliary file counts only if the start or the other code names it. @returns the first file that passes the test */
+/**
+ * Returns the first file of the own code that passes a test. An auxiliary file counts only if the start
+ * command or the other code names it.
+ */
 export function findInOwnCode(code: OwnCode, test: (file: string) => boolean): string | undefined {
   const { path, builtIn, sources } = code;
   if (statOf(path)?.isDirectory() !== true) return sources.files.filter(isCode).find(test);
@@ -61,7 +71,10 @@ export function findInOwnCode(code: OwnCode, test: (file: string) => boolean): s
   return auxiliary.find((file) => reached.has(file));
 }
 
-/** Without the output of an earlier build, which also contains dependencies. */
+/**
+ * Lists the code in a directory. In a project that was built, files that git ignores are left out, because
+ * the output of an earlier build also contains dependencies.
+ */
 function codeIn(root: string, isBuilt: boolean): { main: string[]; auxiliary: string[] } {
   const scripts = scriptsIn(root);
   const building = new Set(scripts.filter(([name]) => BUILD_SCRIPT.test(name)));
@@ -83,7 +96,7 @@ function isCode(file: string): boolean {
   return CODE.test(file) || (/\/bin\/[^./]+$/.test(file) && /^#!.*\bnode\b/.test(headOf(file)));
 }
 
-/** `node .` runs the manifest's main module. */
+/** Returns the modules that the start commands name. `node .` names the manifest's main module. */
 function startModules({ path, startTexts }: OwnCode): string[] {
   const { main } = manifestOf(path);
   const words = startTexts.flatMap((text) => text.split(/[\s=;&|'"]+/));
@@ -92,7 +105,10 @@ function startModules({ path, startTexts }: OwnCode): string[] {
     .flatMap((word) => (word === '' ? [] : (findModule(join(path, word)) ?? [])));
 }
 
-/** Follows relative imports, and paths such as those of threads. */
+/**
+ * Returns these files and all that they reach, through relative imports and through paths, such as those of
+ * threads.
+ */
 function reachedFrom(files: readonly string[], root: string): ReadonlySet<string> {
   const reached = new Set(files);
   for (const file of reached) {
@@ -102,7 +118,7 @@ function reachedFrom(files: readonly string[], root: string): ReadonlySet<string
       ...paths.map(({ parts }) => join(...parts)).filter((name) => CODE.test(name)),
     ];
     for (const place of names.flatMap((name) => [join(dirname(file), name), join(root, name)])) {
-      // TypeScript names a module by its output.
+      // TypeScript imports a module by the name of its output, so it is also looked up without that extension.
       const found = findModule(place) ?? findModule(place.replace(/\.[cm]?js$/, ''));
       if (found !== undefined) reached.add(found);
     }
@@ -114,7 +130,10 @@ export function scriptsIn(directory: string): Script[] {
   return Object.entries(manifestOf(directory).scripts ?? {}).filter(([, line]) => typeof line === 'string');
 }
 
-/** Also those that run before and after one, and those of `npm:serve` or `serve:*`. */
+/**
+ * Returns the scripts of package.json that a text runs. That includes their `pre` and `post` scripts, and the
+ * forms `npm:serve` and `serve:*`.
+ */
 export function scriptsRunBy(text: string, scripts: readonly Script[]): Script[] {
   const words = text
     .split(/[;&|\n]/)

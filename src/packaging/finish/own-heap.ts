@@ -1,4 +1,8 @@
-/** Marks a program whose own code, start script or env file sets the options of Node or Java, so that workers give it no heap sizes. */
+/**
+ * Marks a program that sets the options of Node or Java itself, in its own code, a start script or an env
+ * file. Workers usually size a program's heap to fit its memory limit, but give a marked program no heap
+ * sizes. The mark is an empty file in the artifact (`OWN_HEAP_FILE`). finish.ts calls this.
+ */
 import { basename, dirname, extname, relative } from 'node:path';
 import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
 import { heapSettingIn, heapSettingInCommand, OWN_HEAP_FILE } from '../../lib/own-heap.ts';
@@ -20,13 +24,18 @@ export interface HeapSearch {
 /** A file, a command or a script of package.json, and the setting that it mentions. */
 type Mention = readonly [shown: string, setting: string | undefined];
 
-/** A bundle has the project's own code at its end. */
+/**
+ * The bytes that are read of a file. They are many, because a bundle has the project's own code at its end.
+ */
 const READ_BYTES = 67_108_864;
 const ENV_FILE = /^\.?env(?:[._-]|$)|\.env(?:\.|$)|^\.(?:envrc|flaskenv)$/;
 const TEMPLATE = /[._-](?:example|sample|template|dist)\b/;
 const DOCUMENT = /\.(?:mdx?|rst|adoc|txt|html?)$/;
 
-/** @param path the project's directory before any build, or its only file */
+/**
+ * Adds the mark and a notice if the program mentions such a setting.
+ * @param path the project's directory before any build, or its only file
+ */
 export function withOwnHeapMark(plan: Plan, path: string, search: HeapSearch): Plan {
   if (plan.runtime !== 'program') return plan;
   for (const [shown, setting] of mentionsIn(plan, path, search)) {
@@ -60,7 +69,10 @@ function* mentionsIn(plan: Plan, path: string, search: HeapSearch): Generator<Me
   yield [relative(statOf(path)?.isFile() === true ? dirname(path) : base, file), settingIn(file)];
 }
 
-/** The artifact's files without dependencies: their sources, by their paths in it. */
+/**
+ * Returns the artifact's files without dependencies, as a map from the path in the artifact to that on the
+ * disk.
+ */
 function packagedFiles(entries: readonly Entry[]): ReadonlyMap<string, string> {
   const isForeign = (path: string): boolean =>
     IN_PACKAGE.test(path) || path.includes(ADAPTER_DIRECTORY) || path.includes(INTERPRETER_DIRECTORY);
@@ -78,7 +90,9 @@ function isEnvFile(path: string): boolean {
   );
 }
 
-/** The scripts and files that these commands name, and those that their shell scripts name in turn. */
+/**
+ * Searches the scripts and files that these commands name, and those that their shell scripts name in turn.
+ */
 function followStart(
   commands: readonly string[],
   files: ReadonlyMap<string, string>,
@@ -108,7 +122,10 @@ function followStart(
   return { mentions, texts: [...texts] };
 }
 
-/** A script may compute a file's directory, so the name is enough. But `node server.js` does not mean examples/server.js. */
+/**
+ * Whether the words name a file. A script may compute a file's directory, so the base name is enough. An
+ * auxiliary file needs its directory too, because `node server.js` does not mean examples/server.js.
+ */
 function isNamed(path: string, words: ReadonlySet<string>): boolean {
   const parts = isAuxiliary(path) ? path.split('/').slice(-2) : [basename(path)];
   return parts.every((part) => words.has(part));
@@ -118,7 +135,10 @@ function settingIn(file: string): string | undefined {
   return factOf('heap setting', file, () => heapSettingIn(textOf(file)) ?? '') || undefined;
 }
 
-/** Empty for a binary file, such as a copy of Node itself, or an archive with Java's libraries. */
+/**
+ * Returns a file's text. It is empty for a binary file, such as a copy of Node itself or an archive with
+ * Java's libraries, whose mentions do not count.
+ */
 function textOf(file: string): string {
   const size = statOf(file)?.size ?? 0;
   return size === 0 || headOf(file).includes('\0') ? '' : headOf(file, Math.min(size, READ_BYTES));

@@ -1,13 +1,19 @@
 /**
- * Stops a deployment in which a guess would change the kind of a deployed function.
+ * Stops a deployment in which a guess would change the kind of a deployed function, for example from a server
+ * to a static site. The user must then choose with `--kind`. table.ts checks this after detection, and
+ * outputs.ts if only the build shows the kind.
  *
- * A new declaration, such as a Procfile, changes the stored kind without a question, unless a flag had chosen the earlier kind.
+ * A new declaration, such as a Procfile, is no guess. It changes the stored kind without a question, unless a
+ * flag had chosen the earlier kind.
  */
 import { BatonError } from '../../lib/errors.ts';
 import type { Finding } from './kind.ts';
 import type { Deployed, Project } from './project.ts';
 
-/** @throws BatonError `conflict` that names the flag for either kind */
+/**
+ * Refuses a finding that would change the deployed kind unasked.
+ * @throws BatonError `conflict` that names the flag for either kind
+ */
 export function demandSameKind(project: Project, { kind, reason, isDeclared }: Finding): void {
   const { deployed, kind: asked } = project.request;
   if (deployed === undefined || asked !== undefined || kind === undefined) return;
@@ -24,7 +30,10 @@ export function demandSameKind(project: Project, { kind, reason, isDeclared }: F
   );
 }
 
-/** Such a revision stores no kind, but its runtime shows the two changes that do harm. */
+/**
+ * Infers the kind of a revision that stores none, but only for the two changes that do harm: from a
+ * Dockerfile to anything else, and from code to a site.
+ */
 function kindOfOlderRevision(project: Project, { runtime }: Deployed, next: string): string | undefined {
   if (runtime === 'image') return project.has('Dockerfile') ? 'dockerfile' : undefined;
   if (next !== 'site' || runtime === 'adapter') return undefined;

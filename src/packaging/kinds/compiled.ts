@@ -1,4 +1,7 @@
-/** Go modules, and directories that hold a compiled program. */
+/**
+ * Has the rows of the table of project kinds (table.ts) for compiled programs: a directory with a single
+ * executable, which is deployed as it is, and a Go module, which is compiled for the workers.
+ */
 import { basename, join } from 'node:path';
 import { goStep, hasGoMain } from '../builds/go-step.ts';
 import { staleGoProgram } from '../builds/stale-output.ts';
@@ -13,7 +16,7 @@ import { procfileLine } from '../programs/procfile.ts';
 import { callsIn, rewritten } from '../programs/shell-line.ts';
 import { lastingCalls } from './declared.ts';
 
-/** Among several commands, one of these is the server. */
+/** If cmd/ has several programs, one with such a name is taken for the server. */
 const SERVERS = ['server', 'api', 'web', 'app'];
 const INTERPRETERS = new Set(['go', 'sh', 'bash', 'node', 'npm', 'python', 'python3']);
 
@@ -88,7 +91,10 @@ export function isProgramName(word: string): boolean {
   return /^(?:\.\/)?(?:bin\/)?[\w-]+$/.test(word) && word !== 'go';
 }
 
-/** @param named the program of the Procfile; empty: there is none */
+/**
+ * Whether a Go module can be deployed without compiling it.
+ * @param named the program of the Procfile, or the empty string if there is none
+ */
 function runsAsItIs(project: Project, named: string): boolean {
   const { directory } = project;
   const compiled = named === '' ? onlyProgram(directory) : named;
@@ -104,7 +110,10 @@ function runsAsItIs(project: Project, named: string): boolean {
   );
 }
 
-/** By the usual layout: https://go.dev/doc/modules/layout. Several if none is evidently the server. */
+/**
+ * Returns the main package by the usual layout (https://go.dev/doc/modules/layout). It returns several if
+ * none is evidently the server.
+ */
 function mainPackages(project: Project, preferred: string): readonly string[] {
   if (project.has('main.go')) return ['.'];
   const hasGo = (path: string): boolean =>

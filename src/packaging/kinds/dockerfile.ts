@@ -1,4 +1,8 @@
-/** A Dockerfile is built on this machine, and deployed as a local image. */
+/**
+ * Has the rows of the table of project kinds (table.ts) for a Dockerfile, which is built on this machine, and
+ * deployed as a local image. There are two rows, because a Dockerfile that a flag or key asks for outranks
+ * all other kinds, while one that is merely present comes after most.
+ */
 import { imageStep } from '../builds/image-step.ts';
 import { commandText, NO_STEPS } from '../builds/step.ts';
 import { invalidPath } from '../files/source.ts';

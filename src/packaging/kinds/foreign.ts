@@ -1,4 +1,8 @@
-/** Projects for the Serverless Framework and for Streamlit. These rows apply only where the table's choice could not serve. */
+/**
+ * Has the rows of the table of project kinds (table.ts) for projects that only another framework can run: a
+ * single function of the Serverless Framework, and a Streamlit script. table.ts tries these rows only if no
+ * other detects the directory, or if its choice could not serve (`needsFramework`).
+ */
 import { join, resolve } from 'node:path';
 import { pythonSteps } from '../builds/python-steps.ts';
 import { findHandler } from '../formats/lambda-handler.ts';
@@ -28,7 +32,9 @@ const serverlessLambda: Row<Finding & { readonly handler: string }> = {
   plan: (project, found) => namedLambda.plan(project, found),
 };
 
-/** https://docs.streamlit.io/develop/api-reference/cli/run */
+/**
+ * The row for a script that `streamlit run` starts (https://docs.streamlit.io/develop/api-reference/cli/run).
+ */
 const streamlit: Row<Finding & { readonly file: string }> = {
   kinds: ['python'],
   detect({ directory }) {

@@ -1,4 +1,8 @@
-/** The facts about a function's code that a plan knows without building or packaging it. A build may show more. */
+/**
+ * Predicts the facts about a function's code for `--plan` (shown-plan.ts), without building or packaging it:
+ * the runtime, the command, and the facts that imply further keys, such as a Lambda handler. A build may show
+ * more.
+ */
 import { join } from 'node:path';
 import { hasSteps } from '../builds/step.ts';
 import type { Implied } from '../formats/keys.ts';

@@ -1,8 +1,10 @@
 /**
- * Frameworks with a build of their own. Vercel's list recognizes them; the layouts here say what their builds leave.
+ * Has the row of the table of project kinds (table.ts) for frameworks with a build of their own. Vercel's
+ * list of frameworks recognizes them. A framework that builds a server has a layout here, which describes the
+ * output of its build. Any other counts only as a generator of a static site.
  *
- * Next.js runs from .next/standalone; Nuxt, Nitro and SolidStart from .output; SvelteKit from build/; and Astro with the server of
- * @astrojs/node.
+ * Next.js runs from .next/standalone; Nuxt, Nitro and SolidStart from .output; SvelteKit from build/; and
+ * Astro with the server of @astrojs/node.
  */
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,16 +25,20 @@ import type { Call } from '../programs/shell-line.ts';
 import { readSourceText } from '../../config/text.ts';
 
 interface Layout extends Pick<NodeBuild, 'env'> {
+  /** The advice for a build that leaves no server. */
   readonly hint?: string;
-  /** For the plan. */
+  /** The texts by which a plan describes the packaged files and their start. */
   readonly output: string;
   readonly start: string;
   /** A file of a finished build. With it and the packages, a start script runs as it is. */
   readonly finished: string;
   readonly caches?: readonly string[];
-  /** Adapters for other platforms. `hint` has the lines that replace them. */
+  /** Matches the adapters for other platforms. `hint` has the lines that replace them. */
   readonly foreign?: RegExp;
-  /** @param isCopy the directory may be written to. @returns undefined if the build left no server */
+  /**
+   * Returns the start of the built server, or undefined if the build left none.
+   * @param isCopy whether the directory is a work copy, which may be written to
+   */
   readonly server: (built: Project, isCopy: boolean) => Start | undefined;
 }
 
@@ -48,15 +54,15 @@ const NITRO: Layout = {
       : undefined,
 };
 
-/** By Vercel's name for the framework. */
+/** The layouts by Vercel's name for the framework. */
 const LAYOUTS: Readonly<Record<string, Layout>> = {
   nextjs: {
     output: '.next/standalone/',
     start: 'node server.js',
     finished: '.next/BUILD_ID',
-    // Not all of .next/cache, which also has the responses that the build has fetched.
+    // The rest of .next/cache is not cached, because it also has the responses that the build has fetched.
     caches: ['webpack', 'turbopack', 'swc'].map((name) => `.next/cache/${name}`),
-    // The default of `output` in next.config.js.
+    // This variable makes `standalone` the default of `output` in next.config.js.
     env: { NEXT_PRIVATE_STANDALONE: 'true' },
     server: nextServer,
   },
@@ -67,13 +73,14 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
     output: 'build/, with the dependencies',
     start: 'node build',
     finished: 'build/index.js',
-    // adapter-auto then uses adapter-node.
+    // With this variable, adapter-auto uses adapter-node.
     env: { GCP_BUILDPACKS: 'true' },
     foreign: /^@sveltejs\/adapter-(?!auto|node|static)/,
     hint: "run npm install --save-dev @sveltejs/adapter-node, and write import adapter from '@sveltejs/adapter-node' in svelte.config.js or vite.config",
     server(built) {
       if (!built.has('build/handler.js')) return undefined;
-      // It would take every request for HTTPS, and reject forms that were sent over HTTP.
+      // Without this variable, the server would take every request for HTTPS, and reject forms that were sent
+      // over HTTP.
       const line = 'PROTOCOL_HEADER=${PROTOCOL_HEADER-x-forwarded-proto} exec node build/index.js';
       return { ...program(['sh', '-c', line]), isBundled: true };
     },
@@ -89,7 +96,7 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
   },
 };
 
-/** A framework's project has one of these. A directory without any holds only the output of a build. */
+/** Matches the names of a framework's sources. A directory without any has only the output of a build. */
 const SOURCES = /^(?:src|app|pages|routes|server|app\.vue|.*\.config\.[cm]?[jt]s)$/;
 const OWN_ADAPTER = /^@(?:astrojs\/|sveltejs\/adapter-)(?:node|static)$/;
 
@@ -125,10 +132,14 @@ export const framework: Row<Finding & { readonly slug: string }> = {
   },
 };
 
-/** @param isCopy the directory is a work copy, in which the build has run */
+/**
+ * Returns the start of a framework's output, which is a server or a static site.
+ * @param isCopy whether the directory is a work copy, in which the build has run
+ */
 export async function frameworkStart(built: Project, slug: string, isCopy: boolean): Promise<Start> {
   const layout = LAYOUTS[slug];
-  // Some of the list's functions log an error for a missing directory.
+  // The output directory is looked up only after a build, because some of the list's functions log an error
+  // if it is missing.
   const isBuilt = layout === undefined && (isCopy || built.has('dist') || built.has('build'));
   const places = isBuilt ? [await (await frameworkOf(slug)).getOutputDirName(built.directory)] : [];
   const server = built.request.kind === 'site' ? undefined : layout?.server(built, isCopy);
@@ -162,12 +173,12 @@ async function isSiteGenerator(
   const isOfNode = [...(detectors?.every ?? []), ...(detectors?.some ?? [])].some((one) => one.matchPackage);
   if (!isOfNode || useRuntime !== undefined || runtimeFramework === true || slug === 'storybook')
     return false;
-  // Libraries and tests use Vite too.
+  // Libraries and tests use Vite too, so it counts only with a page.
   if (slug === 'vite' && !project.has('index.html') && !project.has('src/index.html')) return false;
   return !hasOtherLanguage(project) && !(await hasServer(project, builtSite(project) !== undefined));
 }
 
-/** The first in the list that no other match supersedes. */
+/** Returns the first matching framework in Vercel's list that no other match supersedes. */
 async function listedFramework(project: Project): Promise<Framework | undefined> {
   const { frameworkList } = await import('@vercel/frameworks');
   const { packages, directory } = project;
@@ -176,7 +187,7 @@ async function listedFramework(project: Project): Promise<Framework | undefined>
     const file = join(directory, path);
     if (statOf(file)?.isFile() !== true) return false;
     if (matchContent === undefined) return true;
-    // The list also searches sources, for server frameworks that need no row here.
+    // The list also searches sources for server frameworks. Those need no row here, so sources are skipped.
     return !isScript(path) && !isPython(path) && new RegExp(matchContent, 'm').test(readSourceText(file));
   };
   const all = frameworkList.filter(
@@ -188,7 +199,10 @@ async function listedFramework(project: Project): Promise<Framework | undefined>
   return all.find(({ slug }) => !all.some(({ supersedes }) => supersedes?.includes(slug ?? '')));
 }
 
-/** Whether a later kind starts it: by a handler, by a server among its sources, or from a finished build. */
+/**
+ * Whether a later row of the table starts the project: by a handler, by a server among its sources, or from a
+ * finished build.
+ */
 async function hasOwnServer(project: Project, layout: Layout): Promise<boolean> {
   if (project.request.kind === 'site') return false;
   const line = declaredLine(project);
@@ -218,7 +232,10 @@ function isOfFramework(project: Project, { finished }: Layout, path: string): bo
   );
 }
 
-/** The standalone output lacks the static files: https://nextjs.org/docs/app/api-reference/config/next-config-js/output */
+/**
+ * Returns the start of Next.js's standalone output. That lacks the static files, so they are copied into it
+ * (https://nextjs.org/docs/app/api-reference/config/next-config-js/output).
+ */
 function nextServer({ directory }: Project, isCopy: boolean): Start | undefined {
   const standalone = join(directory, '.next/standalone');
   if (!existsSync(standalone)) return undefined;

@@ -1,4 +1,8 @@
-/** Google's Functions Framework has its own server: https://github.com/GoogleCloudPlatform/functions-framework */
+/**
+ * Has the row of the table of project kinds (table.ts) for Google's Functions Framework, in Node or Python
+ * (https://github.com/GoogleCloudPlatform/functions-framework). The framework has its own server, so such a
+ * function is deployed as a program that starts this server.
+ */
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
@@ -9,7 +13,10 @@ import { program, type Finding, type Row, type Start } from './kind.ts';
 import type { Project } from './project.ts';
 import { firstModuleOf, hasListeningModule } from './servers.ts';
 
-/** Starts the server. Without $FUNCTION_TARGET, the target is the only function that main.py registers, or else defines. */
+/**
+ * The Python code that starts the server. Without $FUNCTION_TARGET, the target is the only function that
+ * main.py registers, or else defines.
+ */
 const PYTHON_SERVER = `import inspect, os, sys
 from functions_framework import _cli, _function_registry
 if "FUNCTION_TARGET" not in os.environ:
@@ -56,7 +63,7 @@ export const functionsFramework: Row = {
 export function pythonFrameworkStart(directory: string): Start {
   const environment = pythonEnvironment(directory);
   const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
-  // The last word marks it as a WSGI application.
+  // The last word marks the command as that of a WSGI application.
   return program(['sh', '-c', `exec ${python} -c ${shellWord(PYTHON_SERVER)}`, 'wsgi']);
 }
 
@@ -69,7 +76,10 @@ function scriptOf(project: Project): string | undefined {
   return line?.includes(PROGRAM) === true ? line : undefined;
 }
 
-/** The package alone is no declaration: a handler or a server may use it for local tests. */
+/**
+ * Detects the framework in a Node project. The package alone is no declaration, because a handler or a server
+ * may use it for local tests.
+ */
 async function inNode(project: Project): Promise<Finding | undefined> {
   const isDeclared = scriptOf(project) !== undefined;
   const found = { kind: 'functions-framework', reason: 'package.json lists it', isDeclared } as const;

@@ -1,4 +1,10 @@
-/** Handlers of AWS Lambda. One in Node that is a directory's first module is packaged as any module: ../formats/plan-start.ts recognizes it by its exports. */
+/**
+ * Has the rows of the table of project kinds (table.ts) for AWS Lambda: a handler that the key `lambda`
+ * names, a custom runtime, and a handler that is found in Python code.
+ *
+ * A Node handler that is a directory's first module needs no row here. It is packaged as any module, and
+ * plan-start.ts recognizes it by its exports.
+ */
 import { basename, dirname } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { goStep } from '../builds/go-step.ts';
@@ -25,7 +31,10 @@ export const namedLambda: Row<FoundHandler> = {
   plan,
 };
 
-/** A client of the Runtime API: a Go package that a project's file names, or a `bootstrap` with the key `lambda`. */
+/**
+ * The row for a client of Lambda's Runtime API: a Go package that a project's file names, or a `bootstrap`
+ * with the key `lambda`.
+ */
 export const customRuntime: Row<Finding & { readonly goPackage: string | undefined }> = {
   kinds: ['lambda'],
   detect(project) {
@@ -58,7 +67,10 @@ export const pythonLambda: Row<FoundHandler> = {
   plan,
 };
 
-/** The start of a single file. Undefined: it is no Lambda handler, or one that its exports show. */
+/**
+ * Returns the start of a single file that is a Lambda handler. The result is undefined for any other file,
+ * and for a Node handler that only its exports show.
+ */
 export function lambdaFileStart(shown: string, file: string, name: string | undefined): Start | undefined {
   if (name !== undefined) return lambdaStart(namedHandler(dirname(shown), dirname(file), name), undefined);
   const found = file.endsWith('.py') ? pythonSources(dirname(file), basename(file)).handler : undefined;

@@ -1,4 +1,7 @@
-/** The values of `--kind`. Revisions store them, so none may be renamed. */
+/**
+ * Lists the kinds of project, which are the values of `--kind`. table.ts detects a directory's kind.
+ * Revisions store these names, so none may be renamed.
+ */
 
 export type KindName =
   | 'module'
@@ -13,7 +16,7 @@ export type KindName =
   | 'lambda'
   | 'functions-framework';
 
-/** Each with what a directory needs for it. */
+/** The kinds, each with the files that a directory needs for it, as an error's hint names them. */
 export const KINDS: Readonly<Record<KindName, string>> = {
   module: 'a JavaScript or TypeScript module: index.ts, index.js, or "main" in package.json',
   node: 'a "start" script, a module that listens, or a framework such as Next.js in package.json',

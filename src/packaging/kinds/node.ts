@@ -1,5 +1,7 @@
 /**
- * Node projects without a framework that builds them: handlers, servers and start scripts.
+ * Has the rows of the table of project kinds (table.ts) for Node projects without a framework that builds
+ * them: handlers, servers and start scripts. A directory's first module is the file that package.json or a
+ * usual name, such as index.js, makes its entry (servers.ts).
  *
  * After a build, the script `start:prod` is preferred to `start`.
  */
@@ -27,10 +29,14 @@ import { procfileLine } from '../programs/procfile.ts';
 const PREVIEW_SERVERS = ['browser-sync', 'live-server', 'lite-server'];
 
 interface FoundFile extends Finding {
-  /** From the project's directory. */
+  /** The file's path from the project's directory. */
   readonly file: string;
 }
 
+/**
+ * The row for a directory with a first module. It leaves the directory to later rows if that is a JavaScript
+ * server that runs as it is, or if a declared command loads it.
+ */
 export const firstModule: Row<FoundFile> = {
   kinds: ['module', 'node', 'lambda', 'program'],
   async detect(project) {
@@ -56,7 +62,8 @@ export const firstModule: Row<FoundFile> = {
         start: file,
       };
     const steps = await stepsIfUnprepared(project, join(project.directory, file));
-    // The project's own compiler knows its options, and its own command how the result is started.
+    // A server that is built is started by the project's own command, because its compiler knows its options,
+    // and the command where the result is.
     if (kind === 'node' && steps.build.length > 0) {
       const web = procfileLine(project.directory);
       if (web !== undefined) return procfileRecipe(project, web);
@@ -77,6 +84,7 @@ export const startScript: Row<Finding & { readonly line: string }> = {
   plan: (project, { line }) => scriptRecipe(project, line),
 };
 
+/** The row for a module that listens on a port by itself. */
 export const listeningServer: Row<FoundFile & { readonly readsPort: boolean }> = {
   kinds: ['node'],
   async detect(project) {
@@ -94,6 +102,7 @@ export const listeningServer: Row<FoundFile & { readonly readsPort: boolean }> =
   },
 };
 
+/** The row for a module with a usual name that no earlier row has taken. It is packaged as a handler. */
 export const serverModule: Row<FoundFile> = {
   kinds: ['module', 'lambda'],
   async detect(project) {
@@ -107,7 +116,7 @@ export const serverModule: Row<FoundFile> = {
     moduleRecipe(file, await stepsIfUnprepared(project, join(project.directory, file))),
 };
 
-/** A package whose first module or page is the output of its build. */
+/** The row for a package whose first module or page is the output of its build. */
 export const unbuiltPackage: Row = {
   kinds: ['module', 'node', 'lambda', 'site'],
   detect: (project) =>
@@ -126,7 +135,10 @@ export const unbuiltPackage: Row = {
   },
 };
 
-/** @returns undefined unless the project is the root of a workspace whose members have start scripts */
+/**
+ * Returns a hint that lists the members with start scripts, if the project is the root of a workspace that
+ * has such members.
+ */
 export function workspaceHint({ directory, shown }: Project): string | undefined {
   const members = ownFiles(directory)
     .directories.filter((at) => workspaceOf(at) === directory && manifestOf(at).scripts?.['start'])
@@ -148,7 +160,7 @@ function moduleRecipe(file: string, steps: Steps): Recipe {
 
 async function scriptRecipe(project: Project, line: string): Promise<Recipe> {
   const steps = await stepsForLine(project, line);
-  // NestJS's start script compiles the project again.
+  // `start:prod` is preferred, because NestJS's start script compiles the project again.
   const production = steps.build.length > 0 ? project.script('start:prod') : undefined;
   const start = production ?? line;
   const uses = [production === undefined ? 'script start' : 'script start:prod'];
@@ -162,7 +174,10 @@ async function scriptRecipe(project: Project, line: string): Promise<Recipe> {
   };
 }
 
-/** The start script of a site's template often watches its sources, and serves a preview. */
+/**
+ * Returns a note if the start script may be that of a site's template, which often only watches its sources
+ * and serves a preview.
+ */
 function previewNotes(project: Project): readonly string[] {
   const server = PREVIEW_SERVERS.find((name) => project.packages.has(name));
   if (server === undefined || !hasPage(project)) return [];
@@ -173,14 +188,20 @@ function hasCommand(project: Project): boolean {
   return startLineOf(project) !== undefined || project.has('Procfile');
 }
 
-/** Undefined if its program is neither there nor about to be installed, as in a build without development tools. */
+/**
+ * Returns the start script. The result is undefined if its program is neither there nor about to be
+ * installed, as in a build without development tools.
+ */
 export function startLineOf(project: Project): string | undefined {
   const line = project.script('start');
   const willInstall = project.isBuildAsked || (project.mayBuild && !hasNodePackages(project));
   return line !== undefined && (willInstall || isRunnable(project.directory, line)) ? line : undefined;
 }
 
-/** Those that lie above, as in a workspace, do not come along with the directory, but only in a bundle. */
+/**
+ * Whether the nearest node_modules, if there is one, is the directory's own. Packages that lie above, as in a
+ * workspace, do not come along with the directory, but only in a bundle.
+ */
 function hasOwnPackages({ directory }: Project): boolean {
   const nearest = findPackage('.', directory);
   return nearest === undefined || dirname(nearest) === realpathSync(directory);

@@ -1,4 +1,8 @@
-/** Languages for which baton installs nothing, each with the flags or the Dockerfile that deploy its projects. */
+/**
+ * Describes the languages for which baton installs no packages: Java, Rust, Ruby and PHP. If a start command
+ * needs the output of Maven, Gradle or Cargo, that tool's build becomes a step. Otherwise the user gets a
+ * hint with the flags or the Dockerfile that deploy such a project.
+ */
 import { dirname, extname, join } from 'node:path';
 import { staleCompiled } from '../builds/stale-output.ts';
 import { commandStep, NO_STEPS, withReason, type Steps } from '../builds/step.ts';
@@ -34,7 +38,8 @@ const LANGUAGES: readonly Language[] = [
     files: ['pom.xml'],
     started: /(?<=^|\s|\.\/)target\/[\w./*-]*\.[jw]ar\b/,
     build: maven,
-    // The shade plugin leaves the jar without dependencies as original-*.jar.
+    // The hint takes the largest jar, because the shade plugin also leaves one without dependencies, as
+    // original-*.jar.
     hint: (project) => runsJar(maven(project), '$(ls -S target/*.jar | head -1)'),
   },
   {
@@ -86,7 +91,10 @@ function rubyVersion(project: Project): string {
   return /\d+\.\d+(?:\.\d+)?/.exec(textOf(project, '.ruby-version'))?.[0] ?? '3';
 }
 
-/** `assemble` does not write build/install. */
+/**
+ * Chooses Gradle's task. `assemble` does not write build/install, so a command that uses it needs
+ * `installDist`.
+ */
 function gradleTasks(project: Project): readonly string[] {
   const line = `${textOf(project, 'Procfile')} ${project.request.command.join(' ')}`;
   return [line.includes('build/install/') ? 'installDist' : 'assemble'];
@@ -99,12 +107,15 @@ function languagesOf(project: Project): readonly (Language & { readonly file: st
   });
 }
 
-/** For a directory that has nothing to run. */
+/** Returns the hint for a directory that has nothing to run, if it is a project in one of these languages. */
 export function otherLanguageHint(project: Project): string | undefined {
   return languagesOf(project)[0]?.hint(project);
 }
 
-/** The project's own build, if the start command needs its output and that is missing or older than the sources. */
+/**
+ * Returns the project's own build, if the start command needs its output and that is missing or older than
+ * the sources.
+ */
 export function otherLanguageSteps(project: Project, line: string): Steps | undefined {
   const language = languagesOf(project).find(({ started }) => started.test(line));
   const [output] = language?.started.exec(line) ?? [];
@@ -124,7 +135,10 @@ function filesMatching(project: Project, path: string): readonly string[] {
     .map(({ name }) => join(directory, name));
 }
 
-/** The manifest whose packages the start command needs, although nothing installs them. */
+/**
+ * Returns the manifest, such as a Gemfile, whose packages the start command needs although nothing installs
+ * them.
+ */
 export function uninstalledManifest(
   project: Project,
   line: string,

@@ -1,4 +1,7 @@
-/** Finds out whether deployed code is a Cloudflare Worker that has no public address there. */
+/**
+ * Finds out whether the code to deploy is a Cloudflare Worker that has no public address there. A new
+ * function of such code is not made public either. findings.ts calls this.
+ */
 import { dirname, relative, resolve } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
 import { contains } from '../files/left-out.ts';
@@ -8,7 +11,7 @@ import type { KindName } from './names.ts';
 import type { Project } from './project.ts';
 import { hasFramework } from './worker.ts';
 
-/** Deployed code. `project` is undefined for a single file. */
+/** The code to deploy. `project` is undefined for a single file. */
 interface Code {
   readonly path: string;
   readonly kind: KindName | undefined;
@@ -16,8 +19,8 @@ interface Code {
 }
 
 /**
- * The Worker's entry may be deployed without wrangler's file, which is then in a directory above it.
- * @returns the reason why a new function must not be public, if there is one
+ * Returns the reason why a new function must not be public, if there is one. The directories above the code
+ * are searched too, because a Worker's entry may be deployed without its wrangler file.
  */
 export function reasonToCloseWorker(code: Code): string | undefined {
   for (let place = resolve(code.path); place !== dirname(place); place = dirname(place)) {
@@ -28,6 +31,7 @@ export function reasonToCloseWorker(code: Code): string | undefined {
   return undefined;
 }
 
+/** Whether a wrangler file describes a private Worker, and the code to deploy is that Worker. */
 function keepsPrivate(file: string, { path, kind, project }: Code): boolean {
   const worker = readLeniently(file);
   if (worker === undefined) return false;
@@ -43,7 +47,10 @@ function keepsPrivate(file: string, { path, kind, project }: Code): boolean {
   );
 }
 
-/** A deployment that uses the file reports its mistakes itself. */
+/**
+ * Reads a wrangler file, and ignores an invalid one. A deployment that uses the file reports its mistakes
+ * itself.
+ */
 function readLeniently(file: string): ReturnType<typeof privateWorkerIn> {
   try {
     return privateWorkerIn(file);

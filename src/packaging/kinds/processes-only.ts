@@ -1,4 +1,8 @@
-/** Functions with background processes and no web process. */
+/**
+ * Has the row of the table of project kinds (table.ts) for a function with background processes and no web
+ * process. Either the key `web` is false, or the Procfile has only other processes. In the second case the
+ * project may still have a server, so table.ts weighs this row against the detected one with `keepsFinding`.
+ */
 import { basename } from 'node:path';
 import { NO_STEPS } from '../builds/step.ts';
 import { ownFiles } from '../files/own-files.ts';
@@ -12,11 +16,11 @@ import { procfileLine } from '../programs/procfile.ts';
 import { callsIn } from '../programs/shell-line.ts';
 
 const SOURCE = /\.(?:[cm]?[jt]sx?|py|go)$/;
-/** Gin reads PORT by itself. */
+/** Matches source code that may listen on a port. Gin is named because it reads PORT by itself. */
 const MAY_LISTEN = /\bPORT\b|\.listen\(|\bListen(?:AndServe\w*)?\(|\bserve\w*\(|gin-gonic|\.Start\(":/;
 const NAMES_OUTPUT = /\b(?:dist|build|out|lib)\//;
 
-/** ../tasks/steps.ts adds the steps that its commands need. */
+/** This row has no steps of its own: tasks/steps.ts adds those that its commands need. */
 export const processesOnly: Row = {
   kinds: [],
   detect({ request, tasks, directory }) {

@@ -1,4 +1,9 @@
-/** Signs that a directory has code for a server, so that its pages or its site generator are not the whole project. */
+/**
+ * Finds a directory's first module, and other signs that it has code for a server. The first module is the
+ * entry that package.json or a usual name gives, unless that is a script for the browser. Rows of the table
+ * of kinds (table.ts) use these signs, so that a project with pages or a site generator is not taken for a
+ * static site if it also has a server.
+ */
 import { join, relative } from 'node:path';
 import { hasNodePackages } from '../builds/node-steps.ts';
 import { statOf } from '../files/source.ts';
@@ -10,26 +15,26 @@ import { isRunnable, onlyProgram } from '../programs/start-command.ts';
 import type { Project } from './project.ts';
 import { declaredLine, declaredServers, expandedCalls, runsNode, toolOf } from './declared.ts';
 
-/** Modules that a directory may begin with, in order of preference. */
+/** The usual names of a first module, in order of preference. */
 const FIRST_MODULES = ['index', 'main', 'handler', 'src/index', 'src/main'];
-/** Modules that mostly listen by themselves. */
+/** The usual names of modules that mostly listen by themselves. */
 const SERVERS = ['server', 'app', 'src/server', 'src/app'];
-/** File servers that read $PORT. */
+/** The file servers that read $PORT. */
 const BUILD_SERVERS = new Set(['serve', 'http-server', 'sirv']);
 
-/** The file that package.json or a usual name makes the directory's first. */
+/** Returns the file that package.json or a usual name makes the directory's entry. */
 export function firstFileOf(project: Project): string | undefined {
   const { directory, manifest } = project;
   return mainOf(directory, manifest) ?? moduleNamed(project, FIRST_MODULES) ?? exportOf(directory, manifest);
 }
 
-/** The same, unless that file is a script for the browser. */
+/** Returns the directory's entry, unless that file is a script for the browser. */
 export async function firstModuleOf(project: Project): Promise<string | undefined> {
   const first = firstFileOf(project);
   return first === undefined || (await isForBrowser(project, first)) ? undefined : first;
 }
 
-/** The first module, or else one with the name of a server. */
+/** Returns the first module, or else a module with the name of a server. */
 export async function serverModuleOf(project: Project): Promise<string | undefined> {
   const first = await firstModuleOf(project);
   if (first !== undefined) return first;
@@ -37,7 +42,7 @@ export async function serverModuleOf(project: Project): Promise<string | undefin
   return named === undefined || (await isForBrowser(project, named)) ? undefined : named;
 }
 
-/** The script that a page loads: directly, or as the usual entry of a bundler. */
+/** Returns the script that a page loads: directly, or as the usual entry of a bundler. */
 export function pageScriptOf(project: Project): string | undefined {
   const script = firstFileOf(project) ?? moduleNamed(project, SERVERS);
   return script !== undefined && pagesDirectory(project.directory, script) !== undefined ? script : undefined;
@@ -69,7 +74,10 @@ export function hasOtherLanguage(project: Project): boolean {
   );
 }
 
-/** `--kind site` overrules every sign. @param hasBuiltSite a static server in the start script has files to serve */
+/**
+ * Whether the project has any sign of a server. `--kind site` overrules every sign.
+ * @param hasBuiltSite whether a static server in the start script has files to serve
+ */
 export async function hasServer(project: Project, hasBuiltSite = false): Promise<boolean> {
   if (project.request.kind === 'site') return false;
   const { directory } = project;
@@ -95,7 +103,10 @@ export async function hasServer(project: Project, hasBuiltSite = false): Promise
   );
 }
 
-/** A page's entry may have a default export too, as in Svelte. */
+/**
+ * Whether a module is a script for the browser. A default export does not rule that out, because a page's
+ * entry may have one too, as in Svelte.
+ */
 async function isForBrowser(project: Project, file: string): Promise<boolean> {
   if (project.request.kind === 'module') return false;
   if (pagesDirectory(project.directory, file) !== undefined) return true;

@@ -1,4 +1,8 @@
-/** Static files: a site that needs no build, or the output of one. */
+/**
+ * Has the rows of the table of project kinds (table.ts) for static sites: one that needs no build, and one
+ * that a bundler builds. It also finds the site that a build has left, for frameworks.ts and outputs.ts.
+ * formats/site.ts then packages the files.
+ */
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { nodeSteps } from '../builds/node-steps.ts';
@@ -11,7 +15,7 @@ import type { Project } from './project.ts';
 import { hasOtherLanguage, hasPage, hasServer, pageScriptOf } from './servers.ts';
 import { expandedCalls } from './declared.ts';
 
-/** Where builds usually write a site. */
+/** The directories into which builds usually write a site. */
 const OUTPUTS = ['dist', 'build', 'out', '_site', '.output/public'];
 const BUNDLERS = ['webpack', 'rollup', '@rspack/core', '@rsbuild/core'];
 const OF_BUNDLER = /webpack|rollup|rspack|rsbuild|\bserve\b|\bdev\b/;
@@ -19,7 +23,10 @@ export const FILE_SERVER = 'baton’s server for static files';
 
 type Site = Start & { readonly kind: 'site' };
 
-/** The site that a build has left. @param places to try first */
+/**
+ * Returns the site that a build has left.
+ * @param places the directories to try first
+ */
 export function builtSite(built: Project, places: readonly string[] = []): Site | undefined {
   // New pages in a site without a generator are only a part of it.
   const written = places.length === 0 && siteInPlace(built) !== undefined ? [] : writtenPlaces(built);
@@ -29,7 +36,7 @@ export function builtSite(built: Project, places: readonly string[] = []): Site 
   return place === undefined ? undefined : { kind: 'site', directory: join(built.directory, place) };
 }
 
-/** The directories in which the build has created an index.html, the highest first. */
+/** Returns the directories in which the build has created an index.html, the highest first. */
 function writtenPlaces({ directory, shown }: Project): readonly string[] {
   return ownFiles(directory)
     .files.map((file) => relative(directory, file))
@@ -38,14 +45,20 @@ function writtenPlaces({ directory, shown }: Project): readonly string[] {
     .map(dirname);
 }
 
-/** A site whose build has only added files to its pages, such as a style sheet. @param module it is a site only if its page loads this module */
+/**
+ * Returns a site whose build has only added files to its pages, such as a style sheet.
+ * @param module if it is given, the directory is a site only if its page loads this module
+ */
 export function siteInPlace(built: Project, module?: string): Site | undefined {
   const directory = pagesDirectory(built.directory, module);
   return directory === undefined ? undefined : { kind: 'site', directory };
 }
 
 interface FoundSite extends Finding {
-  /** From the project's directory. Undefined: packaging finds the directory that the key `assets` names. */
+  /**
+   * The site's path from the project's directory. If it is undefined, packaging finds the directory that the
+   * key `assets` names.
+   */
   readonly place: string | undefined;
 }
 
@@ -65,7 +78,10 @@ export const staticSite: Row<FoundSite> = {
   plan: planSite,
 };
 
-/** A site whose script has the name of a first module. */
+/**
+ * The row for a site whose script has the name of a first module, such as index.js, and would otherwise be
+ * taken for a handler.
+ */
 export const pageWithScript: Row<FoundSite> = {
   kinds: ['site'],
   async detect(project) {
@@ -92,7 +108,7 @@ function planSite(_project: Project, { place }: FoundSite): Recipe {
   };
 }
 
-/** A page whose scripts are bundled by a tool that the list of frameworks does not have. */
+/** The row for a page whose scripts are bundled by a tool that the list of frameworks does not have. */
 export const bundledSite: Row = {
   kinds: ['site'],
   async detect(project) {

@@ -1,4 +1,8 @@
-/** Cloudflare Workers: wrangler's file gives the entry, the variables, the crons and the assets. */
+/**
+ * Has the row of the table of project kinds (table.ts) for Cloudflare Workers, which are unrelated to baton's
+ * workers. The project's wrangler file gives the entry, the variables, the crons and the assets. A file with
+ * assets and no entry describes a static site.
+ */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
@@ -20,9 +24,9 @@ import type { Project } from './project.ts';
 import { hasServer } from './servers.ts';
 import { expandedCalls, runsNode } from './declared.ts';
 
-/** Their own rows build them for Node, whatever wrangler's file says. */
+/** The frameworks that frameworks.ts builds for Node, regardless of a wrangler file. */
 const FRAMEWORKS = ['next', 'nuxt', 'astro', '@sveltejs/kit'];
-/** Keys that change the code, and that baton's bundler does not read. */
+/** The keys of a wrangler file that change the code, and that baton's bundler does not read. */
 const NOT_APPLIED = ['define', 'alias'];
 
 export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
@@ -32,7 +36,7 @@ export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
     const { kind: asked } = project.request;
     if (path === undefined || (asked === undefined && hasOtherStart(project))) return undefined;
     const { hasMain, hasAssets } = wranglerEntries(project.shown, path);
-    // A server may keep its pages on Cloudflare too.
+    // A server may keep its pages on Cloudflare too, so assets alone do not outrank it.
     if (!hasMain && (!hasAssets || (asked === undefined && (await hasServer(project))))) return undefined;
     const file = basename(path);
     const kind = hasMain || asked === 'worker' ? 'worker' : 'site';
@@ -60,7 +64,7 @@ export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
   },
 };
 
-/** A project may keep wrangler's file beside a server for Node. */
+/** Whether the project starts in another way, since it may have a wrangler file beside a server for Node. */
 function hasOtherStart(project: Project): boolean {
   const isForNode = expandedCalls(project).some(runsNode);
   return isForNode || project.has('Procfile') || hasFramework(project);
@@ -95,7 +99,10 @@ async function stepsOf(project: Project, { file, config }: Wrangler): Promise<St
   return entry === undefined ? NO_STEPS : stepsIfUnprepared(project, entry);
 }
 
-/** @param name of wrangler's file */
+/**
+ * Returns the start of a Worker, or of its site, once any build has run.
+ * @param name the name of the wrangler file
+ */
 export function workerStart(built: Project, name: string): Start {
   const { shown } = built;
   const { file, config } = builtWrangler(shown, join(built.directory, name));
@@ -109,7 +116,7 @@ export function workerStart(built: Project, name: string): Start {
   const directory = named === undefined ? undefined : resolve(dirname(file), named);
   if (directory !== undefined && statOf(directory)?.isDirectory() !== true)
     throw missing(pages === undefined ? 'assets.directory' : 'pages_build_output_dir', named ?? '');
-  // Pages serves the index for every missing path unless there is a 404 page.
+  // Cloudflare Pages serves the index for every missing path unless there is a 404 page.
   const isPagesApplication = pages !== undefined && !existsSync(join(directory ?? '', '404.html'));
   const spa = assets?.not_found_handling === 'single-page-application' || isPagesApplication;
   if (main === undefined) {

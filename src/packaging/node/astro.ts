@@ -1,9 +1,14 @@
-/** Astro takes its host from a request only if that is allowed: https://docs.astro.build/en/reference/configuration-reference/#securityalloweddomains */
+/**
+ * Reads the domains that a built Astro server allows. Astro takes its host from a request only if that is
+ * allowed (https://docs.astro.build/en/reference/configuration-reference/#securityalloweddomains).
+ * package-path.ts attaches the list to its result, and host-warnings.ts compares it with the function's
+ * addresses.
+ */
 import { join } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
 import { entriesOf } from '../files/own-files.ts';
 
-/** A part that is missing matches any URL. */
+/** One allowed domain. A part that is missing matches any URL. */
 export interface DomainPattern {
   readonly protocol?: string;
   readonly hostname?: string;

@@ -1,4 +1,8 @@
-/** Follows a command into the scripts that it runs, and collects their words. */
+/**
+ * Follows a command into the scripts that it runs, and collects their words. Packaging uses the words to
+ * guess which packages and files a command needs, for example whether it runs a development dependency. The
+ * text is only split, and not parsed, so a word may be no program at all.
+ */
 import { basename, dirname, join, normalize, relative } from 'node:path';
 import { contains } from '../files/left-out.ts';
 import { ownFiles } from '../files/own-files.ts';
@@ -8,7 +12,7 @@ import { isReadable } from '../files/file-choice.ts';
 
 const SHELL = /^#!.*\b(?:ba|da|z)?sh\b/;
 
-/** The words of a command, and of the scripts in package.json and the shell scripts that it names. */
+/** Returns the words of a command, and of the scripts in package.json and the shell scripts that it names. */
 export function commandWords(home: string, command: readonly string[]): ReadonlySet<string> {
   const { scripts = {} } = manifestOf(home);
   const split = (text: string): readonly string[] => text.split(/[\s=;&|<'"()`]+/);
@@ -27,13 +31,19 @@ export function commandWords(home: string, command: readonly string[]): Readonly
   return words;
 }
 
-/** Empty for any other file. Files of variables are not followed, since their values are no commands. */
+/**
+ * Returns the lines of a shell script, and none for any other file. Files of variables are not followed,
+ * since their values are no commands.
+ */
 function shellLines(file: string): readonly string[] {
   if (statOf(file)?.isFile() !== true || file.includes('/node_modules/.bin/') || !isReadable(file)) return [];
   return file.endsWith('.sh') || SHELL.test(headOf(file)) ? linesOf(file) : [];
 }
 
-/** The project and the packages in it that a command names, as in `npm start -w api`, and the words of all scripts that it runs there. */
+/**
+ * Returns the directories that a command reaches, which are the project and the packages in it that the
+ * command names, as in `npm start -w api`. It also returns the words of all scripts that it runs there.
+ */
 export function reachOf(
   directory: string,
   command: readonly string[],

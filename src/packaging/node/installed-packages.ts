@@ -1,6 +1,10 @@
 /**
- * Installed packages that are copied beside the bundle, because they need their own files: those with native addons, those that read files next
- * to themselves, and those that are loaded by a name made at run time. Node finds them there as it did in the project.
+ * Finds installed Node packages and reads their manifests, for all of packaging.
+ *
+ * The class `InstalledPackages` collects the packages that are copied beside a module's bundle instead of
+ * into it, because they need their own files: those with native addons, those that read files next to
+ * themselves, and those that are loaded by a name made at run time. Node finds them there as it did in the
+ * project.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -11,11 +15,14 @@ import { readSourceText } from '../../config/text.ts';
 
 /** The last `node_modules/NAME` or `node_modules/@SCOPE/NAME` of a path. */
 const PACKAGE = /^.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
-/** They install addons, and are not loaded at run time. */
+/** The packages that install addons, and are not loaded at run time. */
 const INSTALLERS = ['prebuild-install', 'node-addon-api', 'node-gyp'];
-/** They find addons. */
+/** The packages that find an addon at run time. */
 const FINDERS = ['bindings', 'node-gyp-build', '@mapbox/node-pre-gyp'];
-/** Sources and intermediate files of addons, declarations, source maps and texts for people. */
+/**
+ * Matches the files that are not copied: sources and intermediate files of addons, declarations, source maps
+ * and documents.
+ */
 const NOT_LOADED = /\.(?:[acdho]|cc|cpp|hpp|gypi?|map|md|markdown|d\.[cm]?ts)$/i;
 
 export interface Package {
@@ -23,7 +30,7 @@ export interface Package {
   readonly name: string;
 }
 
-/** https://docs.npmjs.com/cli/configuring-npm/package-json#devengines */
+/** An entry of `devEngines` (https://docs.npmjs.com/cli/configuring-npm/package-json#devengines). */
 interface DevEngine {
   readonly name?: string;
   readonly version?: string;
@@ -52,12 +59,13 @@ export interface Manifest {
   readonly peerDependenciesMeta?: Readonly<Record<string, unknown>>;
 }
 
-/** @returns the directory and the name of the package that the file belongs to; undefined for the function's own files */
+/** Returns the installed package that a file belongs to, or undefined for the function's own files. */
 export function packageOf(file: string): Package | undefined {
   const match = PACKAGE.exec(file);
   return match === null ? undefined : { directory: match[0], name: (match[1] ?? '').replaceAll('\\', '/') };
 }
 
+/** Reads a directory's package.json. The result is empty if that is missing or invalid. */
 export function manifestOf(directory: string): Manifest {
   try {
     const text = readSourceText(join(directory, 'package.json'));
@@ -67,14 +75,17 @@ export function manifestOf(directory: string): Manifest {
   }
 }
 
-/** As Node looks for a package, from the directory of who needs it. @returns the path in a node_modules, which may be a link */
+/**
+ * Looks for a package as Node does, upwards from the directory `from`. Returns its path in a node_modules,
+ * which may be a link.
+ */
 export function locatePackage(name: string, from: string): string | undefined {
   return ancestorsOf(from)
     .map((at) => join(at, 'node_modules', name))
     .find((path) => existsSync(path));
 }
 
-/** The same without links. */
+/** Returns the directory of a package as `locatePackage` finds it, with links resolved. */
 export function findPackage(name: string, from: string): string | undefined {
   const path = locatePackage(name, from);
   return path === undefined ? undefined : realpathSync(path);
@@ -84,7 +95,8 @@ export function hasAddon(directory: string): boolean {
   if (existsSync(join(directory, 'binding.gyp'))) return true;
   const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);
   if ([...INSTALLERS, ...FINDERS].some((name) => name in dependencies)) return true;
-  // One package for each platform: https://docs.npmjs.com/cli/configuring-npm/package-json#cpu
+  // Some packages have an optional package with the addon for each platform, which the key `cpu` shows
+  // (https://docs.npmjs.com/cli/configuring-npm/package-json#cpu).
   return Object.keys(optionalDependencies).some((name) => {
     const found = findPackage(name, directory);
     return found !== undefined && manifestOf(found).cpu !== undefined;
@@ -100,9 +112,9 @@ export function isModule(file: string): boolean {
 }
 
 export class InstalledPackages {
-  /** By package: the packages that its files import, which it may not declare. */
+  /** For each package's directory, the packages that its files import, which it may not declare. */
   readonly #imports = new Map<string, Map<string, string>>();
-  /** Path in the artifact → directory. */
+  /** The directory of each copied package and dependency, by its path in the artifact. */
   #places: ReadonlyMap<string, string> = new Map();
   readonly #copied = new Set<string>();
 
@@ -115,17 +127,17 @@ export class InstalledPackages {
     return this.#imports.get(from)?.has(name) === true;
   }
 
-  /** @returns whether any of them is new */
+  /** Marks packages to be copied, and returns whether any of them is new. */
   copy(directories: Iterable<string>): boolean {
     const { size } = this.#copied;
-    // Those in Yarn's zip archives stay in the bundle.
+    // Packages in Yarn's zip archives have no directory, and stay in the bundle.
     for (const directory of directories) if (existsSync(directory)) this.#copied.add(directory);
     if (this.#copied.size === size) return false;
     this.#places = this.#placed();
     return true;
   }
 
-  /** Those that the bundle finds. */
+  /** The names of the copied packages, including their dependencies. */
   get names(): readonly string[] {
     return [...this.#places.keys()].flatMap((place) => packageOf(`/${place}`)?.name ?? []);
   }
@@ -139,10 +151,11 @@ export class InstalledPackages {
     return this.#places.get(join('node_modules', name)) === directory;
   }
 
-  /** Adds them at the tree's root, where all its modules find them. */
+  /** Adds the packages at the tree's root, where all its modules find them. */
   addTo(tree: Tree): void {
     for (const [place, directory] of this.#places) {
-      // A package of a workspace is a directory in which people work.
+      // A package of a workspace is a directory in which people work, so files that may hold secrets are left
+      // out.
       const isInstalled = packageOf(directory) !== undefined;
       const parentsOf = (path: string): readonly string[] =>
         ancestorsOf(dirname(path)).filter((at) => !contains(at, directory));
@@ -154,7 +167,10 @@ export class InstalledPackages {
     }
   }
 
-  /** Like npm: as high as possible, and below its dependent if another version has that place. Breadth first, so that nothing found before is hidden. */
+  /**
+   * Places each package as npm does: as high as possible, and below its dependent if another version has that
+   * place. The search is breadth first, so that no package hides one that was placed before.
+   */
   #placed(): ReadonlyMap<string, string> {
     const places = new Map<string, string>();
     const queue: { readonly place: string; readonly directory: string }[] = [];
@@ -186,7 +202,7 @@ export class InstalledPackages {
   }
 }
 
-/** Where Node looks from a place in the artifact, nearest first. */
+/** Returns the directories in which Node looks for a package from a place in the artifact, nearest first. */
 function ancestors(place: string): readonly string[] {
   const found = [place];
   for (let at = place; at !== '.' && at !== '';) found.push((at = dirname(at)));

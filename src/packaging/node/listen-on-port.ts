@@ -1,6 +1,13 @@
-/** For a Node program with a fixed port. */
+/**
+ * Moves a Node program with a fixed port to $PORT, which is where a sandbox is expected to listen. The
+ * program's code is not changed: Node's arguments preload a small module that redirects its first call of
+ * `listen`.
+ */
 
-/** Makes the first server listen on $PORT, whatever port the program names. Without "?", which would end the code in a URL. */
+/**
+ * The code that makes the first server listen on $PORT, whatever port the program names. It must not contain
+ * "?", which would end the code in a URL.
+ */
 const FIRST_SERVER = [
   'import{Server}from"node:net"',
   'const{listen}=Server.prototype',
@@ -11,5 +18,5 @@ const FIRST_SERVER = [
   'return listen.call(this,at,...rest)}',
 ].join(';');
 
-/** Arguments of Node. */
+/** The arguments that make Node load that code before the program. */
 export const LISTEN_ON_PORT: readonly string[] = ['--import', `data:text/javascript,${FIRST_SERVER}`];

@@ -1,4 +1,8 @@
-/** Recognizes modules that listen by themselves instead of exporting a handler. */
+/**
+ * Recognizes modules that listen on a port by themselves instead of exporting a handler. Such a module must
+ * be started as a program. The rows of the table of kinds (table.ts) and the bundler both need this
+ * distinction, which mostly comes from patterns in the source text.
+ */
 import { ModuleSyntax } from './module-syntax.ts';
 import { codeOf } from '../files/source.ts';
 
@@ -6,7 +10,7 @@ const LISTENS = /\.listen\s*\(|\b(?:serve|startServer|createServer)\s*\(/;
 const GUARD = /\brequire\.main\s*===?\s*module\b/;
 const EXPORTS =
   /\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b|\bmodule\.exports\b|\bexports\.(?:default|fetch)\b/;
-/** Frameworks whose applications take Node's requests, not the web's. */
+/** The frameworks whose applications take Node's requests, and not those of the Fetch API. */
 const FRAMEWORK = '(?:express|[fF]astify|[kK]oa|polka|connect|restify)';
 const NODE_APPLICATION = new RegExp(
   String.raw`\b(\w+)\s*=\s*(?:await\s+)?(?:new\s+)?(?:${FRAMEWORK}|\(?require\(['"]${FRAMEWORK}['"]\)\)?|(?:https?\.)?createServer)\s*\(`,
@@ -14,13 +18,16 @@ const NODE_APPLICATION = new RegExp(
 );
 
 export interface ListeningModule {
-  /** It takes the port from the environment. */
+  /** Whether the module seems to take its port from the environment. */
   readonly readsPort: boolean;
-  /** It exports its application, and listens only as Node's first module, which it is not in a bundle. */
+  /**
+   * Whether it exports its application, and listens only if it is Node's main module, which it is not in a
+   * bundle.
+   */
   readonly isGuarded: boolean;
 }
 
-/** @returns undefined if the module is a handler, or neither */
+/** Describes a module that listens. Returns undefined if it is a handler, or does not listen. */
 export function listeningModule(file: string): ListeningModule | undefined {
   const text = codeOf(file);
   if (!LISTENS.test(text)) return undefined;
@@ -32,7 +39,10 @@ export function listeningModule(file: string): ListeningModule | undefined {
   return { readsPort: /\bPORT\b/.test(text), isGuarded: isExport && GUARD.test(text) };
 }
 
-/** The same, but an exported application that listens only for its hooks is a handler: only baton's runtime calls them. */
+/**
+ * Describes a module as `listeningModule` does, with one exception. An exported application that listens only
+ * for its hooks is a handler, because only baton's runtime calls them.
+ */
 export async function selfListening(file: string): Promise<ListeningModule | undefined> {
   const listening = listeningModule(file);
   const syntax = listening && (await ModuleSyntax.of(file));

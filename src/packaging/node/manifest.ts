@@ -1,4 +1,8 @@
-/** The first module of a directory, by Node's rules for package.json: https://nodejs.org/api/modules.html#all-together */
+/**
+ * Reads the package.json of a project, and finds the module that it names as the entry, by Node's rules
+ * (https://nodejs.org/api/modules.html#all-together). Unlike Node, it also tries the extensions of
+ * TypeScript.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { invalidPath, statOf } from '../files/source.ts';
@@ -14,7 +18,10 @@ export interface ProjectManifest {
   readonly engines?: { readonly node?: unknown };
 }
 
-/** @throws BatonError `invalid-argument` if package.json is not JSON */
+/**
+ * Reads a directory's package.json. The result is empty if there is none.
+ * @throws BatonError `invalid-argument` if the file is not JSON
+ */
 export function readManifest(shown: string, directory: string): ProjectManifest {
   const file = join(directory, 'package.json');
   if (!existsSync(file)) return {};
@@ -31,25 +38,27 @@ export function readManifest(shown: string, directory: string): ProjectManifest 
   }
 }
 
-/** @returns undefined if "main" names nothing, or a file that is missing */
+/** Returns the module that "main" names, or undefined if it names none, or a file that is missing. */
 export function mainOf(directory: string, { main }: ProjectManifest): string | undefined {
   return typeof main === 'string' && main !== '' ? findModule(join(directory, main)) : undefined;
 }
 
-/** What the package gives to others. Node does not run it by that. */
+/**
+ * Returns the module that "exports" offers to other packages. Node does not use that key to run a directory.
+ */
 export function exportOf(directory: string, { exports }: ProjectManifest): string | undefined {
   const named = target(exports);
   return named === undefined ? undefined : findModule(join(directory, named));
 }
 
-/** A file with or without its extension, or a directory with an index. */
+/** Resolves the path of a file with or without its extension, or of a directory with an index. */
 export function findModule(path: string): string | undefined {
   const files = [path, ...MODULE_EXTENSIONS.map((extension) => path + extension)];
   const indexes = MODULE_EXTENSIONS.map((extension) => join(path, `index${extension}`));
   return [...files, ...indexes].find((file) => statOf(file)?.isFile() === true);
 }
 
-/** https://nodejs.org/api/packages.html#conditional-exports */
+/** Returns the main target of "exports" (https://nodejs.org/api/packages.html#conditional-exports). */
 function target(exports: unknown): string | undefined {
   if (typeof exports === 'string') return exports;
   if (Array.isArray(exports)) return target(exports[0]);

@@ -1,9 +1,16 @@
-/** Facts about a JavaScript or TypeScript module from its syntax tree. The module is not run. */
+/**
+ * Finds facts about a JavaScript or TypeScript module in its syntax tree, such as its exports and the
+ * parameters of its functions. Detection uses them to distinguish handlers of various platforms from servers
+ * and from scripts for the browser. The module is compiled to JavaScript and parsed, but not run.
+ */
 import { parse, type AnyNode, type Function as FunctionNode, type Program } from 'acorn';
 import { full, fullAncestor } from 'acorn-walk';
 import { build } from 'esbuild';
 
-/** The names in AWS's templates and console, and in those of the Serverless Framework. */
+/**
+ * The names of Lambda handlers in AWS's templates and console, and in the templates of the Serverless
+ * Framework.
+ */
 export const LAMBDA_NAMES: readonly string[] = ['lambdaHandler', 'lambda_handler', 'handler'];
 const HANDLER_NAMES = new Set(['default', 'fetch', 'scheduled', ...LAMBDA_NAMES]);
 const HOOKS = new Set(['beforeFreeze', 'afterResume']);
@@ -26,7 +33,7 @@ export class ModuleSyntax {
     this.#declared = declared;
   }
 
-  /** @returns undefined if the module does not compile, which the bundler reports */
+  /** Reads a module. Returns undefined if it does not compile, which the bundler reports later. */
   static async of(file: string): Promise<ModuleSyntax | undefined> {
     const result = await build({
       ...{ entryPoints: [file], loader: { '.js': 'jsx' }, target: 'node20' },
@@ -36,7 +43,10 @@ export class ModuleSyntax {
     return result && new ModuleSyntax(result.outputFiles[0]?.text ?? '', declared);
   }
 
-  /** A CommonJS module has `default` if it replaces `module.exports` by anything but an object literal. */
+  /**
+   * The names of the exports. A CommonJS module has `default` if it replaces `module.exports` by anything but
+   * an object literal.
+   */
   get exports(): readonly string[] {
     return this.#declared.length > 0 ? this.#declared : this.#collect(commonJsExports);
   }
@@ -112,7 +122,10 @@ function treeOf(code: string): Program | undefined {
   }
 }
 
-/** The function that is the default export or `module.exports`, in place or by a top-level name. */
+/**
+ * Returns the function that is the default export or `module.exports`, whether it is written in place or
+ * given by a top-level name.
+ */
 function defaultFunctionOf(tree: Program | undefined): FunctionNode | undefined {
   const values = new Map<string | undefined, AnyNode | null | undefined>();
   for (const statement of tree?.body ?? []) {
@@ -140,7 +153,7 @@ function nameOf(node: AnyNode | undefined): string | undefined {
   return node.computed && key.type !== 'Literal' ? undefined : nameOf(key);
 }
 
-/** The names that one use of `exports` or `module.exports` adds. */
+/** Returns the names that one use of `exports` or `module.exports` adds. */
 function commonJsExports({ node, parent }: Place): readonly string[] {
   const isOfModule = node.type === 'MemberExpression' && nameOf(node.object) === 'module';
   if (nameOf(node) !== 'exports' || (node.type !== 'Identifier' && !isOfModule)) return [];

@@ -1,4 +1,9 @@
-/** Yarn's Plug'n'Play has no node_modules: a hook that Node loads first finds packages in zip archives (https://yarnpkg.com/advanced/pnpapi). */
+/**
+ * Finds the packages that a program needs if Yarn has installed them with Plug'n'Play, for
+ * package-program.ts. There is no node_modules then: a hook that Node loads first finds packages in zip
+ * archives (https://yarnpkg.com/advanced/pnpapi). So the artifact gets the hook and the needed archives, and
+ * NODE_OPTIONS loads the hook.
+ */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, resolve } from 'node:path';
@@ -24,12 +29,12 @@ interface Api {
   resolveVirtual(path: string): string | null;
 }
 
-/** @returns undefined if the program's packages are not installed this way */
+/** Returns the program's needs, or undefined if its packages are not installed this way. */
 export function plugAndPlay(home: string): Needs | undefined {
   const root = ancestorsOf(home).find((at) => existsSync(join(at, HOOK)));
   const { dependencies = {}, devDependencies = {} } = manifestOf(home);
   const names = Object.keys(dependencies);
-  // The hook may be left over from an earlier installation.
+  // If node_modules has all dependencies, the hook may be left over from an earlier installation.
   if (root === undefined || names.every((name) => findPackage(name, home) !== undefined)) return undefined;
   const api = createRequire(join(root, HOOK))(join(root, HOOK)) as Api;
   const own = api.findPackageLocator(`${home}/`);
@@ -58,7 +63,7 @@ export function plugAndPlay(home: string): Needs | undefined {
   };
 }
 
-/** The archives and directories of a package's dependencies, and of theirs. */
+/** Returns the archives and directories of a package's dependencies, at any depth. */
 function locations(api: Api, own: Locator, isWanted: (name: string) => boolean): readonly string[] {
   const queue = new Map([['', own]]);
   const paths = new Set<string>();
@@ -66,7 +71,7 @@ function locations(api: Api, own: Locator, isWanted: (name: string) => boolean):
     const { packageLocation, packageDependencies } = api.getPackageInformation(locator);
     paths.add(resolve(api.resolveVirtual(packageLocation) ?? packageLocation).replace(/(?<=\.zip)\/.*/, ''));
     for (const [name, reference] of packageDependencies) {
-      // Null: a peer dependency that nobody provides.
+      // The reference is null for a peer dependency that nobody provides.
       if (reference === null || (locator === own && !isWanted(name))) continue;
       const next = api.getLocator(name, reference);
       if (next.name !== own.name || next.reference !== own.reference)

@@ -1,9 +1,10 @@
 /**
- * The Node packages that a program uses from outside its directory: hoisted by npm or Yarn, in the store of pnpm or Bun, or other members of
- * its workspace. They keep their places and links, so Node finds them as it does here.
+ * Finds the Node packages that a program uses from outside its directory, for package-program.ts. They may be
+ * hoisted by npm or Yarn, be in the store of pnpm or Bun, or be other members of its workspace. They keep
+ * their places and links, so Node finds them on a worker as it does here.
  *
- * Development dependencies outside its directory, and the dependencies of the workspace's root, are included only if its code or command
- * names them.
+ * Development dependencies outside its directory, and the dependencies of the workspace's root, are included
+ * only if its code or command names them.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
@@ -18,7 +19,10 @@ import { shellWord } from '../files/source.ts';
 import type { Filter, Tree } from '../artifact/tree.ts';
 import { commandWords, isRun } from './command-words.ts';
 
-/** @returns undefined if the directory has all that it needs, once its links are replaced by their targets */
+/**
+ * Returns the program's needs from outside. The result is undefined if its directory has all that it needs,
+ * once its links are replaced by their targets.
+ */
 export function packagesOutside(
   home: string,
   command: readonly string[],
@@ -26,7 +30,8 @@ export function packagesOutside(
 ): Needs | undefined {
   const own = join(home, 'node_modules');
   const workspace = workspaceOf(home);
-  // A build such as .next/standalone has the manifest of its project, and exactly the packages that it needs.
+  // Outside a workspace, a directory with its own node_modules is not searched above. A build such as
+  // .next/standalone has the manifest of its project, and exactly the packages that it needs.
   const looksAbove = workspace !== undefined || !existsSync(own);
   const words = commandWords(home, command);
   const search = new PackageSearch(home, looksAbove);
@@ -61,7 +66,7 @@ export function packagesOutside(
     setup: [`export PATH=${path}:"$PATH"`],
     addTo(tree, choice) {
       search.addTo(tree, choice);
-      // pnpm writes scripts there, the others links.
+      // pnpm writes scripts into .bin, which are added here. Other managers write links.
       for (const entry of entriesOf(programs))
         if (entry.isFile() && words.has(entry.name)) tree.add(join(programs, entry.name));
       const unused = (all: readonly string[], kind: string): readonly string[] => {
@@ -79,9 +84,9 @@ export function packagesOutside(
 }
 
 class PackageSearch {
-  /** Directories without links. */
+  /** The directories of the needed packages outside the program's, with links resolved. */
   readonly outside = new Set<string>();
-  /** Path in a node_modules → directory. */
+  /** The links to those packages, from the path in a node_modules to the directory. */
   readonly #links = new Map<string, string>();
   readonly #visited = new Set<string>();
   readonly #home: string;
@@ -102,7 +107,7 @@ class PackageSearch {
     return this.#isSelfContained;
   }
 
-  /** Also true for a package that is not installed. */
+  /** Whether a package will be in the artifact. It is also true for one that is not installed. */
   has(name: string): boolean {
     const path = locatePackage(name, this.#home);
     return path === undefined || this.#visited.has(realpathSync(path)) || this.#isInside(realpathSync(path));
@@ -142,7 +147,8 @@ class PackageSearch {
       else choice.addNamed(directory);
     }
     for (const [path, found] of this.#links) tree.addLink(path, found);
-    // Links that no manifest declares: programs, and the packages that pnpm and Bun hoist within their stores.
+    // Some links are declared in no manifest: those to programs, and the packages that pnpm and Bun hoist
+    // within their stores.
     const above = new Set(
       [this.#home, ...this.outside].flatMap(ancestorsOf).filter((at) => contains(tree.root, at)),
     );
@@ -164,7 +170,7 @@ function dependenciesOf(directory: string): readonly string[] {
     devDependencies = {},
   } = manifestOf(directory);
   const declared = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
-  // `prisma generate` writes the client there.
+  // `prisma generate` writes the client into this directory.
   if (name === '@prisma/client') declared.push('.prisma');
   if (packageOf(directory) === undefined) {
     // The members of a workspace often rely on packages that its root declares.
@@ -177,7 +183,8 @@ function dependenciesOf(directory: string): readonly string[] {
         .filter((one) => !(one in devDependencies)),
     ];
   }
-  // In a store, the links next to a package are its dependencies: https://pnpm.io/symlinked-node-modules-structure
+  // In a store, the links next to a package are its dependencies
+  // (https://pnpm.io/symlinked-node-modules-structure).
   const store = /^.*\/node_modules\/\.\w+\/[^/]+\/node_modules(?=\/)/.exec(directory)?.[0];
   return store === undefined
     ? declared
@@ -189,7 +196,7 @@ function dependenciesOf(directory: string): readonly string[] {
       ];
 }
 
-/** The links in a node_modules, in its scopes and in its .bin. */
+/** Returns the links in a node_modules, in its scopes and in its .bin. */
 function linksIn(directory: string): readonly string[] {
   return entriesOf(directory).flatMap((entry) => {
     const path = join(directory, entry.name);

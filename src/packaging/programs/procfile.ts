@@ -1,9 +1,16 @@
-/** Reads a Procfile, and accounts for each of its lines: https://devcenter.heroku.com/articles/procfile#procfile-format */
+/**
+ * Reads a Procfile (https://devcenter.heroku.com/articles/procfile#procfile-format). Each of its lines names
+ * a process and gives its command. A line that cannot be used is returned with its problem, so that unused.ts
+ * can report it.
+ */
 import { join } from 'node:path';
 import { readTextFile } from '../../config/text.ts';
 import { statOf } from '../files/source.ts';
 
-/** `db:seed: COMMAND` has a name with a colon, and is not the command `seed:` of a process `db`. */
+/**
+ * Captures the name and the command of a line. `db:seed: COMMAND` has a name with a colon, and is not the
+ * command `seed:` of a process `db`.
+ */
 const ENTRY = /^([\w.-]+(?:(?::[\w.-]+)+(?=:\s))?)\s*:\s*(.*)$/s;
 const ONE_OFF_WORDS = new Set(
   'bash collectstatic console createdb createsuperuser dbinit dbmigrate dbseed dbupgrade fixtures init initdb loaddata makemigrations migrate migration migrations postdeploy predeploy rake repl reset resetdb rollback seed seeddb seeds setup shell syncdb test upgrade'.split(
@@ -15,16 +22,16 @@ const NEUTRAL_WORDS = new Set(
 );
 
 export interface ProcfileEntry {
-  /** Of its first line, from 1. */
+  /** The number of the entry's first line, counted from 1. */
   readonly number: number;
-  /** Empty: the line has none. */
+  /** The name of the process. It is empty if the line has none. */
   readonly name: string;
   readonly command: string;
-  /** Why it is not used, as a hint. */
+  /** A hint that explains why the entry is not used, or undefined if it is valid. */
   readonly problem: string | undefined;
 }
 
-/** All lines but comments. */
+/** Returns the entries of a directory's Procfile: all lines but comments, with continued lines joined. */
 export function procfileEntries(directory: string): readonly ProcfileEntry[] {
   const file = join(directory, 'Procfile');
   const lines = statOf(file)?.isFile() === true ? readTextFile(file).split('\n') : [];
@@ -43,7 +50,10 @@ export function procfileEntries(directory: string): readonly ProcfileEntry[] {
   return entries;
 }
 
-/** An argument such as `app:server` has no space after its colon. */
+/**
+ * Whether a line starts a new entry. An argument such as `app:server` does not, because it has no space after
+ * its colon.
+ */
 function startsEntry(line: string): boolean {
   return line.startsWith(`${ENTRY.exec(line)?.[1]}: `);
 }
@@ -56,12 +66,13 @@ function problemOf(name: string, command: string, earlier: readonly ProcfileEntr
   return first && `line ${first.number} already defines ${name}; remove one, or join their commands with &&`;
 }
 
-/** The commands by name. */
+/** Returns the commands of the valid entries, by name. */
 export function procfileLines(directory: string): ReadonlyMap<string, string> {
   const usable = procfileEntries(directory).filter(({ problem }) => problem === undefined);
   return new Map(usable.map(({ name, command }) => [name, command]));
 }
 
+/** Returns the command of the web process. */
 export function procfileLine(directory: string): string | undefined {
   return procfileLines(directory).get('web');
 }

@@ -1,4 +1,8 @@
-/** Parses lines of the shell. Other modules ask this one which programs a line runs, so that quotes, redirects and wrappers mislead none. */
+/**
+ * Parses command lines of the shell, such as those of a Procfile or of package.json, into calls: one program
+ * with its arguments each. It can also rewrite single calls of a line. Other modules ask this one which
+ * programs a line runs, so that quotes, redirects and wrappers mislead none of them.
+ */
 import { basename, join } from 'node:path';
 import { parse, type Command, type SyntaxNode } from 'unbash';
 import { shellWord } from '../files/source.ts';
@@ -23,23 +27,26 @@ const BUILTINS = new Set(
     ' ',
   ),
 );
-/** Words, quotes and the address mean the same in every shell. */
+/** Matches a line of only plain words, quotes, $PORT and $HOST, which mean the same in every shell. */
 const PORTABLE = /^(?:[\w@%+=:,./ "'-]|\$(?:PORT|HOST)\b|\$\{(?:PORT|HOST)\})*$/;
 
 export interface Call {
   /** The program and its arguments, without quotes, wrappers and redirects. */
   readonly words: readonly string[];
-  /** The effect of the `cd` commands before it. */
+  /** The directory in which it runs, after the `cd` commands before it. */
   readonly directory: string;
-  /** The next command runs beside it or instead of it, as after `&`, `|` and `||`. Otherwise it only prepares the next. */
+  /**
+   * Whether the next command runs beside it or instead of it, as after `&`, `|` and `||`. Otherwise it only
+   * prepares the next.
+   */
   readonly isParallel: boolean;
-  /** It precedes `&&`, so it is meant to exit. */
+  /** Whether it precedes `&&`, and so is meant to exit. */
   readonly isPrecondition?: boolean;
 }
 
 interface Word {
   readonly value: string;
-  /** As written. */
+  /** The word as it is written, with its quotes. */
   readonly text: string;
   readonly pos: number;
   readonly end: number;
@@ -51,7 +58,7 @@ export interface Replacement {
   readonly text: string;
 }
 
-/** In the order of the line, including those in `sh -c` and `eval`. */
+/** Returns the calls in the order of the line, including those in `sh -c` and `eval`. */
 export function callsIn(line: string, start = '.'): readonly Call[] {
   let directory = start;
   return commandsIn(parse(line), false).flatMap(({ command, ...position }) => {
@@ -64,13 +71,13 @@ export function callsIn(line: string, start = '.'): readonly Call[] {
   });
 }
 
-/** The calls of a line that another call runs. */
+/** Returns the calls of a line that another call runs. */
 export function callsWithin({ directory, isParallel, isPrecondition }: Call, line: string): readonly Call[] {
   const calls = callsIn(line, directory).map((call) => (isPrecondition ? { isPrecondition, ...call } : call));
   return calls.map((call) => (isParallel && call === calls.at(-1) ? { ...call, isParallel } : call));
 }
 
-/** The calls that are not built into the shell. */
+/** Returns the calls that are not built into the shell. */
 export function programsIn(line: string): readonly Call[] {
   return callsIn(line).filter(({ words: [program = ''] }) => !isBuiltin(program));
 }
@@ -79,7 +86,10 @@ export function isBuiltin(program: string): boolean {
   return BUILTINS.has(program);
 }
 
-/** Changes commands, and keeps all other text of the line. @param replace also gets the words as they are written */
+/**
+ * Replaces the first words of commands, and leaves all other text of the line as it is.
+ * @param replace gets the words of each command, both without quotes and as they are written
+ */
 export function rewritten(
   line: string,
   replace: (words: readonly string[], written: readonly string[]) => Replacement | undefined,
@@ -88,7 +98,8 @@ export function rewritten(
     const words = wordsOf(command);
     const values = words.map(({ value }) => value);
     const script = words[scriptIndex(values)];
-    // New quotes would move an expansion from the outer shell to the inner one.
+    // The script of `sh -c` is rewritten only if new quotes cannot move an expansion from the outer shell to
+    // the inner one.
     if (script !== undefined && (script.text.startsWith("'") || PORTABLE.test(script.value))) {
       const inner = rewritten(script.value, replace);
       return inner === script.value ? text : spliced(text, [script], shellWord(inner));
@@ -99,7 +110,10 @@ export function rewritten(
   }, line);
 }
 
-/** The parts between `&&` and `;`, as written. A line with `&` stays whole, and so does a list with `||`. */
+/**
+ * Returns the parts between `&&` and `;`, as they are written. A line with `&` stays whole, and so does a
+ * list with `||`.
+ */
 export function stepsOf(line: string): readonly string[] {
   const { commands } = parse(line);
   if (commands.some(({ background }) => background)) return [line];
@@ -110,7 +124,7 @@ export function stepsOf(line: string): readonly string[] {
     .map(({ pos, end }) => line.slice(pos, end));
 }
 
-/** Whether `exec` may precede the line. */
+/** Whether the line is a single program, so that `exec` may precede it. */
 export function isSingleProgram(line: string): boolean {
   const [first, second] = parse(line).commands;
   if (first?.command.type !== 'Command' || first.background === true || second !== undefined) return false;
@@ -118,12 +132,12 @@ export function isSingleProgram(line: string): boolean {
   return name !== undefined && prefix.length === 0 && !isBuiltin(name.value);
 }
 
-/** False if the line certainly means the same in every shell. */
+/** Whether the line may need bash. It is false only if the line certainly means the same in every shell. */
 export function mayNeedBash(line: string): boolean {
   return !PORTABLE.test(line) || !isSingleProgram(line);
 }
 
-/** Why the line cannot do what its author meant. */
+/** Returns the reason why the line cannot do what its author meant, if there is one. */
 export function syntaxProblem(line: string): string | undefined {
   const script = parse(line);
   const hasFalseSpace = commandsIn(script, false)
@@ -132,7 +146,10 @@ export function syntaxProblem(line: string): string | undefined {
   return hasFalseSpace ? 'a non-breaking space does not separate words' : script.errors?.[0]?.message;
 }
 
-/** The index of the program that the wrappers at the start of these words run. */
+/**
+ * Returns the index of the program that the wrappers at the start of these words run, or 0 if there is no
+ * wrapper.
+ */
 export function programIndex(words: readonly string[], wrappers: Wrappers): number {
   const name = basename(words[0] ?? '');
   const withValue = wrappers.get(name);
@@ -153,7 +170,7 @@ function wordsOf({ name, args }: Command): readonly Word[] {
   return words.slice(programIndex(values, SYSTEM_WRAPPERS));
 }
 
-/** The index of LINE in `sh -c LINE`, or -1. */
+/** Returns the index of LINE in `sh -c LINE`, or -1. */
 function scriptIndex(words: readonly string[]): number {
   if (!SHELLS.has(basename(words[0] ?? '')) || words[1]?.startsWith('-') !== true) return -1;
   const flag = words.findIndex((word) => word.lastIndexOf('-') === 0 && word.includes('c'));

@@ -1,4 +1,8 @@
-/** Gives commands the files of their project, and the directory and the PATH in which they run. */
+/**
+ * Gives a function's release command and background processes the files of their project, and the directory
+ * and the PATH in which they run. package-function.ts calls this after it has selected the files that serve
+ * requests.
+ */
 import { join } from 'node:path';
 import { TASK_DIRECTORY, TASK_SETUP_FILE } from '../../lib/formats.ts';
 import { bytesOf, type Entry } from '../artifact/archive.ts';
@@ -9,7 +13,10 @@ import { planProgram } from '../programs/package-program.ts';
 
 const MIB = 1_048_576;
 
-/** For a function whose own artifact is only a bundle, a site or the output of a build. */
+/**
+ * Adds the whole project to the artifact, in a directory of its own. A function needs that if its own files
+ * are only a bundle, a site or the output of a build.
+ */
 export async function withProject(
   shown: string,
   plan: Plan,
@@ -32,7 +39,10 @@ export async function withProject(
   return { ...plan, sources, taskSetup, entries, notices: [...notices] };
 }
 
-/** The entry that a worker reads before a command. There is none if the worker's own PATH, at the artifact's root, is enough. */
+/**
+ * Returns the setup file that a worker reads before a command. There is none if the worker's own PATH, at the
+ * artifact's root, is enough.
+ */
 export function setupEntries({ taskSetup = [] }: Pick<Plan, 'taskSetup'>): readonly Entry[] {
   if (taskSetup.length <= 1) return [];
   return [{ kind: 'text', path: TASK_SETUP_FILE, text: Buffer.from(`${taskSetup.join(' && ')}\n`) }];

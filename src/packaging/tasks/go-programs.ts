@@ -1,4 +1,7 @@
-/** Finds the programs of a Go module that a line runs. Workers have no compiler, so `go run` becomes the compiled program. */
+/**
+ * Finds the programs of a Go module that the line of a release command or a process runs. Workers have no
+ * compiler, so steps.ts compiles those programs, and lines.ts replaces `go run` by the compiled file.
+ */
 import { basename, dirname, join } from 'node:path';
 import { linesOf } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
@@ -12,6 +15,7 @@ export interface GoProgram {
   readonly file: string;
 }
 
+/** Returns the line with the paths of the compiled programs in it, and those programs. */
 export function withGoPrograms(
   project: Project,
   written: string,
@@ -39,7 +43,10 @@ function runProgram(source: string): GoProgram {
   return { source, file: `bin/${name === '.' ? 'main' : name}` };
 }
 
-/** `go install ./...` names a program after its directory, and that of the root after the module. */
+/**
+ * Returns the module's program that a word names. `go install ./...` names a program after its directory, and
+ * that of the root after the module.
+ */
 function namedProgram(project: Project, named: string): GoProgram | undefined {
   if (!isProgramName(named)) return undefined;
   const name = basename(named);

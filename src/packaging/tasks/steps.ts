@@ -1,4 +1,8 @@
-/** Adds the steps that only the release command or a process needs: their packages, and their Go programs. */
+/**
+ * Adds to a project's recipe the steps that only its release command or a background process needs: the
+ * installation of their packages, and the compilation of their Go programs. table.ts plans every row through
+ * this.
+ */
 import { goStep } from '../builds/go-step.ts';
 import { stepsForCommand } from '../builds/needed-steps.ts';
 import { staleGoProgram } from '../builds/stale-output.ts';
@@ -10,7 +14,10 @@ import { withoutPythonManager } from '../programs/start-command.ts';
 import { withGoPrograms, type GoProgram } from './go-programs.ts';
 import { withScripts } from './lines.ts';
 
-/** A work copy lacks the packages that are installed in the project. So if one command needs a step, all get those of a fresh clone. */
+/**
+ * Returns a row's recipe with the steps of the commands. A build runs in a work copy, which lacks the
+ * packages that are installed in the project. So if one command needs a step, all get those of a fresh clone.
+ */
 export async function withTaskSteps(
   project: Project,
   plan: (project: Project) => Recipe | Promise<Recipe>,
