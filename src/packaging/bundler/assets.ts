@@ -1,4 +1,8 @@
-/** What an import of a file that is no code gives, as on other platforms that bundle: https://developers.cloudflare.com/workers/vite-plugin/reference/non-javascript-modules */
+/**
+ * Decides the result of importing a file that is no JavaScript, for bundle.ts: a text, bytes, a WebAssembly
+ * module or a native addon. The results follow those of other platforms that bundle
+ * (https://developers.cloudflare.com/workers/vite-plugin/reference/non-javascript-modules).
+ */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { basename, extname, resolve } from 'node:path';
@@ -19,7 +23,10 @@ export const LOADERS: Readonly<Record<string, Loader>> = Object.fromEntries([
   ...BYTES.map((extension) => [extension, 'binary']),
 ]);
 
-/** A Cloudflare Worker imports bytes as an ArrayBuffer, and any other module as a Uint8Array. */
+/**
+ * The plugin for a Cloudflare Worker, which imports bytes as an ArrayBuffer. Any other module gets a
+ * Uint8Array.
+ */
 export const arrayBuffers: Plugin = {
   name: 'array-buffers',
   setup(build) {
@@ -30,17 +37,25 @@ export const arrayBuffers: Plugin = {
   },
 };
 
-/** The detail of an error. */
+/**
+ * The `detail` of the bundler's error for an addon that is not compiled. bundle.ts chooses its hint by it.
+ */
 export const NOT_BUILT = 'not built';
 
-/** ELF, Mach-O (one or several processors) and PE. */
+/** The magic numbers of compiled files: ELF, Mach-O (for one or several processors) and PE. */
 const LIBRARIES = ['7f454c46', 'cffaedfe', 'cafebabe', '4d5a'];
 
-/** A WebAssembly.Module, and addons, which Node loads from a file. */
+/**
+ * Handles imports of WebAssembly, which is embedded in the bundle, and of addons, which Node must load from a
+ * file.
+ */
 export class BinaryModules {
-  /** Name in the artifact → path. */
+  /** The paths of the function's own addons, by their names in the artifact. */
   readonly addons: Map<string, string> = new Map();
-  /** Installed packages that import addons. */
+  /**
+   * The directories of the installed packages whose addons are imported. Those packages are copied beside the
+   * bundle.
+   */
   readonly importers: Set<string> = new Set();
 
   readonly plugin: Plugin = {

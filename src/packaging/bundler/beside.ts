@@ -1,20 +1,25 @@
-/** Finds the files that modules read next to themselves, by the usual expressions for their own place. */
+/**
+ * Finds the files that modules read next to themselves. A bundler follows only imports, so it would miss
+ * them. The source text is searched for the usual expressions of a module's own place, such as
+ * `join(__dirname, 'page.html')`. package-module.ts adds the files of the function's own modules, and
+ * runtime-needs.ts has installed packages with such reads copied whole.
+ */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { contains } from '../files/left-out.ts';
 import { codeOf } from '../files/source.ts';
 
 const TEXT = String.raw`(['"\x60])((?:(?!\$\{)[^'"\x60\n])+)`;
-/** `const here = dirname(fileURLToPath(import.meta.url))`, under any name. */
+/** Matches `const here = dirname(fileURLToPath(import.meta.url))`, under any name. */
 const OWN_PLACE =
   /\b(\w+)\s*=\s*(?:\w+\.)?dirname\(\s*(?:\w+\.)?fileURLToPath\(\s*import\.meta\.url\s*\)\s*\)/g;
 
 interface Reads {
-  /** Each has a path in its last group, from the module's own place. */
+  /** The patterns whose last group is a path from the module's own directory. */
   readonly fromModule: readonly RegExp[];
-  /** The same from the working directory. */
+  /** The patterns whose last group is a path from the working directory. */
   readonly fromRoot: readonly RegExp[];
-  /** The name of a file right there that is made at run time. */
+  /** The pattern for a file in the module's own directory whose name is made at run time. */
   readonly unknown: RegExp;
 }
 
@@ -43,7 +48,7 @@ function readsIn(text: string): Reads {
   };
 }
 
-/** Own places that are made into a path of another file. */
+/** Matches a module's own place where it is made into the path of another file. */
 const LOOKS =
   /(?:\b(?:join|resolve|createRequire|dirname|readFileSync)\(|\$\{)\s*(?:__dirname|__filename|import\.meta\.(?:url|dirname|filename))\b|\b__dirname\s*\+|,\s*import\.meta\.url\s*\)/;
 
@@ -52,23 +57,26 @@ export function looksBeside(file: string): boolean {
   return /\.[cm]?js$/.test(file) && LOOKS.test(codeOf(file));
 }
 
-/** Whether an installed module finds packages from the place of who calls it, as pino does. */
+/** Whether an installed module finds packages from the place of its caller, as pino does. */
 export function looksFromOthers(file: string): boolean {
   return /\bcreateRequire\((?!\s*(?:import\.meta|__filename|__dirname)\b)/.test(codeOf(file));
 }
 
 export interface FilesBeside {
-  /** Absolute paths of files and directories below the reader. They are packaged whatever they hold. */
+  /**
+   * The absolute paths of files and directories below the module that reads them. They are packaged
+   * regardless of their content.
+   */
   readonly found: readonly string[];
   /** Whether one of them is read from the working directory, which then must be `root`. */
   readonly isFromRoot: boolean;
-  /** Modules that read files next to themselves by names computed at run time. */
+  /** The modules that read files next to themselves by names computed at run time. */
   readonly computing: readonly string[];
 }
 
 /**
- * @param files the function's own modules
- * @param root the directory of the first one
+ * Searches a function's own modules for the files that they read.
+ * @param root the directory of the first module
  */
 export function filesBeside(files: readonly string[], root: string): FilesBeside {
   const found = new Set<string>();

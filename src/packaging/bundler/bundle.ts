@@ -1,8 +1,10 @@
 /**
- * Bundles a module and its imports into one module, and finds the files that it needs beside it. The result does not depend on where the sources are.
+ * Bundles a module and its imports into one module with esbuild, for package-module.ts, and finds the files
+ * that it needs beside it. The result does not depend on where the sources are. There may be several passes,
+ * because only a pass shows which packages do not work in a bundle, and must be copied beside it instead.
  *
- * The source map is the file .index.mjs.map beside the bundle, so stack traces show the lines of the source. It has no source text, and is
- * no public asset.
+ * The source map is the file .index.mjs.map beside the bundle, so stack traces show the lines of the source.
+ * It has no source text, and is no public asset.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
@@ -19,19 +21,19 @@ import { invalidPath } from '../files/source.ts';
 
 export interface Bundle<Named> {
   readonly code: ModulePlaces;
-  /** Those of the first pass, which has all packages in the bundle. */
+  /** The needs that the first pass has shown, which has all packages in the bundle. */
   readonly needs: RuntimeNeeds;
   readonly named: Named;
   readonly notices: readonly string[];
-  /** To be copied beside the bundle. */
+  /** The packages to be copied beside the bundle. */
   readonly packages: InstalledPackages;
-  /** Name next to the bundle → path. */
+  /** The paths of the function's own addons, by their names next to the bundle. */
   readonly addons: ReadonlyMap<string, string>;
 }
 
 /**
- * For bundled CommonJS dependencies, which use require(), __filename and __dirname. The last two are globals, because a module may declare the
- * same names itself.
+ * The first line of a bundle. Bundled CommonJS dependencies need it, because they use require(), __filename
+ * and __dirname. The last two are globals, because a module may declare the same names itself.
  */
 const COMMONJS = [
   "import { createRequire as __createRequire } from 'node:module';",
@@ -46,10 +48,11 @@ const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*/;
 const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
 
 /**
- * @param shown the function as the user named it
+ * Bundles the module `entry`.
+ * @param shown the function's path as the user named it
  * @param findNamed finds the files that the modules name, and the packages that these import
- * @param formatPlugins those that the function's format needs
- * @throws BatonError `invalid-argument`: does not compile
+ * @param formatPlugins the plugins that the function's format needs
+ * @throws BatonError `invalid-argument` if the code does not compile
  */
 export async function bundle<Named extends { readonly packages: readonly string[] }>(
   shown: string,
@@ -83,12 +86,14 @@ export async function bundle<Named extends { readonly packages: readonly string[
       loader: { ...LOADERS, ...ignored },
       define: PLACE_MARKS,
       banner: { js: COMMONJS },
-      // Node does not know the bundler's own condition "module": https://esbuild.github.io/api/#conditions
+      // Beside copied packages, imports must resolve as in Node, which does not know the bundler's own
+      // condition "module" (https://esbuild.github.io/api/#conditions).
       ...(packages.isEmpty ? {} : { conditions: [] }),
       plugins: [binaries.plugin, ...formatPlugins, ...plugins],
     });
   try {
-    // Most functions need no second pass, and the first is the fastest.
+    // A pass is first tried without the plugin of like-node.ts, because that is faster, and enough for most
+    // functions.
     const passes = (...plugins: Plugin[]): Promise<Output> =>
       pass(...plugins).catch((error: unknown) => {
         const { errors = [] } = error as Partial<BuildFailure>;
@@ -117,7 +122,10 @@ export async function bundle<Named extends { readonly packages: readonly string[
   }
 }
 
-/** `require('./lang/' + name)` also matches files that are no modules, such as a README. */
+/**
+ * Returns empty loaders for the files that only a pattern has imported. `require('./lang/' + name)` also
+ * matches files that are no modules, such as a README.
+ */
 function foundByPattern(errors: readonly Message[]): Record<string, Loader> {
   const found: Record<string, Loader> = {};
   for (const { text, location } of errors) {
@@ -127,7 +135,7 @@ function foundByPattern(errors: readonly Message[]): Record<string, Loader> {
   return found;
 }
 
-/** What installed packages import. */
+/** Returns the imports of installed packages that the bundler could not resolve. */
 function missingIn(errors: readonly Message[], root: string): ReadonlySet<string> {
   const found = errors.flatMap(({ text, location }) => {
     const name = NOT_FOUND.exec(text)?.[1];
@@ -137,7 +145,10 @@ function missingIn(errors: readonly Message[], root: string): ReadonlySet<string
   return new Set(found);
 }
 
-/** A failure that names no place in the code, such as that of an installation without esbuild's program. */
+/**
+ * Creates the error for a failure that names no place in the code, such as that of an installation without
+ * esbuild's program.
+ */
 function bundlerFailure(shown: string, message: string): BatonError {
   const [cause] = message.trim().split('\n');
   const hint = message.includes('esbuild')
@@ -151,7 +162,7 @@ function refusal(
   entry: string,
   { errors = [], message = '' }: Partial<BuildFailure>,
 ): BatonError {
-  // A broken configuration may be why an import is not found.
+  // An error in tsconfig.json is reported first, because it may be why an import is not found.
   const configuration = errors.find(({ location }) => location?.file.endsWith('tsconfig.json'));
   const problem = configuration ?? errors[0];
   if (problem === undefined) return bundlerFailure(shown, message);

@@ -1,12 +1,18 @@
-/** Tells of `emitDecoratorMetadata`, which the bundler does not support, because it compiles without types. */
+/**
+ * Creates the notice for a project that relies on TypeScript's `emitDecoratorMetadata`. The bundler does not
+ * support that option, because it compiles without types. package-module.ts adds the notice to its plan.
+ */
 import { getTsconfig } from 'get-tsconfig';
 import type { ModulePlaces } from './module-places.ts';
 
-/** esbuild's helper for `experimentalDecorators`. */
+/** The helper that esbuild writes into a bundle which uses `experimentalDecorators`. */
 const DECORATES = 'var __decorateClass = ';
 const TYPESCRIPT = /\.[cm]?tsx?$/;
 
-/** @param files absolute paths of the bundled files, without installed packages */
+/**
+ * Returns the notice if the bundle has decorators, and a tsconfig.json has the option.
+ * @param files the absolute paths of the bundled files, without installed packages
+ */
 export function decoratorNotices(
   code: Pick<ModulePlaces, 'includes'>,
   files: readonly string[],

@@ -1,6 +1,8 @@
 /**
- * Installed packages import as in Node. A package that is missing is an error only when it is asked for: drivers are often optional. Packages
- * that are copied beside the bundle are loaded from there.
+ * Provides the esbuild plugin with which bundle.ts makes imports of packages behave as in Node. An import
+ * that an installed package cannot resolve is an error only when it is loaded, because drivers are often
+ * optional. Packages that are copied beside the bundle are loaded from there. The constants below name the
+ * plugin's namespaces, one for each such case.
  */
 import { relative, sep } from 'node:path';
 import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild';
@@ -13,17 +15,24 @@ import {
 } from '../node/installed-packages.ts';
 
 const MISSING = 'missing';
-/** Loaded when it is asked for, as by require(). */
+/** A copied package in this namespace is loaded when the code asks for it, as by require(). */
 const COPIED = 'copied';
-/** Loaded with the bundle, in the order of the imports: some packages change what others find. */
+/**
+ * A copied package in this namespace is loaded with the bundle, in the order of the imports, because some
+ * packages change what others find.
+ */
 const IMPORTED = 'imported';
 const IMPORT = 'import';
-/** Set on the requests of this plugin to the bundler itself. */
+/** The mark on this plugin's own requests to the bundler, which it must not handle again. */
 const OWN = Symbol('own');
 
-/** @param missing what installed packages import and the bundler does not find */
+/**
+ * Creates the plugin.
+ * @param missing the imports of installed packages that the bundler does not find
+ */
 export function likeNode(packages: InstalledPackages, missing: ReadonlySet<string>): Plugin {
-  // The bundler asks for each import that matches, which takes longer than to bundle it.
+  // The filter has only the names that need it, because the bundler calls the plugin for each import that
+  // matches, which takes longer than to bundle it.
   const names = [...[...missing].map(escaped), ...packages.names.map((name) => `${escaped(name)}(?:/.*)?`)];
   return {
     name: 'like-node',
@@ -40,7 +49,8 @@ export function likeNode(packages: InstalledPackages, missing: ReadonlySet<strin
       build.onLoad({ filter: /./, namespace: COPIED }, ({ path }) => ({
         contents: `module.exports = require(${JSON.stringify(path)});`,
       }));
-      // From CommonJS the bundler takes any name, and Node only those that it recognizes.
+      // The import passes through a CommonJS module, from which the bundler takes any name. Node would take
+      // only those that it recognizes.
       build.onLoad({ filter: /./, namespace: IMPORTED }, ({ path }) => ({
         contents: `module.exports = require(${JSON.stringify(path)}).default;`,
       }));
@@ -84,7 +94,10 @@ async function resolveLikeNode(
   return kind === 'import-statement' ? { path: exact, namespace: IMPORTED } : { path, namespace: COPIED };
 }
 
-/** An import needs the whole name of a file, unless "exports" has another for it: https://nodejs.org/api/esm.html#mandatory-file-extensions */
+/**
+ * Returns the path for an import. That needs the whole name of a file, unless "exports" has another name for
+ * it (https://nodejs.org/api/esm.html#mandatory-file-extensions).
+ */
 function exactPath(path: string, file: string, { directory, name }: Package): string {
   const isNamed = path === name || manifestOf(directory).exports !== undefined;
   return isNamed ? path : [name, ...relative(directory, file).split(sep)].join('/');

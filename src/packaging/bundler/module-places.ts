@@ -1,6 +1,8 @@
 /**
- * Keeps `__dirname` and `import.meta.url` of bundled modules in their own directories. The bundler replaces these with a mark, which is
- * then numbered by directory. All marks have one length, so the source map stays valid.
+ * Makes `__dirname` and `import.meta.url` of bundled modules name their original directories, so that they
+ * still find the files next to them. The bundler (bundle.ts) replaces these expressions with a mark. Each
+ * module outside the bundle's directory then gets a mark with a number of its own, which the bundle's first
+ * line defines. All marks have one length, so the source map stays valid.
  */
 import { dirname, relative, resolve } from 'node:path';
 import { packageOf } from '../node/installed-packages.ts';
@@ -8,12 +10,12 @@ import { portableCode, portableMap } from './portable-code.ts';
 import type { Output } from './runtime-needs.ts';
 
 const markOf = (number: number): string => `__batonPlace${String(number).padStart(4, '0')}`;
-/** The place of the bundle itself. */
+/** The mark for the place of the bundle itself. */
 const BUNDLE = markOf(0);
 /** The bundler writes a comment with the path above the code of each file. */
 const COMMENT_OR_MARK = new RegExp(`^// (.+)$|\\b${BUNDLE}\\b`, 'gm');
 
-/** The bundler's `define`, which skips names that a module declares itself. */
+/** The replacements for the bundler's option `define`, which skips names that a module declares itself. */
 export const PLACE_MARKS: Readonly<Record<string, string>> = {
   __dirname: `${BUNDLE}.dirname`,
   __filename: `${BUNDLE}.filename`,
@@ -26,14 +28,17 @@ const IMPORT_URL = "import * as __batonUrl from 'node:url';";
 const PLACE_OF = `const __batonPlace = (path) => { const filename = import.meta.dirname + '/' + path; const url = __batonUrl.pathToFileURL(filename); return { url: url.href, filename: __batonUrl.fileURLToPath(url), dirname: __batonUrl.fileURLToPath(new URL('.', url)).slice(0, -1) }; };`;
 
 export class ModulePlaces {
-  /** Absolute paths of the own modules that use their place, and are not in the bundle's directory. */
+  /**
+   * The absolute paths of the function's own modules that use their place, and are not in the bundle's
+   * directory.
+   */
   readonly modules: readonly string[];
   readonly sourceMap: string;
   readonly #code: string;
   readonly #inputs: ReadonlySet<string>;
   readonly #directory: string;
 
-  /** @param directory that of the first module, and of the bundle */
+  /** @param directory the directory of the first module, and of the bundle */
   constructor({ outputFiles, metafile }: Output, directory: string) {
     const [map = '', code = ''] = ['.map', ''].map(
       (extension) => outputFiles.find(({ path }) => path.endsWith(`.js${extension}`))?.text,
@@ -60,8 +65,9 @@ export class ModulePlaces {
   }
 
   /**
-   * @param layout absolute paths of the artifact's root and of the working directory; undefined: no file is packaged, so all modules share
-   *   the bundle's place
+   * Returns the final text of the bundle.
+   * @param layout the absolute paths of the artifact's root and of the working directory. It is undefined if
+   * no other file is packaged, and all modules then share the bundle's place.
    */
   text(layout: { readonly root: string; readonly home: string } | undefined): string {
     const from = (path: string): string => JSON.stringify(relative(this.#directory, path));
@@ -71,12 +77,12 @@ export class ModulePlaces {
     const lines = ['import.meta', ...places].map((place, i) => `const ${markOf(i)} = ${place};`);
     if (layout !== undefined) lines.unshift(IMPORT_URL, PLACE_OF);
     if (layout !== undefined && layout.home !== layout.root)
-      // Not in a thread or a child process, which have the directory already.
+      // The condition skips a thread or a child process, which already has the right directory.
       lines.push(
         `if (process.cwd() === __batonPlace(${from(`${layout.root}/x`)}).dirname) process.chdir(__batonPlace(${from(`${layout.home}/x`)}).dirname);`,
       );
     const isNeeded = layout !== undefined || this.includes('__batonPlace');
-    // Within the first line, so that the source map stays valid.
+    // The definitions are inserted within the first line, so that the source map stays valid.
     const code = this.#code.replace(
       /^(?:#!.*\n)?/,
       (hashbang) => hashbang + (isNeeded ? lines.join('') : ''),

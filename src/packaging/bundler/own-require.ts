@@ -1,6 +1,7 @@
 /**
- * ES modules load JSON and CommonJS with `const require = createRequire(import.meta.url)`. The bundler follows only the `require` that no
- * module declares.
+ * Makes the bundler (bundle.ts) follow a `require` that an ES module has created itself. Such modules load
+ * JSON and CommonJS with `const require = createRequire(import.meta.url)`, but the bundler follows only the
+ * `require` that no module declares. So this plugin rewrites their calls to use that one.
  */
 import { readFileSync } from 'node:fs';
 import { extname } from 'node:path';
@@ -13,7 +14,10 @@ export function declaresRequire(file: string): boolean {
   return /\.[cm]?[jt]sx?$/.test(file) && readFileSync(file, 'utf8').search(DECLARATION) >= 0;
 }
 
-/** @param files absolute paths of modules that declare one */
+/**
+ * Creates the plugin.
+ * @param files the absolute paths of the modules that declare a `require`
+ */
 export function ownRequire(files: readonly string[]): Plugin {
   const names = files.map((file) => file.replaceAll(/[^\w/-]/g, '\\$&'));
   return {

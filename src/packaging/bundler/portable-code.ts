@@ -1,10 +1,17 @@
-/** The bundler's output without what depends on the layout of directories: equal functions have equal digests. */
+/**
+ * Removes from the bundler's output the parts of paths that depend on the layout of this machine's
+ * directories, so that equal functions have equal digests. It also lets a computed `require` find a file
+ * without its extension, as Node does. module-places.ts applies this to the bundle and its source map.
+ */
 
-/** esbuild's function for `require('./' + name)`, which knows the files by their whole names. */
+/** A line of esbuild's helper for `require('./' + name)`, which knows the files only by their whole names. */
 const BY_WHOLE_NAME = 'var fn = map[path];';
 const AS_NODE = `var fn = ["", ".js", ".json", ".cjs", ".mjs", ".ts", "/index.js", "/index.ts"].map((end) => map[path + end]).find(Boolean);`;
 
-/** @param inputs the bundled files, as the bundler names them */
+/**
+ * Returns the portable form of a bundle.
+ * @param inputs the bundled files, as the bundler names them
+ */
 export function portableCode(code: string, inputs: ReadonlySet<string>): string {
   return withPortablePaths(code, inputs).replace(BY_WHOLE_NAME, AS_NODE);
 }
@@ -17,7 +24,10 @@ function portable(path: string): string {
   return path.replace(/^.*\/(?=node_modules\/)|^(\.\.\/)+/, '');
 }
 
-/** esbuild writes the path in a comment above each file, and as a key of each CommonJS module. */
+/**
+ * Rewrites the paths in a bundle. esbuild writes one in a comment above each file, and as the key of each
+ * CommonJS module.
+ */
 function withPortablePaths(code: string, paths: ReadonlySet<string>): string {
   return code.replaceAll(
     /^(\/\/ | {2}(?:async )?")(.+?)(?=$|"\()/gm,

@@ -1,4 +1,9 @@
-/** Finds the packages that `require(name)` and `import(name)` may mean, where the bundler cannot know the name. */
+/**
+ * Guesses the packages that `require(name)` and `import(name)` may mean where the name is computed at run
+ * time. The bundler cannot follow such a call, and only warns of it. The guess uses the literal parts of the
+ * name, the texts in the function's own code, and peer dependencies. runtime-needs.ts has the found packages
+ * copied beside the bundle.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { LogLevel, Message } from 'esbuild';
@@ -7,7 +12,7 @@ import { entriesOf } from '../files/own-files.ts';
 
 const CALLS = ['unsupported-require-call', 'unsupported-dynamic-import'];
 const INDIRECT = 'indirect-require';
-/** The bundler tells of these only if asked. */
+/** The settings that make the bundler warn of such calls, which it does only if asked. */
 export const TOLD: Readonly<Record<string, LogLevel>> = Object.fromEntries(
   [...CALLS, INDIRECT].map((id) => [id, 'warning']),
 );
@@ -15,16 +20,17 @@ const IMPORT = /(?:\bfrom|\bimport|\b(?:require|import)\()\s*(['"])[^'"]*\1/g;
 const LITERAL = /^(['"])(.*)\1$/s;
 
 export interface NamedPackages {
-  /** Directories of packages. */
+  /** The directories of the packages. */
   readonly found: readonly string[];
-  /** Whose code loads a module by a computed name; `own` if both do. */
+  /** Whose code loads a module by a computed name: the function's own, or only an installed package's. */
   readonly loader: 'own' | 'installed' | undefined;
   readonly notices: readonly string[];
 }
 
 /**
- * @param root what the places in `warnings` are relative to
- * @param ownCode the function's own sources
+ * Examines the calls of which the bundler has warned.
+ * @param root the directory that the files in `warnings` are relative to
+ * @param ownCode the text of the function's own sources
  */
 export function namedPackages(
   warnings: readonly Message[],
@@ -34,7 +40,7 @@ export function namedPackages(
 ): NamedPackages {
   const ownTexts = textsOf(ownCode);
   const found = new Set<string>();
-  /** One for each file. */
+  /** The notices by file, so that each file gets at most one. */
   const notices = new Map<string, string>();
   let loader: NamedPackages['loader'];
   for (const { id, location } of warnings) {
@@ -42,7 +48,7 @@ export function namedPackages(
     const file = resolve(root, location.file);
     const owner = packageOf(file);
     const call = location.lineText.slice(location.column);
-    // It loads view engines so, and most applications have none.
+    // Express loads view engines this way, and most applications have none.
     if (owner?.name === 'express' && !/\brender\s*\(/.test(ownCode)) continue;
     loader = owner === undefined ? 'own' : (loader ?? 'installed');
     if (id === INDIRECT) {
@@ -62,7 +68,9 @@ export function namedPackages(
   return { found: [...found], loader, notices: [...notices.values()] };
 }
 
-/** @returns undefined if there is no hint at all */
+/**
+ * Returns the directories of the packages that an argument may name, or undefined if there is no clue at all.
+ */
 function candidates(
   from: string,
   argument: string,
@@ -81,21 +89,21 @@ function candidates(
   return found.length === 0 && pattern === undefined ? undefined : found;
 }
 
-/** Packages that the function's own code names, as in `{ target: 'pino-pretty' }`. */
+/** Returns the installed packages that the function's own code names, as in `{ target: 'pino-pretty' }`. */
 export function packagesInTexts(ownCode: string, root: string): readonly string[] {
   const names = [...textsOf(ownCode)].filter((text) => /^(?:@[\w.-]+\/)?\w[\w.-]*$/.test(text));
   return names.flatMap((name) => findPackage(name, root) ?? []);
 }
 
-/** The texts in the code, without those of imports. */
+/** Returns the string literals in the code, without those of imports. */
 function textsOf(code: string): ReadonlySet<string> {
   const texts = code.replaceAll(IMPORT, '').matchAll(/(['"`])([\w@/.-]+)\1/g);
   return new Set([...texts].map(([, , text = '']) => text));
 }
 
-/** Whoever loads a module in `try` can do without it. */
+/** Whether a `try` closely precedes a line. Code that loads a module in `try` can do without it. */
 function isGuarded(file: string, line: number): boolean {
-  // It is in one of Yarn's zip archives.
+  // A file that does not exist is in one of Yarn's zip archives.
   if (!existsSync(file)) return true;
   const before = readFileSync(file, 'utf8')
     .split('\n')
@@ -116,7 +124,7 @@ function installedNames(from: string): readonly string[] {
 
 const list = (folder: string): readonly string[] => entriesOf(folder).map(({ name }) => name);
 
-/** `require(kind + "-driver")` → `kind + "-driver"`. */
+/** Returns the argument of a call, such as `kind + "-driver"` for `require(kind + "-driver")`. */
 function argumentOf(call: string): string {
   const begin = call.indexOf('(') + 1;
   let depth = 1;
@@ -125,7 +133,7 @@ function argumentOf(call: string): string {
   return call.slice(begin, end - 1).trim();
 }
 
-/** Undefined if no part of the name is known. */
+/** Returns a pattern for the names that an argument may have, or undefined if no part of it is literal. */
 function patternOf(argument: string): RegExp | undefined {
   const parts = /^`.*`$/s.test(argument)
     ? argument.slice(1, -1).split(/\$\{[^}]*\}/)

@@ -1,4 +1,8 @@
-/** What a bundled module needs at run time that is not in the bundle. */
+/**
+ * Finds the needs of a bundled module that its bundle does not meet: packages that must be copied beside it,
+ * and whether it may read files or load further modules. bundle.ts calls this on the bundler's output. The
+ * signs come from that output, and from patterns in the source text.
+ */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { BuildResult } from 'esbuild';
@@ -7,7 +11,7 @@ import { hasAddon, packageOf, type InstalledPackages } from '../node/installed-p
 import { namedPackages, packagesInTexts } from './runtime-names.ts';
 import { readSourceText } from '../../config/text.ts';
 
-/** Node's modules by which code reads a file. */
+/** Matches Node's modules by which code reads a file. */
 const FILE_MODULES = /^(?:node:)?(?:fs|fs\/promises|child_process|worker_threads|cluster|sqlite|wasi)$/;
 const READS_FILES =
   /['"](?:node:)?(?:fs|fs\/promises|sqlite)['"]|__dirname|import\.meta\.(?:dirname|resolve)|,\s*import\.meta\.url|require\.resolve|process\.cwd|\.static\(|[sS]erveStatic|\.(?:sendFile|render)\(/;
@@ -22,20 +26,23 @@ const ZIPPED =
 export type Output = BuildResult<{ metafile: true; write: false }>;
 
 export interface RuntimeNeeds {
-  /** Absolute paths of the bundled files that are the function's own. */
+  /** The absolute paths of the bundled files that are the function's own. */
   readonly own: readonly string[];
-  /** Directories of installed packages. */
+  /** The directories of the installed packages that must be copied. */
   readonly packages: readonly string[];
-  /** Whether its own code, or only an installed package, may read files. */
+  /** Whose code may read files: the function's own, or only an installed package's. */
   readonly reader: 'own' | 'installed' | undefined;
-  /** The same for loading modules by a path that is computed at run time. */
+  /** Whose code may load modules by a path that is computed at run time. */
   readonly loader: 'own' | 'installed' | undefined;
   /** Whether its own code may load a module that it does not name. */
   readonly loadsUnnamed: boolean;
   readonly notices: readonly string[];
 }
 
-/** @param root the directory of the function's first module */
+/**
+ * Examines one pass of the bundler.
+ * @param root the directory of the function's first module
+ */
 export function runtimeNeeds(output: Output, root: string, packages: InstalledPackages): RuntimeNeeds {
   const own: string[] = [];
   const needed = new Set<string>();

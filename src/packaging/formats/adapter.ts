@@ -1,4 +1,8 @@
-/** Adds the adapter of `src/runtime/formats` to an artifact, with a module that configures it. That module is the function's entry. */
+/**
+ * Adds the adapter to an artifact. The adapter (src/runtime/formats) is the code that runs a static site, a
+ * Cloudflare Worker, a Lambda handler or a gateway as a handler of baton. It comes with a generated module
+ * that configures it, and that module is the function's entry.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { crc32 } from 'node:zlib';
@@ -6,7 +10,10 @@ import { build } from 'esbuild';
 import { ADAPTER_DIRECTORY, type AdapterConfig, type SiteFile } from '../../lib/formats.ts';
 import type { Entry } from '../artifact/archive.ts';
 
-/** A changed file changes the list that has its hash, so a large site has several lists. */
+/**
+ * The files of a site in one list. A changed file changes the list that has its hash, so a large site has
+ * several lists.
+ */
 const FILES_PER_LIST = 4_096;
 
 let code: Promise<Buffer> | undefined;
@@ -14,8 +21,9 @@ let code: Promise<Buffer> | undefined;
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /**
+ * Returns the entries of the adapter and its configuration.
  * @param entry the path of the new module in the artifact
- * @param module the path of the function's own module; undefined: it has none
+ * @param module the path of the function's own module, or undefined if it has none
  */
 export async function adapterEntries(
   entry: string,
@@ -44,12 +52,18 @@ export async function adapterEntries(
   ];
 }
 
-/** A long list of files is parsed faster as JSON than as code. */
+/**
+ * Writes a value as a call of `JSON.parse`, because a long list of files is parsed faster as JSON than as
+ * code.
+ */
 function asCode(value: object): string {
   return `JSON.parse(${JSON.stringify(JSON.stringify(value))})`;
 }
 
-/** Empty if one list is enough. Their number is a power of two, so a new file rarely changes it. */
+/**
+ * Divides the files of a site into lists, and returns none if one list is enough. Their number is a power of
+ * two, so a new file rarely changes it.
+ */
 function listsOf(files: Readonly<Record<string, SiteFile>>): readonly object[] {
   const all = Object.entries(files);
   if (all.length <= FILES_PER_LIST) return [];
@@ -59,13 +73,15 @@ function listsOf(files: Readonly<Record<string, SiteFile>>): readonly object[] {
   return lists.map((list) => Object.fromEntries(list));
 }
 
-/** The second path is for code that runs from its sources. */
+/** Returns the path of an adapter for Python. The second path applies if baton runs from its sources. */
 export function pythonAdapter(name: 'lambda.py' | 'wsgi_server.py'): string {
   const prebuilt = at(`../../../processes/${name}`);
   return existsSync(prebuilt) ? prebuilt : at(`../../runtime/formats/${name}`);
 }
 
-/** Code that runs from its sources has no prebuilt file. */
+/**
+ * Returns the adapter's code. It is bundled here if baton runs from its sources, and so has no prebuilt file.
+ */
 async function adapterCode(): Promise<Buffer> {
   const prebuilt = at('../../../processes/formats.cjs');
   if (existsSync(prebuilt)) return readFileSync(prebuilt);

@@ -1,4 +1,8 @@
-/** Derives the commands that replace an OpenFaaS stack or a Knative service, and names the keys that those commands drop. */
+/**
+ * Reads an OpenFaaS stack or a Knative service. baton does not import these files. Instead, foreign-files.ts
+ * gives the user the commands that are derived here, with the keys that those commands drop.
+ * declared-access.ts also uses the files' access rules.
+ */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
@@ -9,6 +13,7 @@ import { readTrees } from '../lambda-projects/tree.ts';
 import { nameOf } from './function-name.ts';
 
 export interface ContainerFunction {
+  /** The command that deploys the function with baton. */
   readonly hint: string;
   /** The directory of its code. */
   readonly directory: string | undefined;
@@ -28,7 +33,7 @@ export const WATCHDOG_PORT = 8_080;
 export const KNATIVE_FUNCTION_HINT =
   'Knative’s func adds the server to this function: run func build --push, then baton deploy --image IMAGE';
 
-/** @returns undefined if it is neither file */
+/** Returns the functions of a file, or undefined if it is neither a stack nor a service. */
 export function containerFile(file: string, text: string): ContainerFile | undefined {
   if (!/openfaas|serving\.knative\.dev/.test(text)) return undefined;
   const documents = documentsOf(file, text);
@@ -44,7 +49,7 @@ export function containerFile(file: string, text: string): ContainerFile | undef
   ].find(({ functions }) => functions.length > 0);
 }
 
-/** A malformed file may be baton's own, whose reader reports the error. */
+/** Parses a file, and ignores a malformed one. That may be baton's own, whose reader reports the error. */
 function documentsOf(file: string, text: string): readonly Field[] {
   try {
     return readTrees(file, text).map((tree) => new Field(tree, (same) => same));
@@ -54,7 +59,7 @@ function documentsOf(file: string, text: string): readonly Field[] {
   }
 }
 
-/** https://docs.openfaas.com/reference/yaml/ */
+/** Reads the functions of an OpenFaaS stack (https://docs.openfaas.com/reference/yaml/). */
 function openFaasFunctions(base: string, stack: Field): readonly ContainerFunction[] {
   if (stack.at('provider', 'name').text !== 'openfaas') return [];
   return stack.at('functions').children.map((one) => {
@@ -63,7 +68,7 @@ function openFaasFunctions(base: string, stack: Field): readonly ContainerFuncti
     const handler = one.at('handler').take();
     // faas-cli applies these when it builds the image.
     for (const key of ['lang', 'build_args', 'build_options', 'skip_build']) one.at(key).apply();
-    // A topic subscribes it to a schedule or to events.
+    // A function with a topic is subscribed to a schedule or to events, so it is not made public either.
     const closedBy = [one.at('environment', 'jwt_auth'), one.at('annotations', 'topic')].find(
       ({ isOn }) => isOn,
     );
@@ -82,7 +87,7 @@ function openFaasFunctions(base: string, stack: Field): readonly ContainerFuncti
   });
 }
 
-/** https://knative.dev/docs/serving/services/ */
+/** Reads a Knative service (https://knative.dev/docs/serving/services/). */
 function knativeFunctions(base: string, service: Field): readonly ContainerFunction[] {
   if (service.at('apiVersion').take()?.startsWith('serving.knative.dev/') !== true) return [];
   service.at('kind').apply();
@@ -113,7 +118,10 @@ function knativeFunctions(base: string, service: Field): readonly ContainerFunct
   return [{ hint: words.join(' ') + dropped(service), directory: base, closedBy }];
 }
 
-/** Cloud Run uses the same file, and demands IAM unless that is switched off. */
+/**
+ * Returns the rule that keeps a service private, if it has one. Cloud Run uses the same file, and demands IAM
+ * unless that is switched off.
+ */
 function knativeAccessRule(metadata: Field): string | undefined {
   const visibility = ['networking', 'serving'].map((api) =>
     metadata.at('labels', `${api}.knative.dev/visibility`),
@@ -141,7 +149,7 @@ function dropped(top: Field): string {
   return keys.length === 0 ? '' : ` (not applied: ${keys.join(', ')})`;
 }
 
-/** The functions that the files in a directory, or in its parent, have for the code in it. */
+/** Returns the functions that the files in a directory, or in its parent, declare for the code in it. */
 export function containerFunctionsOf(directory: string): readonly (ContainerFunction & { file: string })[] {
   return [directory, join(directory, '..')]
     .flatMap((one) => CONTAINER_FILES.map((name) => join(one, name)))

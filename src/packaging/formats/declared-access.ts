@@ -1,4 +1,8 @@
-/** Finds the access rules that another platform's file has for code which is deployed without that file. */
+/**
+ * Finds the access rules that another platform's file has for code which is deployed without that file, such
+ * as one handler of a SAM project. findings.ts calls this, so that code which was protected there does not
+ * become public here. A file that may have such rules, but cannot be read, counts as having them.
+ */
 import { dirname, relative, resolve } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
 import { contains } from '../files/left-out.ts';
@@ -15,12 +19,15 @@ import { otherDeclaration, unreadProjectFile } from '../lambda-projects/unread-f
 import { findHandler } from './lambda-handler.ts';
 import { containerFunctionsOf } from './container-files.ts';
 
-/** The code of a SAM function is often in a directory such as `src/handlers/orders`. */
+/**
+ * The number of directories above the code that are searched. The code of a SAM function is often in a
+ * directory such as `src/handlers/orders`.
+ */
 const MAX_PARENTS = 6;
 
 /**
- * @param handler undefined: the code is no Lambda function. Empty: it is a client of the Runtime API
- * @returns the reason why a new function must not be public, if there is one
+ * Returns the reason why a new function must not be public, if there is one.
+ * @param handler undefined if the code is no Lambda function, and empty if it is a client of the Runtime API
  */
 export function reasonToClose(path: string, handler: string | undefined): string | undefined {
   const directory = statOf(path)?.isDirectory() === true ? resolve(path) : dirname(resolve(path));
@@ -34,7 +41,11 @@ export function reasonToClose(path: string, handler: string | undefined): string
   return reasons.find((reason) => reason !== undefined) ?? ofUnread ?? ofService;
 }
 
-/** @param hasReadFile other templates beside such a file are usually copies that a build has made */
+/**
+ * Returns a file that may declare the code, in a form that baton does not read.
+ * @param hasReadFile whether there is a file that baton reads. Other templates beside it are usually copies
+ * that a build has made.
+ */
 function unreadFile(
   places: readonly string[],
   directory: string,
@@ -78,7 +89,7 @@ function reasonOf(
     ...candidates.flatMap(allRoutesOf),
     ...otherRoutes.filter((one) => mayDeclare && one.isUnplaced),
   ];
-  // Without the file, the function would serve every path.
+  // One protected route is enough, because without the file the function would serve every path.
   const guarded = routes.find(({ isProtected }) => isProtected);
   if (guarded?.unread[0] !== undefined)
     return `baton cannot read ${guarded.unread[0].path.join('.')} in ${file}, which may protect it`;
@@ -87,7 +98,7 @@ function reasonOf(
   return isJob ? `${file} gives it no HTTP route` : undefined;
 }
 
-/** The declared functions that may be this code. */
+/** Returns the declared functions that may be this code. */
 function functionsFor(
   all: readonly DeclaredFunction[],
   directory: string,
@@ -103,13 +114,17 @@ function functionsFor(
     const code = codeOf(one);
     return identityOf(one.directory, (typeof code === 'object' && code.handler) || one.handler) === own;
   });
-  // The file does not say where the sources of an image or an archive are.
+  // If no handler matches, the code may be that of an image or an archive, because the file does not show
+  // where their sources are.
   return same.length > 0
     ? [...same, ...all.filter((one) => one.field.isUnknown)]
     : all.filter((one) => !isRunnable(one));
 }
 
-/** The same for `src/app.run` in a directory, and `app.run` in its `src`. */
+/**
+ * Returns a text that identifies a handler. It is the same for `src/app.run` in a directory, and `app.run` in
+ * its `src`.
+ */
 function identityOf(directory: string, handler: string): string {
   const file = findHandler(resolve(directory), handler)?.file ?? resolve(directory, handler);
   return `${file} ${handler.split('.').at(-1)}`;

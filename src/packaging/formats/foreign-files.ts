@@ -1,4 +1,9 @@
-/** Explains the deployment files of other platforms where baton does not import them, and reads those of a handler that is deployed alone. */
+/**
+ * Creates the errors and hints for the deployment files of other platforms where baton does not import them:
+ * OpenFaaS, Knative, and a Lambda project's file outside its own deployment. They give the command that
+ * deploys the project. This file also reads a SAM template's event format for a handler that is deployed
+ * alone.
+ */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
@@ -13,8 +18,8 @@ import { ModuleSyntax } from '../node/module-syntax.ts';
 import { CONTAINER_FILES, containerFile, containerFunctionsOf, WATCHDOG_PORT } from './container-files.ts';
 
 /**
- * @param file as the user named it
- * @returns undefined if the text is not such a file
+ * Returns the error for a YAML file that is another platform's, or undefined for any other.
+ * @param file the path as the user named it
  */
 export function foreignFileError(file: string, text: string): BatonError | undefined {
   const foreign = containerFile(file, text);
@@ -30,7 +35,7 @@ export function foreignFileError(file: string, text: string): BatonError | undef
   );
 }
 
-/** For a directory that has nothing else to run. */
+/** Returns the error for a directory that has another platform's file, and nothing else to run. */
 export function foreignProjectError(shown: string): BatonError | undefined {
   return (
     openFaasError(shown, 'handler.py') ??
@@ -41,14 +46,20 @@ export function foreignProjectError(shown: string): BatonError | undefined {
   );
 }
 
-/** An OpenFaaS handler for Node would start, and then fail every request. One that was rewritten for baton has other parameters. */
+/**
+ * Returns the error for an OpenFaaS handler in Node, which would start, and then fail every request. One that
+ * was rewritten for baton has other parameters, and gets no error.
+ */
 export async function openFaasHandlerError(shown: string): Promise<BatonError | undefined> {
   const error = openFaasError(shown, 'handler.js');
   const syntax = error && (await ModuleSyntax.of(join(shown, 'handler.js')));
   return syntax?.signatures.some((names) => names.startsWith('event,context')) === true ? error : undefined;
 }
 
-/** @returns undefined unless the directory has this file, and a stack file or its package.json assigns it to OpenFaaS */
+/**
+ * Returns an error if the directory has the file `name`, and a stack file or its package.json assigns it to
+ * OpenFaaS.
+ */
 function openFaasError(shown: string, name: string): BatonError | undefined {
   const handler = join(shown, name);
   if (!existsSync(handler)) return undefined;
@@ -61,7 +72,7 @@ function openFaasError(shown: string, name: string): BatonError | undefined {
   );
 }
 
-/** The events that a SAM template gives the only function in this directory. */
+/** Returns the format of the events that a SAM template gives the only function in this directory. */
 export function samEventOf(directory: string): LambdaEvent | undefined {
   const [only, other] = [directory, join(directory, '..')]
     .flatMap((one) => functionsIn(lambdaFileIn(one)))
@@ -80,7 +91,10 @@ function functionsIn(file: string | undefined): readonly DeclaredFunction[] {
   }
 }
 
-/** For a file that a directory's plan does not use. @returns undefined if it is none of these files */
+/**
+ * Returns the hint for a file that a directory's plan does not use, or undefined if it is none of these
+ * files.
+ */
 export function unusedFileHint(shown: string, name: string, kind: string | undefined): string | undefined {
   const file = join(shown, name);
   if (CONTAINER_FILES.includes(name)) {

@@ -1,4 +1,7 @@
-/** Converts the identifier that a function has on another platform: `HelloWorldFunction` → `hello-world-function` */
+/**
+ * Converts the identifier that a function has on another platform to a valid name of baton. For example,
+ * `HelloWorldFunction` becomes `hello-world-function`. A name has at most 63 characters.
+ */
 export function nameOf(id: string): string {
   const words =
     id

@@ -1,4 +1,8 @@
-/** Packages the gateway of a Lambda project. It is only the adapter, and reads its routes from a variable. */
+/**
+ * Packages the gateway of a Lambda project: the function that serves the project's routes at one address, and
+ * passes each request to the function of its route (layout.ts). Its artifact is only the adapter
+ * (adapter.ts), which reads the routes from a variable.
+ */
 import { packArtifact } from '../artifact/parts.ts';
 import type { ShownPlan } from '../package-path.ts';
 import { packagedPlan, type Packaged } from '../packaged.ts';

@@ -1,4 +1,8 @@
-/** Chooses the files of a site that browsers may keep for a year: those that a build has named by their content. */
+/**
+ * Chooses the files of a site that browsers may cache for a year, for site.ts. These are the files that a
+ * build has named by their content, so that new content gets a new name. A name that merely looks like a hash
+ * is not enough, because a person may have chosen it.
+ */
 import { basename } from 'node:path';
 import { hasHashedName, isHashedEntry } from '../../lib/hashed-name.ts';
 import { contains } from '../files/left-out.ts';
@@ -6,15 +10,19 @@ import { ownFiles } from '../files/own-files.ts';
 import { readPage, targetOf } from './page.ts';
 import type { SiteOrigin } from './site-origin.ts';
 
-/** @param files their sources, by name */
+/**
+ * Returns the names of those files.
+ * @param files the paths on the disk of all files of the site, by name
+ */
 export function hashedFiles(files: ReadonlyMap<string, string>, origin: SiteOrigin): ReadonlySet<string> {
   const candidates = [...files.keys()].filter((name) => hasHashedName(`/${name}`));
   if (candidates.length === 0) return new Set();
   const index = files.get('index.html') ?? files.get('200.html');
   const links = index === undefined ? [] : readPage(index).links;
-  // A build that ran elsewhere shows in its first page.
+  // A site that was built elsewhere is recognized by a link with a hashed name in its first page.
   const isBuilt = links.some((link) => isHashedEntry(`/${targetOf(link)?.path ?? ''}`));
-  // A person has named the files that a build only copies.
+  // Files that also exist outside the site are excluded, because a build has only copied them, and a person
+  // has named them.
   const sourceNames = new Set(
     ownFiles(origin.home)
       .files.filter((file) => !contains(origin.directory, file))

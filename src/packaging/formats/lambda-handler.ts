@@ -1,8 +1,10 @@
 /**
- * Finds a handler of AWS Lambda. Its name has AWS's form: the file without its extension, a dot, and the function.
+ * Finds the file of an AWS Lambda handler. A handler's name has AWS's form: the file without its extension, a
+ * dot, and the function.
  *
- * Without the key, it is in Node's first module if that has no default export, or in lambda_function.py, app.py, main.py, handler.py or
- * index.py. Without a local python3, only lambda_function.lambda_handler is found.
+ * Without the key `lambda.handler`, a handler is detected in Node's first module if that has no default
+ * export. In Python, sources.ts looks in lambda_function.py, app.py, main.py, handler.py and index.py.
+ * Without a local python3, only lambda_function.lambda_handler is found.
  */
 import { basename, extname, join } from 'node:path';
 import { MODULE_EXTENSIONS } from '../node/manifest.ts';
@@ -10,12 +12,12 @@ import { LAMBDA_NAMES, ModuleSyntax } from '../node/module-syntax.ts';
 import { invalidPath, statOf } from '../files/source.ts';
 
 export interface LambdaHandler {
-  /** Absolute. */
+  /** The absolute path of the handler's file. */
   readonly file: string;
   readonly name: string;
 }
 
-/** @param name the value of `lambda.handler` */
+/** Returns the handler with a name such as `app.handler`, or undefined if its file does not exist. */
 export function findHandler(directory: string, name: string): LambdaHandler | undefined {
   const [, module = ''] = /^((?:.*\/)?[^./]+)\./.exec(name) ?? [];
   const python = name.slice(0, name.lastIndexOf('.')).replaceAll('.', '/');
@@ -29,7 +31,10 @@ export function findHandler(directory: string, name: string): LambdaHandler | un
   return file === undefined ? undefined : { file, name };
 }
 
-/** @throws BatonError `invalid-argument` if its file does not exist */
+/**
+ * Returns the handler that the user has named.
+ * @throws BatonError `invalid-argument` if its file does not exist
+ */
 export function namedHandler(shown: string, directory: string, name: string): LambdaHandler {
   const found = findHandler(directory, name);
   if (found !== undefined) return found;
@@ -39,7 +44,10 @@ export function namedHandler(shown: string, directory: string, name: string): La
   );
 }
 
-/** @returns undefined unless the module exports a function with a usual name, and nothing that baton runs by itself */
+/**
+ * Returns a module's Lambda handler if it exports a function with a usual name, and no handler that baton
+ * runs by itself.
+ */
 export async function moduleHandler(file: string): Promise<LambdaHandler | undefined> {
   const names = (await ModuleSyntax.of(file))?.exports ?? [];
   const found = LAMBDA_NAMES.find((name) => names.includes(name));

@@ -1,15 +1,18 @@
-/** The facts of an HTML page that packaging needs. */
+/**
+ * Reads the scripts and links of an HTML page, and resolves links to paths in a site. Packaging uses them to
+ * recognize a static site, its base path and its hashed files.
+ */
 import { Parser } from 'htmlparser2';
 import { readSourceText } from '../../config/text.ts';
 
 export interface Page {
-  /** The `src` of each script as written; empty for an inline script. */
+  /** The `src` of each script as it is written. It is empty for an inline script. */
   readonly scripts: readonly string[];
   /** Each `src` and `href` as written. */
   readonly links: readonly string[];
 }
 
-/** Stands for the site's own origin. */
+/** The origin that stands for the site's own, whose real one is not known yet. */
 export const OWN_ORIGIN = 'https://site.invalid';
 
 export function readPage(file: string): Page {
@@ -23,7 +26,10 @@ export function readPage(file: string): Page {
   return { scripts, links };
 }
 
-/** Resolves a link of the page at the site's root. `path` has no leading slash. @returns undefined if it is no URL */
+/**
+ * Resolves a link of the page at the site's root, to a `path` without a leading slash. Returns undefined if
+ * the link is no URL.
+ */
 export function targetOf(link: string): { readonly origin: string; readonly path: string } | undefined {
   try {
     const { origin, pathname } = new URL(link, OWN_ORIGIN);

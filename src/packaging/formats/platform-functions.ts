@@ -1,4 +1,8 @@
-/** The server functions of Vercel and Netlify. baton does not serve their directories, but gives the command that deploys a function. */
+/**
+ * Finds the server functions of a project for Vercel or Netlify. baton does not serve their directories, so
+ * errors and hints give the command that deploys a single function. This file also reads netlify.toml, and
+ * refuses a handler with Vercel's signature.
+ */
 import { basename, extname, join, relative } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import type { BatonError } from '../../lib/errors.ts';
@@ -9,12 +13,15 @@ import { nameOf } from './function-name.ts';
 import { readSourceText } from '../../config/text.ts';
 
 const MODULE = /^[^_.].*(?<!\.d)\.[cm]?[jt]s$/;
-/** The methods of Node's own response. Vercel adds others, which Express has too: https://vercel.com/docs/functions/runtimes/node-js */
+/**
+ * The methods of Node's own response. Vercel adds others, which Express has too
+ * (https://vercel.com/docs/functions/runtimes/node-js).
+ */
 const OF_NODE = new Set(['end', 'write', 'writeHead', 'setHeader']);
 
 export interface PlatformFunctions {
   readonly platform: string;
-  /** Their directory, from the project's. */
+  /** The directory of the functions, as a path from the project's. */
   readonly place: string;
   readonly hint: string;
 }
@@ -23,7 +30,10 @@ export function platformFunctions(shown: string): readonly PlatformFunctions[] {
   return [netlifyFunctions(shown), vercelFunctions(shown)].filter((one) => one !== undefined);
 }
 
-/** A handler with Node's signature would start, and then fail every request. */
+/**
+ * Returns the error for a handler with Node's signature, `(request, response)`. It would start, and then fail
+ * every request.
+ */
 export async function nodeSignatureError(
   shown: string,
   home: string,
@@ -45,21 +55,24 @@ function expressHint(path: string): string {
   return `run npm install express, and deploy a file vercel.mjs with: import express from 'express'; import handler from ${JSON.stringify(`./${path}`)}; export default express().use(express.json(), handler);`;
 }
 
-/** https://docs.netlify.com/build/functions/get-started/ */
+/** Finds Netlify's functions (https://docs.netlify.com/build/functions/get-started/). */
 function netlifyFunctions(shown: string): PlatformFunctions | undefined {
   const place = netlifyDirectory(shown);
   const functions = modulesIn(shown, place);
   const [first] = functions;
   if (first === undefined) return undefined;
   const file = join(shown, first.path);
-  // The older form is a Lambda handler, and the newer one is a handler as baton's.
+  // Netlify's older form is a Lambda handler, and the newer one is a handler like baton's.
   const event = /^export default\b/m.test(readSourceText(file)) ? '' : ' --set lambda.event=1.0';
   const route = shellWord(`HOST/.netlify/functions/${first.name}`);
   const command = `baton deploy ${shellWord(file)} --name ${nameOf(first.name)}${event} --set routes=${route}`;
   return { platform: 'Netlify', place, hint: `${command}${likewise(functions.length)}` };
 }
 
-/** @throws BatonError `invalid-argument` if the file is not TOML, and may have a rule that hides files */
+/**
+ * Reads a directory's netlify.toml. The result is empty if that is missing or invalid.
+ * @throws BatonError `invalid-argument` if the file is invalid, and may have a rule that hides files
+ */
 export function netlifyConfig(directory: string): Readonly<Record<string, unknown>> {
   const file = join(directory, 'netlify.toml');
   const text = statOf(file)?.isFile() === true ? readSourceText(file) : '';
@@ -90,7 +103,7 @@ function vercelFunctions(shown: string): PlatformFunctions | undefined {
 
 const likewise = (count: number): string => (count > 1 ? `, and likewise for ${count - 1} more` : '');
 
-/** A function is NAME.js, NAME/NAME.js or NAME/index.js. */
+/** Lists the functions in a directory. A function is NAME.js, NAME/NAME.js or NAME/index.js. */
 function modulesIn(shown: string, place: string): readonly { name: string; path: string }[] {
   const stem = (name: string): string => basename(name, extname(name));
   const modules = entriesOf(join(shown, place)).flatMap((entry) => {

@@ -1,4 +1,8 @@
-/** Recognizes server code among the files of a site. */
+/**
+ * Recognizes server code among the files of a static site. A site would not run such code, but publish its
+ * source, so site-files.ts withholds it. package-path.ts also refuses a site that has functions for Vercel or
+ * Netlify, unless `--kind site` is given.
+ */
 import { join, posix, relative } from 'node:path';
 import { hasHashedName } from '../../lib/hashed-name.ts';
 import { factOf } from '../files/file-facts.ts';
@@ -7,7 +11,7 @@ import { codeOf, invalidPath, statOf } from '../files/source.ts';
 import { referencesIn } from './site-references.ts';
 
 const SCRIPT = /\.[cm]?[jt]sx?$/;
-/** A web server runs these in place of sending them. */
+/** Matches the files that a web server runs instead of sending them. */
 const SERVER_PAGE = /\.(?:php\d?|phtml|as[ph]x?|cshtml|jsp|cfm|cgi)(?:\.\w+|~)?$|(?:^|\/)cgi-bin\//i;
 const OTHER_LANGUAGE = /\.(?:pyc?|rb|pl|go|java|kt|cs|rs|exs?)$/;
 const PLATFORM_DIRECTORY = /^(?:netlify\/(?:edge-)?functions|supabase\/functions|_worker\.js)\//;
@@ -21,15 +25,21 @@ const SERVER_SIGNS = [
   /\bcreateServer\s*\(|\b(?:Deno|Bun)\.serve\s*\(/,
   /\bexports\.handler\s*=|\bexport\s+(?:const|(?:async\s+)?function)\s+onRequest/,
 ];
-/** A larger script is a bundle for browsers, which may contain any text. */
+/** A larger script is taken for a bundle for browsers, which may contain any text. */
 const MAX_SCRIPT_BYTES = 131_072;
 /** Pages and media beside server code are still a part of the site. */
 const PAGE_OR_MEDIA = /\.(?:html?|css|svg|png|jpe?g|gif|webp|avif|ico|woff2?|ttf|otf|mp[34]|webm|pdf)$/i;
 
-/** The use by a page that shows a file to be meant for browsers after all. */
+/**
+ * The use by a page that shows a withheld file to be meant for browsers after all. The page must load it, or
+ * merely name it. With `never`, no use is enough.
+ */
 export type Exception = 'never' | 'loaded' | 'named';
 
-/** @param isGenerated a build wrote it */
+/**
+ * Returns the exception under which server code is still served, or undefined if the file is no server code.
+ * @param isGenerated whether a build wrote the file
+ */
 export function serverCodeException(
   name: string,
   source: string,
@@ -50,8 +60,9 @@ export function serverCodeException(
 export const isScript = (name: string): boolean => SCRIPT.test(name);
 
 /**
- * The modules and data that server code imports, and those in its directory.
- * @param files the sources of all files of the site, by name
+ * Returns the files that belong to server code: the modules and data that it imports, and those in its
+ * directory.
+ * @param files the paths on the disk of all files of the site, by name
  */
 export function companionsOf(
   servers: readonly string[],
@@ -72,7 +83,7 @@ export function companionsOf(
 }
 
 /**
- * A site would lack the functions that Vercel or Netlify run beside it.
+ * Refuses a site that would lack the functions which Vercel or Netlify run beside it.
  * @throws BatonError `invalid-argument`
  */
 export function demandNoPlatformFunctions(shown: string, directory: string): void {

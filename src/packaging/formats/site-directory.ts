@@ -1,24 +1,34 @@
-/** Recognizes a static site that needs no build. */
+/**
+ * Finds the directory of a static site that needs no build: the project itself or a usual subdirectory,
+ * whichever has an index.html. The rows of kinds/site.ts use this to detect a site.
+ */
 import { existsSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { readManifest } from '../node/manifest.ts';
 import { OWN_ORIGIN, readPage, targetOf } from './page.ts';
 
 const PLACES = ['.', 'public', 'dist', 'www', 'site'];
-/** With one of these, an index.html is a template or a part of a server, whose sources must not be published. */
+/**
+ * Matches the files of other projects. Beside one, an index.html is a template or a part of a server, whose
+ * sources must not be published.
+ */
 const OTHER_PROJECT =
   /^(?:go\.mod|Cargo\.toml|Gemfile|composer\.json|pom\.xml|build\.gradle.*|mix\.exs|_config\.yml|.*\.(?:php|csproj))$/;
 
 /**
- * @param module the module that would otherwise run as a server. The directory is then a site only if its page loads that module
- * @returns the directory of the site's files; undefined: it is none
+ * Returns the directory of the site's files, or undefined if the project is no site, or has a build script.
+ * @param module the module that would otherwise run as a server. The directory is then a site only if its
+ * page loads that module.
  */
 export function siteDirectory(directory: string, module?: string): string | undefined {
   const { scripts = {} } = readManifest(directory, directory);
   return Object.hasOwn(scripts ?? {}, 'build') ? undefined : pagesDirectory(directory, module);
 }
 
-/** The same for a directory whose build has run. */
+/**
+ * Returns the directory as `siteDirectory` does, but regardless of a build script, as for a project whose
+ * build has run.
+ */
 export function pagesDirectory(directory: string, module?: string): string | undefined {
   if (readdirSync(directory).some((name) => OTHER_PROJECT.test(name))) return undefined;
   const site = PLACES.map((place) => join(directory, place)).find((at) => existsSync(join(at, 'index.html')));

@@ -1,4 +1,7 @@
-/** Lists the files below a site's directory, without hidden files, those of tools, and the paths in baton's ignore files. */
+/**
+ * Lists the files below a site's directory, without hidden files, those of tools, and the paths in
+ * .batonignore and .assetsignore. site-files.ts then chooses which of them are served.
+ */
 import { readdirSync, realpathSync, type Stats } from 'node:fs';
 import { join, relative } from 'node:path';
 import { demandFewFiles } from '../artifact/file-count.ts';
@@ -17,14 +20,16 @@ import { statOf } from '../files/source.ts';
 import type { SiteOrigin } from './site-origin.ts';
 
 const HIDDEN = /(?:^|\/)\.(?!well-known(?:\/|$))/;
-/** At the top of the directory they belong to tools. A build may have a `node_modules` below. */
+/**
+ * Matches the files of tools, but only at the top of the directory. A build may have a `node_modules` below.
+ */
 const OF_TOOLS =
   /^(?:node_modules|baton\.ya?ml|wrangler\.(?:toml|jsonc?)|_worker\.js|netlify\.toml|_headers|_redirects)$/;
 
 export interface Listed {
   /** Its path below the directory. */
   readonly name: string;
-  /** Absolute, without links. */
+  /** Its absolute path on the disk, with links resolved. */
   readonly source: string;
   readonly stat: Stats;
   /** The name that a line with "!" includes: its own, or that of a directory above it. */
@@ -32,13 +37,16 @@ export interface Listed {
 }
 
 export interface Listing {
-  /** In a fixed order. */
+  /** The files, in a fixed order. */
   readonly files: readonly Listed[];
   /** The names of links to hidden or ignored files, or out of the project. */
   readonly strayLinks: readonly string[];
 }
 
-/** @param directory without links */
+/**
+ * Lists a site's files.
+ * @param directory the site's directory, with links resolved
+ */
 export function listSite(directory: string, origin: SiteOrigin): Listing {
   const root = projectRoot(directory);
   const ownRules = ownRulesOf(directory, origin);
@@ -89,14 +97,17 @@ export function listSite(directory: string, origin: SiteOrigin): Listing {
   return { files, strayLinks };
 }
 
-/** The nearest file with a matching rule decides. The result takes paths in the project, not in its work copy. */
+/**
+ * Returns the verdict of the ignore files, of which the nearest with a matching rule decides. The result
+ * takes paths in the project, not in its work copy.
+ */
 function ownRulesOf(served: string, { directory, home }: SiteOrigin): Rules['of'] {
   const root = projectRoot(home);
   const ofOutput = ignoreRules(served, '.assetsignore');
   const rules = ancestorsOf(directory)
     .filter((at) => contains(root, at))
     .map((at) => ignoreRules(at, IGNORE_FILE))
-    // Rules that ignore the site itself, such as dist/, say nothing about its files.
+    // A file whose rules ignore the site itself, such as dist/, does not apply to the site's files.
     .filter((one) => one.of(directory, true) !== 'ignored');
   return (path, isDirectory) =>
     rules.map((one) => one.of(path, isDirectory)).find(Boolean) ??

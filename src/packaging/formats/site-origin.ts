@@ -1,4 +1,8 @@
-/** Relates the files of a site to its project: whether a build wrote them, and whether Git ignores them. */
+/**
+ * Relates the files of a site to its project: whether a build wrote them, from which file it copied them, and
+ * whether Git ignores them. A built site is served from the work copy in which the build ran, but the user's
+ * rules name paths in the project. site-files.ts and site-listing.ts need both views.
+ */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { GitIgnore } from '../files/git-ignore.ts';
@@ -16,10 +20,13 @@ export class SiteOrigin {
   readonly home: string;
   readonly #served: string;
   readonly #git: GitIgnore;
-  /** Git ignores the whole site, so it is the output of a build. */
+  /** Whether Git ignores the whole site, which is then the output of a build. */
   readonly #isOutput: boolean;
 
-  /** @param built the work copy of `home`, or `home` itself */
+  /**
+   * @param served the directory whose files are served
+   * @param built the work copy of `home`, or `home` itself
+   */
   constructor(served: string, home: string, built: string) {
     const copy = realpathSync(built);
     const deployed = realpathSync(home);
@@ -42,14 +49,17 @@ export class SiteOrigin {
     return this.#isOutput && this.#isWritten('index.html') && !this.#isWritten(name);
   }
 
-  /** A work copy keeps the times of the files that it has copied. */
+  /**
+   * Whether the present build has written the file. Its time shows that, because a work copy keeps the times
+   * of the files that it has copied.
+   */
   #isWritten(name: string): boolean {
     if (this.#served === this.directory) return false;
     const original = statOf(join(this.directory, name))?.mtimeMs ?? 0;
     return Math.abs(original - (statOf(join(this.#served, name))?.mtimeMs ?? 0)) >= 1;
   }
 
-  /** The file of the project that a build has copied to this name. */
+  /** Returns the file of the project that a build has copied to this name, if there is one. */
   copiedFrom(name: string): string | undefined {
     return COPIED.map((place) => join(this.home, place))
       .filter((place) => !contains(place, this.directory) && !contains(this.directory, place))
@@ -57,7 +67,10 @@ export class SiteOrigin {
       .find((path) => existsSync(path));
   }
 
-  /** A generated file is judged by its source, or else by its name, because rules such as `dist/` match all of them. */
+  /**
+   * Whether Git ignores a file. A generated file is judged by its source, or else by its name, because rules
+   * such as `dist/` match all of them.
+   */
   isIgnored(name: string, isDirectory: boolean): boolean {
     if (!this.isGenerated(name)) return this.#git.ignores(join(this.directory, name), isDirectory);
     return !isDirectory && this.#git.ignores(this.copiedFrom(name) ?? join(this.home, name), false);

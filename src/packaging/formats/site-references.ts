@@ -1,4 +1,8 @@
-/** Finds the files of a site that its pages, scripts and style sheets name. */
+/**
+ * Finds the files of a site that its pages, scripts and style sheets name, by patterns in their text.
+ * site-files.ts serves an otherwise withheld file if a page uses it, and server-code.ts follows the imports
+ * of server code.
+ */
 import { posix } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
 import { factOf } from '../files/file-facts.ts';
@@ -6,19 +10,26 @@ import { targetOf } from './page.ts';
 
 const NAMING = /\.(?:html?|css|[cm]?[jt]sx?|json|webmanifest|toml)$/i;
 const MANIFEST = /(?:^|\/)(?:package(?:-lock)?|vercel|tsconfig)\.json$/;
-/** A path in quotes or in `url()`. The first group is set if a browser runs it, and does not only request it. */
+/**
+ * Matches a path in quotes or in `url()`. The first group is set if a browser runs the file, and does not
+ * only request it.
+ */
 const REFERENCE =
   /(\b(?:src ?=|import ?\(?|from|require\(|Worker\(|URL\(|importScripts\(|register\() ?)?["'`(]([^"'`()<>\n?#]{1,256})(?=["'`)?#])/g;
-/** Minifiers of HTML drop the quotes. */
+/** Matches a `src` or `href` without quotes, as minifiers of HTML write it. */
 const UNQUOTED = /\b(?:(src=)|href=)([^\s"'<>?#]{1,256})/g;
 
 export interface Reference {
   /** A path in the site. No file need have it. */
   readonly name: string;
+  /** Whether the file is loaded, as by `src` or `import`, and not only named. */
   readonly isLoaded: boolean;
 }
 
-/** A script's paths may be relative to the script or to the site. */
+/**
+ * Returns the paths that a file names. A relative path is returned twice, because in a script it may be
+ * relative to the script or to the site.
+ */
 export function referencesIn(name: string, source: string): readonly Reference[] {
   if (!NAMING.test(name) || MANIFEST.test(name)) return [];
   return factOf(`links of ${name}`, source, () => scan(name, source));

@@ -1,9 +1,16 @@
-/** Explains the failed start of code that was written for another platform, which supplies a package, a variable or an API. */
+/**
+ * Explains the failed start of code that was written for AWS Lambda or Google's Functions Framework. Those
+ * platforms supply a package, a variable or an API that baton does not. The command line passes the output of
+ * the failed start, and prints the hint.
+ */
 import { join } from 'node:path';
 import { codeOf, statOf } from '../files/source.ts';
 import type { Packaged } from '../packaged.ts';
 
-/** Google calls a function in Python with a request, a CloudEvent, or an event and its context. */
+/**
+ * Matches a Python function for Google, which is called with a request, a CloudEvent, or an event and its
+ * context.
+ */
 const GOOGLE_SIGNATURE =
   /^(?:async )?def \w+\(\s*(?:request|cloud_?event|(?:event|data)\b[^,)]*,\s*context)\b/m;
 const LAMBDA_COMMAND = /lambda-entrypoint\.sh|aws-lambda-ri[ec]|awslambdaric/;
@@ -12,14 +19,20 @@ export const LAMBDA_IMAGE = 'an image for AWS Lambda, which baton does not run';
 export const LAMBDA_IMAGE_HINT =
   'deploy the directory of its code instead: see docs/functions/migrating.md#aws-lambda';
 
-/** @param output of its failed start. AWS's emulator marks its lines with `(rapid)` */
+/**
+ * Whether the code is a container image for AWS Lambda.
+ * @param output the output of its failed start, in which AWS's emulator marks its lines with `(rapid)`
+ */
 export function isLambdaImage({ imageCommand }: Pick<Packaged, 'imageCommand'>, output = ''): boolean {
   return (
     imageCommand !== undefined && (LAMBDA_COMMAND.test(imageCommand.join(' ')) || output.includes('(rapid)'))
   );
 }
 
-/** @param output the reason of the failure, and the log */
+/**
+ * Returns a hint if the failure is a known one.
+ * @param output the reason of the failure, and the log
+ */
 export function startFailureHint({ kind, implied, sources }: Packaged, output: string): string | undefined {
   const [, sdk] = /No module named '(boto3|botocore)'/.exec(output) ?? [];
   if (sdk !== undefined)

@@ -1,11 +1,15 @@
-/** Warns about the APIs of Cloudflare that a Worker's own code uses, and that baton lacks. Packages usually test for an API before they use it. */
+/**
+ * Warns about the APIs of Cloudflare that a Cloudflare Worker's own code uses, and that baton lacks.
+ * plan-start.ts adds the warnings to its plan. Installed packages are not searched, because they usually test
+ * for an API before they use it.
+ */
 import { basename } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
 
 const CODE = /\.[cm]?[jt]sx?$/;
 const COMMENT_LINE = /^\s*(?:\/\/|\/?\*).*$/gm;
 
-/** Name, a sign of its use, and the advice. */
+/** The APIs, each with its name, a sign of its use, and the advice. */
 const APIS: readonly (readonly [string, RegExp, string])[] = [
   ['HTMLRewriter', /\bnew HTMLRewriter\b/, 'baton lacks it; import an HTML rewriter from npm'],
   ['WebSocketPair', /\bnew WebSocketPair\b/, 'baton lacks it; use ctx.upgradeWebSocket(request)'],
@@ -25,7 +29,10 @@ const APIS: readonly (readonly [string, RegExp, string])[] = [
   ],
 ];
 
-/** @param files the Worker's own */
+/**
+ * Returns one warning for each API that a file uses without importing it.
+ * @param files the Worker's own source files
+ */
 export function missingApiWarnings(files: readonly string[]): readonly string[] {
   const sources = files
     .filter((file) => CODE.test(file))

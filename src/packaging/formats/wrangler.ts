@@ -1,4 +1,9 @@
-/** Reads the configuration of a Cloudflare Worker: https://developers.cloudflare.com/workers/wrangler/configuration/ */
+/**
+ * Reads the wrangler file, which is the configuration of a Cloudflare Worker
+ * (https://developers.cloudflare.com/workers/wrangler/configuration/). kinds/worker.ts plans the function
+ * from it. A file with bindings, which connect a Worker to Cloudflare's products such as KV, is refused,
+ * because baton lacks those.
+ */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parse as parseJson, printParseErrorCode, type ParseError } from 'jsonc-parser';
@@ -10,15 +15,15 @@ import { isMap } from '../../lib/objects.ts';
 import { listed } from '../files/file-choice.ts';
 import { invalidPath, shellWord } from '../files/source.ts';
 
-/** In wrangler's order of preference. */
+/** The names of the file, in wrangler's order of preference. */
 const FILES = ['wrangler.json', 'wrangler.jsonc', 'wrangler.toml'];
 /** A build with Cloudflare's Vite plugin writes another configuration, and names it here. */
 const REDIRECT = '.wrangler/deploy/config.json';
-/** Other keys are searched for bindings. */
+/** The keys that are not searched for bindings. */
 const WITHOUT_BINDINGS = new Set(['assets', 'vars', 'env', 'previews', 'define', 'alias', 'migrations']);
-/** Their entries have a `name` instead of a `binding`. */
+/** The keys whose entries have a `name` instead of a `binding`. */
 const BOUND_BY_NAME = new Set(['durable_objects', 'send_email', 'ratelimits', 'unsafe', 'logfwdr']);
-/** Maps whose keys are bindings. */
+/** The keys that are maps whose own keys are bindings. */
 const BLOBS = new Set(['wasm_modules', 'text_blobs', 'data_blobs']);
 const PRODUCTS: Readonly<Record<string, string>> = {
   d1_databases: 'D1',
@@ -61,7 +66,7 @@ const schema = z.looseObject({
 });
 
 export interface Wrangler {
-  /** Absolute. Paths in the configuration are relative to it. */
+  /** The absolute path of the file. Paths in the configuration are relative to its directory. */
   readonly file: string;
   readonly config: Config;
 }
@@ -70,7 +75,11 @@ export function wranglerFile(directory: string): string | undefined {
   return FILES.map((name) => join(directory, name)).find((file) => existsSync(file));
 }
 
-/** For detection, which must not refuse a file that the deployment will not use. @throws BatonError `invalid-argument` if it cannot be parsed */
+/**
+ * Returns whether the file has an entry and assets. It validates nothing else, because detection must not
+ * refuse a file that the deployment will not use.
+ * @throws BatonError `invalid-argument` if the file cannot be parsed
+ */
 export function wranglerEntries(shown: string, file: string): { hasMain: boolean; hasAssets: boolean } {
   const content = contentOf(join(shown, basename(file)), file, readSourceText(file));
   const has = (key: string): boolean => isMap(content) && content[key] !== undefined;
@@ -78,9 +87,9 @@ export function wranglerEntries(shown: string, file: string): { hasMain: boolean
 }
 
 /**
- * Cloudflare serves a Worker at its routes, and at workers.dev unless `workers_dev` is false. `preview_urls`
- * concerns single versions, and baton deploys no `env`. So neither gives the Worker an address.
- * @returns undefined if it has a public address
+ * Describes a Worker without a public address, and returns undefined for any other. Cloudflare serves a
+ * Worker at its routes, and at workers.dev unless `workers_dev` is false. `preview_urls` concerns single
+ * versions, and baton deploys no `env`, so neither gives the Worker an address.
  * @throws BatonError `invalid-argument` if the file cannot be parsed
  */
 export function privateWorkerIn(file: string): { main: string | undefined; hasAssets: boolean } | undefined {
@@ -95,8 +104,9 @@ export function privateWorkerIn(file: string): { main: string | undefined; hasAs
 }
 
 /**
+ * Reads and validates a wrangler file.
  * @param shown the directory as the user named it
- * @throws BatonError `invalid-argument`: the file is wrong, or has bindings that baton lacks
+ * @throws BatonError `invalid-argument` if the file is wrong, or has bindings that baton lacks
  */
 export function readWrangler(shown: string, file: string): Wrangler {
   const name = join(shown, basename(file));
@@ -125,7 +135,7 @@ export function readWrangler(shown: string, file: string): Wrangler {
   );
 }
 
-/** The configuration that a build has written, or else the project's own. */
+/** Reads the configuration that a build has written, or else the project's own. */
 export function builtWrangler(shown: string, file: string): Wrangler {
   const redirect = join(dirname(file), REDIRECT);
   const content = existsSync(redirect) ? contentOf(join(shown, REDIRECT), redirect) : undefined;
@@ -153,7 +163,10 @@ function contentOf(name: string, file: string, text: string = readTextFile(file)
   );
 }
 
-/** Goes by the form of an entry, so that it also finds the bindings of products that are newer than this code. */
+/**
+ * Returns the names of the bindings under a key. It goes by the form of an entry, so that it also finds the
+ * bindings of products that are newer than this code.
+ */
 function bindingsIn(key: string, value: unknown): readonly string[] {
   if (WITHOUT_BINDINGS.has(key)) return [];
   if (Array.isArray(value)) return value.flatMap((item) => bindingsIn(key, item));
@@ -166,8 +179,9 @@ function bindingsIn(key: string, value: unknown): readonly string[] {
 }
 
 /**
- * Cloudflare's weekdays run from 1 for Sunday to 7: https://developers.cloudflare.com/workers/configuration/cron-triggers/. The path has the
- * expression as it was written, because handlers compare `controller.cron` with it.
+ * Converts a Worker's cron to a trigger of baton. Cloudflare's weekdays run from 1 for Sunday to 7
+ * (https://developers.cloudflare.com/workers/configuration/cron-triggers/), so they are shifted. The path has
+ * the expression as it was written, because handlers compare `controller.cron` with it.
  */
 export function triggerOf(written: string): { readonly cron: string; readonly path: string } {
   const fields = written.trim().split(/\s+/);

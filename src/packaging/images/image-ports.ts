@@ -1,4 +1,7 @@
-/** Reads an image's ports, command and volumes from its configuration. */
+/**
+ * Reads a container image's ports, command and volumes from its configuration, for local-image.ts and
+ * registry-image.ts. Each function takes the JSON that `skopeo inspect --config` prints.
+ */
 import { tcpPorts, type ImagePorts } from '../../images/port-choice.ts';
 import { declaredVolume, type SignOfState } from '../files/state-in-files.ts';
 
@@ -12,19 +15,17 @@ interface Configuration {
   } | null;
 }
 
-/** @param json the output of `skopeo inspect --config` */
 export function imagePortsOf(json: string): ImagePorts {
   const { config } = JSON.parse(json) as Configuration;
   return { ports: tcpPorts(config?.ExposedPorts), env: config?.Env ?? [] };
 }
 
-/** @param json as for {@link imagePortsOf} */
 export function imageCommandOf(json: string): readonly string[] {
   const { config } = JSON.parse(json) as Configuration;
   return [...(config?.Entrypoint ?? []), ...(config?.Cmd ?? [])];
 }
 
-/** @param json as for {@link imagePortsOf} */
+/** Returns the volumes that the image declares, as signs that it keeps state in files. */
 export function imageVolumesOf(json: string): readonly SignOfState[] {
   const { config } = JSON.parse(json) as Configuration;
   return Object.keys(config?.Volumes ?? {}).map(declaredVolume);

@@ -1,4 +1,7 @@
-/** A container image as people name it: in a registry, or as a directory or archive beside them. */
+/**
+ * Packages the container image that `--image` or the key `image` names. An image in a registry is only pinned
+ * to its digest (registry-image.ts). One in a directory or an archive becomes an artifact (local-image.ts).
+ */
 import { resolve } from 'node:path';
 import type { PackOptions } from '../artifact/parts.ts';
 import { withStoredFacts } from '../builds/stored-facts.ts';
@@ -7,12 +10,13 @@ import type { Platform } from './platform.ts';
 import { localImage } from './local-image.ts';
 import { registryImage } from './registry-image.ts';
 
-/** As skopeo names what lies on the disk. */
+/** Matches the prefixes with which skopeo names an image on the disk. */
 const LOCAL = /^(?:oci|oci-archive|docker-archive):/;
 
 /**
+ * Packages an image of either type.
  * @param written NAME[:TAG][@DIGEST], or `oci:DIRECTORY`, `oci-archive:FILE` or `docker-archive:FILE`
- * @param command argv instead of the image's own
+ * @param command the command that replaces the image's own, unless it is empty
  * @param base the directory that DIRECTORY and FILE are relative to
  */
 export function packageImage(

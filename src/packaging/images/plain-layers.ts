@@ -1,4 +1,8 @@
-/** Copies a Docker archive into an OCI layout without compressing its layers. */
+/**
+ * Handles the uncompressed (plain) layers of a Docker archive, for local-image.ts. skopeo copies them into an
+ * OCI layout without compressing them, and large ones are then split into pieces (split-layer.ts). A later
+ * deployment of a similar image thus uploads only the pieces that have changed.
+ */
 import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +13,7 @@ import { splitLayer } from './split-layer.ts';
 const PLAIN_LAYER = 'application/vnd.oci.image.layer.v1.tar';
 const GZIP_MAGIC = '\x1f\x8b';
 
+/** The arguments of skopeo for such a copy. */
 export const COPY_AS_PLAIN: readonly string[] = [
   'copy',
   '--quiet',
@@ -23,7 +28,10 @@ interface Descriptor {
   annotations?: Record<string, string>;
 }
 
-/** After such a copy. Replaces the layers above `minBytes` with their pieces. @returns whether there was one */
+/**
+ * Replaces the plain layers of more than `minBytes` with their pieces, which an annotation of the layer
+ * lists, and rewrites the manifest. Returns whether there was such a layer.
+ */
 export async function splitPlainLayers(layout: string, minBytes: number): Promise<boolean> {
   const blobOf = (descriptor: Descriptor): string => join(layout, blobPath(descriptor));
   const indexFile = join(layout, 'index.json');

@@ -1,24 +1,30 @@
-/** The system and processor that an image is to be for: as the workers'. */
+/**
+ * Parses the platform that a container image must be for, which is that of the workers or of `--platform`.
+ * The result selects that variant of an image in skopeo, and refuses an image that is built for another.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from '../../images/image-name.ts';
 
-/** Of what `skopeo inspect` writes. */
+/** The fields of the output of `skopeo inspect` that name an image's platform. */
 export interface BuiltFor {
   readonly Os: string;
   readonly Architecture: string;
 }
 
 export interface Platform {
-  /** They make skopeo choose that one among an image's several. */
+  /** The flags that make skopeo choose this platform if an image has several. */
   readonly flags: readonly string[];
-  /** @throws BatonError `unsupported` */
+  /**
+   * Refuses an image for another platform.
+   * @throws BatonError `unsupported`
+   */
   readonly demand: (image: string, builtFor: BuiltFor) => void;
 }
 
 export const PLATFORM_HELP =
   'platform of the workers, such as linux/arm64 (default: the one that they report)';
 
-/** @param written linux/arm64; undefined: Linux on this machine's processor */
+/** Parses a platform such as `linux/arm64`. The default is Linux on this machine's processor. */
 export function platformOf(written: string | undefined): Platform {
   const text = written ?? `linux/${imageArchitecture(process.arch)}`;
   const [, wanted, variant] = /^linux\/([a-z0-9]+)(?:\/(v\d))?$/.exec(text) ?? [];

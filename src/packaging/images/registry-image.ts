@@ -1,4 +1,8 @@
-/** Finds the digest of an image in its registry: from then on a function runs exactly that, wherever its tag moves. */
+/**
+ * Pins a container image in a registry to its digest, for package-image.ts. From then on the function runs
+ * exactly that image, even if its tag moves. Nothing is uploaded, because workers pull the image from the
+ * registry.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import { digest } from '../../lib/ids.ts';
 import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../images/image-name.ts';
@@ -16,8 +20,9 @@ interface Inspected extends BuiltFor {
 const askRegistry = (words: readonly string[]): Promise<SkopeoOutput> => withRetries(() => runSkopeo(words));
 
 /**
+ * Looks an image up in its registry.
  * @param written NAME[:TAG][@DIGEST]
- * @param command argv instead of the image's own
+ * @param command the command that replaces the image's own, unless it is empty
  * @throws BatonError as skopeoError, or `unsupported` for an image of another processor
  */
 export async function registryImage(
@@ -45,7 +50,8 @@ export async function registryImage(
   platform.demand(written, inspected);
   const artifact = digest(inspected.Digest.replace('sha256:', ''));
   const pinned = `docker://${pinnedImage(repository, artifact)}`;
-  // Only for warnings and defaults, so a failure does not stop the deployment.
+  // The configuration is only for warnings and defaults, so a failure to read it does not stop the
+  // deployment.
   const configuration = await askRegistry([...platform.flags, 'inspect', '--config', ...plain, pinned]);
   return {
     ...(configuration.ok && {

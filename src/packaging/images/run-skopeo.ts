@@ -1,4 +1,7 @@
-/** Runs skopeo, which reads registries, directories and archives of images. */
+/**
+ * Runs skopeo, the program that reads container images in registries, directories and archives. A failed run
+ * is a result and not an error, so that local-image.ts and registry-image.ts can explain its output.
+ */
 import { execFile } from 'node:child_process';
 import { largeTemporaryDirectory } from '../../os/temporary.ts';
 import { toolMissing } from '../../images/skopeo.ts';
@@ -12,12 +15,15 @@ export interface SkopeoOutput {
   readonly stderr: string;
 }
 
-/** @throws BatonError `unavailable` where it is not installed */
+/**
+ * Runs skopeo with these arguments.
+ * @throws BatonError `unavailable` if it is not installed
+ */
 export function runSkopeo(words: readonly string[], signal?: AbortSignal): Promise<SkopeoOutput> {
   return new Promise((resolve, reject) => {
     execFile(
       'skopeo',
-      // It unpacks archives there.
+      // skopeo unpacks archives in this directory.
       ['--tmpdir', largeTemporaryDirectory(), ...words],
       { timeout: TIMEOUT_MS, maxBuffer: MAX_OUTPUT, ...(signal && { signal }) },
       (error, stdout, stderr) => {

@@ -1,9 +1,11 @@
 /**
- * Splits an uncompressed layer into pieces without file times, which another build of the same files shares. Workers restore each byte, so
- * a tar that is misread here only shares less. The format is POSIX ustar, with pax headers.
+ * Splits an uncompressed layer of an image into pieces that another build of the same files shares, for
+ * plain-layers.ts. File times would differ between builds, so they are cut out of the pieces, and stored in a
+ * separate blob: the cuts. Workers restore each byte, so a tar that is misread here only shares less. The
+ * format is POSIX ustar, with pax headers.
  *
- * Layers of over 921 MiB are not split. A build without the builder's cache sends only the new times and the changed pieces. It is still a
- * new revision, for which workers unpack those layers again.
+ * Layers of over 921 MiB are not split. A build without the builder's cache sends only the new times and the
+ * changed pieces. It is still a new revision, for which workers unpack those layers again.
  */
 import { createHash } from 'node:crypto';
 import { rename } from 'node:fs/promises';
@@ -19,26 +21,35 @@ import {
 } from '../../os/layer-pieces.ts';
 
 const BLOCK_BYTES = 512;
-/** Offsets in a header. Its checksum lies between the time and the type. */
+/** The offsets of fields in a tar header. Its checksum lies between the time and the type. */
 const AT = { mode: 100, size: 124, time: 136, type: 156, prefix: 345 } as const;
 const PAX_TYPE = 'x'.charCodeAt(0);
-/** Python's bytecode has its source's time after a magic number and flags of zero: https://peps.python.org/pep-0552/ */
+/**
+ * Python's bytecode has its source's time too, after a magic number and flags of zero
+ * (https://peps.python.org/pep-0552/).
+ */
 const BYTECODE = { mark: Buffer.from('\r\n\0\0\0\0'), markAt: 2, timeAt: 8, sizeAt: 12 } as const;
 const MIN_MEAN_BYTES = 524_288;
 const PIECES_PER_LAYER = 32;
 const NOTHING: Buffer = Buffer.alloc(0);
 
-/** Bytes for a piece, and the cut that follows them. */
+/** A stretch of the layer: bytes for a piece, and the cut that follows them. */
 interface Stretch {
   readonly kept: Buffer;
   readonly cut: Buffer;
-  /** A new piece begins with it: always around a large file, and after a draw unless the last piece is small. */
+  /**
+   * Whether a new piece begins with it. The boundaries around a large file are certain. One that is drawn
+   * from a hash of the path counts unless the last piece is small.
+   */
   readonly boundary?: 'certain' | 'drawn' | undefined;
 }
 
-/** Adds blobs to the layout. @returns their names: the cuts, and then the pieces */
+/**
+ * Adds the blobs of a split layer to the layout, and returns their names: the cuts first, and then the
+ * pieces.
+ */
 export async function splitLayer(layout: string, layer: Layer): Promise<readonly string[]> {
-  // A power of two, so that it seldom changes with the layer's size.
+  // The mean size of a piece is a power of two, so that it seldom changes with the layer's size.
   const meanBytes = Math.max(MIN_MEAN_BYTES, 2 ** Math.ceil(Math.log2(layer.size / PIECES_PER_LAYER)));
   const store = async (blob: BlobWriter): Promise<string> => {
     const name = await blob.end();
@@ -64,7 +75,7 @@ export async function splitLayer(layout: string, layer: Layer): Promise<readonly
   return [await store(cuts), ...names, await store(piece)];
 }
 
-/** None is empty. */
+/** Reads a layer as stretches, none of which is empty. */
 async function* stretchesOf(tar: ByteReader, meanBytes: number): AsyncGenerator<Stretch> {
   let isAfterLarge = false;
   for (;;) {
@@ -72,12 +83,12 @@ async function* stretchesOf(tar: ByteReader, meanBytes: number): AsyncGenerator<
     if (header.length === 0) return;
     const size = Math.max(0, Number.parseInt(header.toString('latin1', AT.size, AT.time), 8) || 0);
     const padded = Math.ceil(size / BLOCK_BYTES) * BLOCK_BYTES;
-    // An extended header may have more exact times, whose lengths vary.
+    // An extended header is cut out whole, because it may have more exact times, whose lengths vary.
     if (header[AT.type] === PAX_TYPE && BLOCK_BYTES + padded <= MAX_CUT_BYTES) {
       yield { kept: NOTHING, cut: Buffer.concat([header, await tar.read(padded)]) };
       continue;
     }
-    // The chance follows the entry's size, and no other entry affects it.
+    // The chance of a boundary follows the entry's size, and no other entry affects it.
     const isDrawn = drawFromPath(header) < (BLOCK_BYTES + padded) / meanBytes;
     const boundary = isAfterLarge || padded >= meanBytes ? 'certain' : isDrawn ? 'drawn' : undefined;
     isAfterLarge = padded >= meanBytes;
@@ -98,7 +109,7 @@ async function* contentOf(tar: ByteReader, length: number): AsyncGenerator<Stret
   }
 }
 
-/** @returns a number from 0 to 1 */
+/** Derives a number from 0 to 1 from an entry's path. */
 function drawFromPath(header: Buffer): number {
   const hash = createHash('sha256').update(header.subarray(0, AT.mode)).update(header.subarray(AT.prefix));
   return hash.digest().readUInt32BE() / 2 ** 32;

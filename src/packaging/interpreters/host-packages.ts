@@ -1,4 +1,8 @@
-/** Finds out whether Python code depends on packages that are installed on this machine. */
+/**
+ * Finds out whether Python code depends on packages that are installed on this machine, outside any
+ * environment of the project. A downloaded Python would lack them, so choice.ts ships none for such code
+ * unless the project lists its packages.
+ */
 import { spawnSync } from 'node:child_process';
 import { relative } from 'node:path';
 import { entriesOf, ownFiles } from '../files/own-files.ts';

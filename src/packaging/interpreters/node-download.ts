@@ -1,4 +1,7 @@
-/** Downloads Node's official builds into the build cache. The layout of a mirror is that of https://nodejs.org/dist/. */
+/**
+ * Downloads Node's official builds into the build cache, for fetch.ts, and verifies their checksums. An
+ * environment variable may name a mirror, whose layout is that of https://nodejs.org/dist/.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +14,7 @@ import { CacheEntry } from '../builds/cache.ts';
 import { statOf } from '../files/source.ts';
 import { ignoresCaches } from '../builds/cache-use.ts';
 
-/** Those of node-gyp, nvm, fnm and n. */
+/** The variables that name a mirror for node-gyp, nvm, fnm and n. */
 const MIRROR_VARIABLES = [
   'NODEJS_ORG_MIRROR',
   'NVM_NODEJS_ORG_MIRROR',
@@ -23,7 +26,8 @@ const INDEX_LIFE_MS = 86_400_000;
 const indexSchema = z.array(z.object({ version: z.string() }));
 
 /**
- * @returns the newest release of a major version within a range, such as `22.12.0`
+ * Returns the newest release of a major version within a range, such as `22.12.0`. The list of releases is
+ * cached for a day.
  * @throws BatonError `unavailable`
  */
 export async function nodeRelease(major: number, range: string): Promise<string> {
@@ -60,8 +64,8 @@ async function listedReleases(): Promise<readonly string[]> {
 }
 
 /**
+ * Downloads a release unless it is cached, and returns the directory that has its `bin`.
  * @param platform such as `linux/amd64`
- * @returns the directory with its `bin`
  * @throws BatonError `unavailable`; `damaged` if the checksum differs
  */
 export function nodeHome(release: string, platform: string, notify: (line: string) => void): Promise<string> {
@@ -98,7 +102,10 @@ export function nodeHome(release: string, platform: string, notify: (line: strin
   });
 }
 
-/** @throws BatonError `invalid-argument` that names the variable */
+/**
+ * Returns the URL of the mirror, or that of nodejs.org.
+ * @throws BatonError `invalid-argument` that names the variable
+ */
 function mirror(): URL {
   const name = MIRROR_VARIABLES.find((one) => process.env[one]);
   const base = name === undefined ? 'https://nodejs.org/dist' : String(process.env[name]);

@@ -1,4 +1,8 @@
-/** Has uv download a Python into the build cache: https://docs.astral.sh/uv/concepts/python-versions/#managed-python-distributions */
+/**
+ * Downloads a Python into the build cache, for fetch.ts and bytecode.ts. The tool uv does the download
+ * (https://docs.astral.sh/uv/concepts/python-versions/#managed-python-distributions), and its failures are
+ * translated into baton's errors.
+ */
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -13,12 +17,13 @@ const UV_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: 'x86_64', ar
 export interface PythonBuild {
   /** The directory with its `bin`. */
   readonly home: string;
-  /** Such as `3.12.8`. */
+  /** The exact version, such as `3.12.8`. */
   readonly release: string;
 }
 
 /**
- * @param requests such as `3.12.1` and `3.12`; the first that uv knows is taken
+ * Downloads a Python for a platform, unless it is cached.
+ * @param requests versions such as `3.12.1` and `3.12`, of which the first that uv knows is taken
  * @throws BatonError `unavailable`; `damaged` if the checksum differs
  */
 export function pythonBuild(
@@ -28,7 +33,7 @@ export function pythonBuild(
 ): Promise<PythonBuild> {
   const entry = new CacheEntry(`python-${requests[0]}`, platform);
   const directory = join(entry.path, 'python');
-  // uv also makes a link that is named for the minor version.
+  // Only a real directory counts, because uv also makes a link that is named for the minor version.
   const installed = (): PythonBuild => {
     const name =
       entriesOf(directory).find((one) => one.isDirectory() && one.name.startsWith('cpython-'))?.name ?? '';
@@ -85,7 +90,7 @@ async function install(
   }
 }
 
-/** The last line of uv's output has the innermost cause. */
+/** Translates a failure of uv. The last line of its output has the innermost cause. */
 function downloadError({ message, fields }: BatonError): BatonError {
   const log = String(fields['log'] ?? '');
   if (/hash mismatch/i.test(log))

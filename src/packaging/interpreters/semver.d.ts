@@ -1,7 +1,10 @@
-/** The functions of npm's range parser that are used here. The package has no types. */
+/**
+ * Declares the functions of `semver`, npm's parser of version ranges, that baton uses. The package has no
+ * types of its own.
+ */
 declare module 'semver' {
   const semver: {
-    /** @returns null unless it is an exact version */
+    /** Returns null unless the text is an exact version. */
     valid(version: string): string | null;
     validRange(range: string): string | null;
     intersects(one: string, other: string): boolean;

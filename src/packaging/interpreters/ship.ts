@@ -1,4 +1,8 @@
-/** Adds a downloaded interpreter to an artifact, and starts the function with it. */
+/**
+ * Adds a downloaded Node or Python to an artifact, and makes the function start with it. package-function.ts
+ * calls this for a project that asks for a version which the workers lack (choice.ts). Only the files that a
+ * running program needs are packaged.
+ */
 import { basename, join, relative } from 'node:path';
 import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
 import { bytesOf, type Entry } from '../artifact/archive.ts';
@@ -9,7 +13,7 @@ import { shellWord } from '../files/source.ts';
 import { describeWish, type Interpreter, type Language } from './wishes.ts';
 
 const MIB = 1_048_576;
-/** Parts of the standard library that a server does not load. */
+/** The parts of Python's standard library that a server does not load. */
 const UNUSED_MODULES = 'test|idlelib|tkinter|turtledemo|lib2to3|ensurepip|site-packages|config-3[^/]+';
 /** The paths that a running program needs. The workers' npm runs with the shipped Node. */
 const NEEDED: Readonly<Record<Language, RegExp>> = {
@@ -20,8 +24,9 @@ const NEEDED: Readonly<Record<Language, RegExp>> = {
 };
 
 /**
- * The interpreter is first on the PATH, so child processes get it too.
- * @param isInPlace the function runs on this machine, with the interpreter in the cache
+ * Returns the plan with the interpreter. For a program, that is first on the PATH, so child processes get it
+ * too.
+ * @param isInPlace whether the function runs on this machine, with the interpreter in the cache
  * @throws BatonError `too-large`
  */
 export function withInterpreter(

@@ -1,4 +1,8 @@
-/** Decides how the code of a declared function is built and started. */
+/**
+ * Decides how the code of a function that a Lambda project declares is built and started, or why baton cannot
+ * run it. layout.ts calls this for each function. The code is either a handler in Node or Python, or a client
+ * of Lambda's Runtime API, such as a program in Go or Rust.
+ */
 import { basename, extname, join, normalize } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
@@ -7,7 +11,10 @@ import { linesOf, shellWord, statOf } from '../files/source.ts';
 import { findHandler } from '../formats/lambda-handler.ts';
 import type { DeclaredFunction } from './declared.ts';
 
-/** Either a handler in Node or Python, or a client of the Runtime API. */
+/**
+ * The code of a function, which has `handler` if it is in Node or Python, and otherwise is a client of the
+ * Runtime API.
+ */
 export interface LambdaCode {
   readonly handler?: string;
   /** The main package of a client in Go. */
@@ -23,11 +30,11 @@ export function isCustomRuntime(runtime: string): boolean {
   return /^(?:go1|provided|rust)/.test(runtime);
 }
 
-/** @returns the reason, if baton cannot run it */
+/** Returns the code of a function, or a text with the reason why baton cannot run it. */
 export function codeOf(declared: DeclaredFunction): LambdaCode | string {
   const { obstacle, directory, runtime, handler } = declared;
   if (obstacle !== undefined) return obstacle;
-  // That switches a function off, while baton's `max: 0` means no limit.
+  // On AWS, a reserved concurrency of 0 switches a function off, while baton's `max: 0` means no limit.
   if (declared.limits.max === 0) return 'its reserved concurrency is 0';
   if (!isCustomRuntime(runtime) && !/^(?:nodejs|python)/.test(runtime))
     return runtime === '' ? 'it has no known runtime' : `baton does not have the runtime ${runtime}`;
@@ -44,7 +51,10 @@ export function isRunnable(declared: DeclaredFunction): boolean {
   return typeof codeOf(declared) !== 'string';
 }
 
-/** SAM's esbuild names the handler by its bundle. baton bundles the entry point itself. */
+/**
+ * Returns the handler's names by the entry points of SAM's esbuild. The file names the handler by its bundle,
+ * but baton bundles the entry point itself.
+ */
 function bundledHandlers({ build, handler }: DeclaredFunction): readonly string[] {
   if (build?.at('BuildMethod').text !== 'esbuild') return [];
   build.at('BuildMethod').apply();
@@ -56,11 +66,15 @@ function bundledHandlers({ build, handler }: DeclaredFunction): readonly string[
     .map((entry) => [normalize(entry).replace(/\.\w+$/, ''), ...names].join('.'));
 }
 
-/** Sources come before a compiled program, which may be stale, or for another processor. */
+/**
+ * Finds the client of a custom runtime. Sources come before a compiled program, which may be stale, or for
+ * another processor.
+ */
 function clientOf({ field, directory, handler, runtime, build }: DeclaredFunction): LambdaCode | string {
   const isFile = (name: string): boolean => statOf(join(directory, name))?.isFile() === true;
   const method = build?.at('BuildMethod');
-  // For Go and Rust a Makefile is named as not applied, because it usually compiles for AWS's processor.
+  // For Go and Rust, a Makefile is not used, and so is reported as not applied. It usually compiles for AWS's
+  // processor.
   if (method?.text !== 'makefile') method?.take();
   const names = [basename(handler, '.go'), field.key].filter((name) => name !== '');
   const places = names.flatMap((name) => ['.', 'cmd', 'functions', 'src'].map((at) => join(at, name)));
@@ -87,7 +101,10 @@ function clientOf({ field, directory, handler, runtime, build }: DeclaredFunctio
   return `${directory} has no bootstrap, no main package in Go and no Cargo.toml`;
 }
 
-/** The Serverless Framework leaves the build to a Makefile, with lines like `go build -o bin/create todos/create.go`. */
+/**
+ * Returns the Go package from which a Makefile builds the handler. The Serverless Framework leaves the build
+ * to a Makefile, with lines like `go build -o bin/create todos/create.go`.
+ */
 function makefileSource(directory: string, handler: string): string | undefined {
   const source = linesOf(join(directory, 'Makefile'))
     .map((line) => /\bgo build\b.* -o (\S+) +([\w./-]+)$/.exec(line) ?? [])
@@ -96,7 +113,10 @@ function makefileSource(directory: string, handler: string): string | undefined 
   return normalize(source.replace(/(?<=^|\/)main\.go$/, '.'));
 }
 
-/** The Serverless Framework's plugin writes the handler as PACKAGE or PACKAGE.BINARY. */
+/**
+ * Returns the name of the Rust binary. The Serverless Framework's plugin writes the handler as PACKAGE or
+ * PACKAGE.BINARY.
+ */
 function rustBinary(directory: string, handler: string): string {
   const named = handler.split('.').at(-1) ?? '';
   try {

@@ -1,10 +1,17 @@
-/** The functions that a SAM template or a serverless.yml declares, and the readers that both formats share. */
+/**
+ * Defines the functions and routes that a SAM template or a serverless.yml declares, in one form for both. It
+ * also has the readers that sam.ts and serverless.ts share: for variables, limits, schedules and CORS.
+ *
+ * A value is unknown if it is a reference that the project's files cannot resolve (references.ts). The types
+ * record that instead of guessing, so that a deployment can retain the deployed value, and can count an
+ * unknown access rule as a protection.
+ */
 import type { LambdaRoute } from '../../lib/formats.ts';
 import type { Field } from './field.ts';
 import { unreadEntries } from './known-keys.ts';
 
 export interface DeclaredCors {
-  /** In the form of baton's key `cors`. */
+  /** The rule in the form of baton's key `cors`. */
   readonly rule: Readonly<Record<string, unknown>>;
   /** The keys of the rule whose values are unknown. */
   readonly unknown: readonly string[];
@@ -12,12 +19,18 @@ export interface DeclaredCors {
 
 export interface DeclaredRoute extends LambdaRoute {
   readonly cors?: DeclaredCors | undefined;
-  /** Undefined: it is a function URL, or its API is unknown. `isDeclared`: the API is a resource of the file. */
+  /**
+   * The API that the route belongs to. It is undefined for a function URL, and if the API is unknown.
+   * `isDeclared` is true if the API is a resource of the file.
+   */
   readonly api?: { readonly id: string; readonly isDeclared: boolean } | undefined;
   readonly isHttpApi?: boolean;
-  /** Its path is unknown, so it may match any request. */
+  /** Whether its path is unknown, so that it may match any request. */
   readonly isUnplaced?: boolean;
-  /** Its method or its path is unknown. It stands for up to `count` routes with these rules. */
+  /**
+   * This is set if its method or its path is unknown. It then stands for up to `count` routes with these
+   * rules.
+   */
   readonly undetermined?: Pick<DeclaredRoute, 'isProtected' | 'api' | 'isHttpApi'> & {
     readonly count: number;
   };
@@ -29,7 +42,7 @@ export type Guard = Pick<DeclaredRoute, 'isProtected' | 'unread'>;
 
 export interface Declarations {
   readonly functions: readonly DeclaredFunction[];
-  /** Those of state machines, and of the parts of the file that baton cannot read. */
+  /** The routes of state machines, and of the parts of the file that baton cannot read. */
   readonly otherRoutes: readonly DeclaredRoute[];
 }
 
@@ -44,9 +57,9 @@ export interface DeclaredFunction {
   readonly obstacle: string | undefined;
   /** SAM's `Metadata`, which describes the build. */
   readonly build?: Field;
-  /** By name. Undefined: only AWS knows the value. */
+  /** The variables by name. A value is undefined if it is unknown. */
   readonly env: ReadonlyMap<string, string | undefined>;
-  /** By baton's keys. */
+  /** The limits, under the names of baton's keys. */
   readonly limits: Readonly<Record<'timeoutMs' | 'memoryLimitMiB' | 'max', number | undefined>>;
   readonly routes: readonly DeclaredRoute[];
   /** Its function URL. */
@@ -54,7 +67,7 @@ export interface DeclaredFunction {
   readonly triggers: readonly object[];
   /** How many further schedules it may have, whose times or state are unknown. */
   readonly unknownTriggers: number;
-  /** Those of `limits` whose values are unknown, and `env` if it may have further variables. */
+  /** The keys of `limits` whose values are unknown, and `env` if the function may have further variables. */
   readonly unknownKeys: readonly string[];
   /** The key with an unknown value that its code depends on. */
   readonly unknownCode: Field | undefined;
@@ -66,7 +79,7 @@ export const ANY_NUMBER: number = 1_000;
 const METHODS = ['ANY', 'GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 const DEFAULT_MEMORY_LIMIT_MIB = 1_024;
 
-/** Stands for the routes that an unreadable part of the file may declare. */
+/** Returns the route that stands for those which an unreadable part of the file may declare. */
 export function unplacedRoute(at: Field): DeclaredRoute {
   return {
     method: 'ANY',
@@ -80,7 +93,10 @@ export function unplacedRoute(at: Field): DeclaredRoute {
   };
 }
 
-/** A route that baton cannot serve still occupies its path. Its method and path are undefined if they are unknown. */
+/**
+ * Returns a route that baton cannot serve, but that still occupies its path. `method` and `path` are
+ * undefined if they are unknown.
+ */
 export function unsupportedRoute(
   at: Field,
   method: string | undefined,
@@ -99,12 +115,15 @@ export function unsupportedRoute(
   return method === undefined ? { ...route, isProtected: true, unread: [at], undetermined } : route;
 }
 
-/** With its function URL. */
+/** Returns a function's routes, including its function URL. */
 export function allRoutesOf({ routes, url }: DeclaredFunction): readonly DeclaredRoute[] {
   return url === undefined ? routes : [...routes, url];
 }
 
-/** @throws BatonError `invalid-argument` with the line of `at` */
+/**
+ * Validates and normalizes a route's method and path.
+ * @throws BatonError `invalid-argument` with the line of `at`
+ */
 export function methodAndPath(at: Field, method: string, path: string): Pick<LambdaRoute, 'method' | 'path'> {
   const name = method === '*' ? 'ANY' : method.toUpperCase();
   if (!METHODS.includes(name))
@@ -119,16 +138,17 @@ export function methodAndPath(at: Field, method: string, path: string): Pick<Lam
   return { method: name, path: `/${segments.join('/')}` };
 }
 
-/** Later maps override earlier ones. */
+/** Reads the variables of several maps, of which later ones override earlier ones. */
 export function variablesOf(...maps: readonly Field[]): DeclaredFunction['env'] {
   const all = maps.flatMap((map) => map.children).filter((one) => one.exists);
   return new Map(all.map((one) => [one.key, one.apply().text]));
 }
 
 /**
- * @param limits by baton's keys
- * @param variables maps, of which later ones override earlier ones
- * @param owners the maps that have these fields. An unread entry there may set any of them
+ * Reads a function's variables and limits.
+ * @param limits the fields, under the names of baton's keys
+ * @param variables the maps of variables, of which later ones override earlier ones
+ * @param owners the maps that have these fields. An unread entry there may set any of them.
  */
 export function settingsOf(
   limits: Readonly<Record<keyof DeclaredFunction['limits'], Field>>,
@@ -152,13 +172,18 @@ export function settingsOf(
   };
 }
 
-/** Without these keys, a schedule would run at the wrong times, or with the wrong event. */
+/**
+ * Matches the keys of a schedule that baton lacks. Without them, it would run at the wrong times, or with the
+ * wrong event.
+ */
 const UNSUPPORTED_SCHEDULE = /^input|timezone$|^(?:start|end)date$/i;
 
-/** Undefined stands for a schedule whose times or state are unknown. */
+/** A list of triggers, in which undefined stands for a schedule whose times or state are unknown. */
 type Schedules = readonly (object | undefined)[];
 
-/** @returns none if the schedule is switched off, does not repeat, or has an unsupported key */
+/**
+ * Reads a schedule. The result is empty if it is switched off, does not repeat, or has an unsupported key.
+ */
 export function schedulesOf(schedule: Field, expressions: Field): Schedules {
   const all = expressions.children.length > 0 ? expressions.children : [expressions];
   const isRepeated = all.every((one) => one.isUnknown || /^(?:rate\(.+|cron\(.+ \*)\)$/.test(one.text ?? ''));
@@ -169,7 +194,10 @@ export function schedulesOf(schedule: Field, expressions: Field): Schedules {
   return all.map((one) => (isKnown && !one.isUnknown ? { cron: one.take() } : undefined));
 }
 
-/** @param owners the map or the list of events, and the maps around it */
+/**
+ * Separates the known schedules from the number of unknown ones.
+ * @param owners the map or the list of events, and the maps around it
+ */
 export function triggersOf(
   schedules: Schedules,
   owners: readonly Field[],
@@ -190,7 +218,10 @@ const CORS_KEYS = {
 /** A rule of which nothing is known. */
 export const UNKNOWN_CORS: DeclaredCors = { rule: {}, unknown: [...Object.keys(CORS_KEYS), 'credentials'] };
 
-/** @param origins the default. @returns undefined if CORS is off */
+/**
+ * Reads a CORS rule, and returns undefined if CORS is off.
+ * @param origins the default of the allowed origins
+ */
 export function corsOf(cors: Field, origins?: string): DeclaredCors | undefined {
   if (cors.take()?.toLowerCase() === 'true') return { rule: { origins: '*' }, unknown: [] };
   if (!cors.isOn) return undefined;
@@ -217,7 +248,10 @@ export function corsOf(cors: Field, origins?: string): DeclaredCors | undefined 
   return { rule: { ...rest, origins: allowed, ...(hasCredentials && { credentials: true }) }, unknown };
 }
 
-/** baton refuses credentials for all origins, as browsers do. @param origins a list, or a text with commas */
+/**
+ * Whether the origins, a list or a text with commas, include `*`. baton refuses credentials for all origins,
+ * as browsers do.
+ */
 export function allowsAllOrigins(origins: unknown): boolean {
   return String(origins).split(',').includes('*');
 }

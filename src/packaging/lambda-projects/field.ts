@@ -1,13 +1,17 @@
-/** A position in a project's file. It records which keys were applied, so that a deployment can name all others. */
+/**
+ * Defines the `Field`, through which another platform's YAML file is read: a position in the file's tree
+ * (tree.ts), whose references are resolved on demand. A reader marks each field that it uses as applied. A
+ * deployment can then name all other keys, so that none is dropped silently.
+ */
 import type { BatonError } from '../../lib/errors.ts';
 import { invalidPath } from '../files/source.ts';
 import { childOf, entriesOf, UNKNOWN, type Tree } from './tree.ts';
 
-/** Replaces a reference by its value, or by UNKNOWN. Other nodes stay. */
+/** A function that replaces a reference by its value, or by UNKNOWN. Other nodes stay as they are. */
 export type Resolve = (tree: Tree) => Tree;
 
 export class Field {
-  /** Its keys from the top of the file. */
+  /** The keys that lead to this field from the top of the file. */
   readonly path: readonly string[];
   /** The node before references are resolved. */
   readonly written: Tree;
@@ -34,12 +38,15 @@ export class Field {
     return this.#tree.value === UNKNOWN;
   }
 
-  /** An unknown value counts as on, so that a protection is never overlooked. */
+  /**
+   * Whether the field exists and is not false. An unknown value counts as on, so that a protection is never
+   * overlooked.
+   */
   get isOn(): boolean {
     return this.exists && this.text?.toLowerCase() !== 'false';
   }
 
-  /** Undefined unless it is a known scalar. */
+  /** The field's value, or undefined unless it is a known scalar. */
   get text(): string | undefined {
     return typeof this.#tree.value === 'string' ? this.#tree.value : undefined;
   }
@@ -53,7 +60,7 @@ export class Field {
     return entriesOf(this.#tree).map(([key]) => this.at(key));
   }
 
-  /** All keys of an unknown value are unknown. */
+  /** Returns the field below these keys, which need not exist. All keys of an unknown value are unknown. */
   at(...[key, ...rest]: readonly string[]): Field {
     if (key === undefined) return this;
     let child = this.#children.get(key);
@@ -65,7 +72,7 @@ export class Field {
     return child.at(...rest);
   }
 
-  /** This field, or else its default, which counts as applied if this one overrides it. */
+  /** Returns this field if it exists, or else the fallback. An overridden fallback counts as applied. */
   or(fallback: Field): Field {
     if (!this.exists) return fallback;
     fallback.apply();
@@ -77,17 +84,20 @@ export class Field {
     return this;
   }
 
-  /** Applies a known scalar. */
+  /** Returns a known scalar, and marks it as applied. */
   take(): string | undefined {
     return this.text === undefined ? undefined : this.apply().text;
   }
 
-  /** Applies a list of scalars, or a single one. */
+  /** Returns a list of scalars, or a single one as a list, and marks them as applied. */
   takeList(): readonly string[] {
     return [this, ...this.children].flatMap((one) => one.take() ?? []);
   }
 
-  /** @throws BatonError `invalid-argument` if it is known, and no whole number */
+  /**
+   * Returns a known number, and marks it as applied.
+   * @throws BatonError `invalid-argument` if the value is known, and no whole number
+   */
   takeNumber(): number | undefined {
     if (!this.exists || this.isUnknown) return undefined;
     if (/^\d+$/.test(this.text ?? '')) return Number(this.take());
@@ -106,7 +116,7 @@ export class Field {
     return invalidPath(`${this.written.place}: ${this.path.join('.') || 'the file'}: ${problem}`, hint);
   }
 
-  /** The outermost fields of which nothing was applied. */
+  /** Returns the outermost fields of which nothing was applied. */
   unapplied(): readonly Field[] {
     if (this.#isApplied || this.written.value === undefined) return [];
     return this.#isPartlyApplied() ? this.children.flatMap((child) => child.unapplied()) : [this];

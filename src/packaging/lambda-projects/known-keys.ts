@@ -1,6 +1,7 @@
 /**
- * The keys of routes and APIs whose effect on access is known: a reader checks them, or they have none. Any other key in these places may
- * be an access rule of a plugin or a later version, and counts as one.
+ * Lists the keys of routes and APIs whose effect on access is known, for sam.ts and serverless.ts: either a
+ * reader checks them, or they have none. Any other key in these places may be an access rule of a plugin or a
+ * later version, and counts as one.
  */
 import type { Field } from './field.ts';
 
@@ -38,11 +39,15 @@ type Place =
   | `serverless${'Route' | 'Url' | 'Api'}`
   | `sam${'Event' | 'Route' | 'RouteAuth' | 'ApiAuth' | 'Api' | 'Url'}`;
 
+/** Returns the entries of these maps whose keys are not listed for this place. */
 export function unknownKeys(place: Place, ...maps: readonly Field[]): readonly Field[] {
   return maps.flatMap((map) => map.children).filter((one) => !KNOWN_KEYS[place].has(one.key) && one.exists);
 }
 
-/** The places where these maps or lists may have further entries, from a reference, an included file or a loop. */
+/**
+ * Returns the places where these maps or lists may have further entries, from a reference, an included file
+ * or a loop.
+ */
 export function unreadEntries(...maps: readonly Field[]): readonly Field[] {
   return maps.flatMap((map) =>
     map.isUnknown || map.text ? map : map.children.filter(({ key }) => /^(?:Fn::|<<$|\$\{)/.test(key)),

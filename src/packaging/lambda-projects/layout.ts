@@ -1,7 +1,10 @@
 /**
- * Maps a Lambda project to ordinary functions. A single function gets the project's name. Of several, each gets a name
- * of its own, and a gateway gets the project's. Open and protected routes together need a second gateway, because
- * baton checks credentials for a whole function. An API that competes with an earlier one for a request gets gateways of its own.
+ * Maps a Lambda project to ordinary functions of baton, its members. import.ts then deploys those. A member
+ * is a handler, or a gateway: a function that passes each request to the function of its route.
+ *
+ * A single function gets the project's name. Of several, each gets a name of its own, and a gateway gets the
+ * project's. Open and protected routes together need a second gateway, because baton checks credentials for a
+ * whole function. An API that competes with an earlier one for a request gets gateways of its own.
  */
 import { crc32 } from 'node:zlib';
 import { PRIVATE_SUFFIX, type LambdaRoute } from '../../lib/formats.ts';
@@ -15,31 +18,37 @@ import { addressesOf, ordered } from './route-order.ts';
 
 export interface Member {
   readonly name: string;
-  /** Undefined: it is a gateway. */
+  /** The declared function and its code, or undefined for a gateway. */
   readonly handler?: { readonly declared: DeclaredFunction; readonly code: LambdaCode };
-  /** Those of its own address, in the order in which they are tried. */
+  /** The routes of the member's own address, in the order in which they are tried. */
   readonly routes: readonly LambdaRoute[];
   readonly cors: DeclaredCors | undefined;
-  /** `open`: the file declares an open route at this address. `gateway`: callers reach it through a gateway. */
+  /**
+   * How callers reach the member. It is `open` if the file declares an open route at this address, `gateway`
+   * if they reach it through a gateway, and otherwise `closed`.
+   */
   readonly reach: 'open' | 'closed' | 'gateway';
   /** The gateway that serves the protected routes of this open address. */
   readonly privateName?: string;
-  /** It is a gateway of an API that cannot share the project's address. */
+  /** Whether it is a gateway of a further API, one that cannot share the project's address. */
   readonly isFurther?: boolean;
 }
 
 export interface Layout {
-  /** Gateways come last, so that their targets exist. */
+  /** The members. Gateways come last, so that their targets exist when they are deployed. */
   readonly members: readonly Member[];
-  /** About the file. */
+  /** The notices about the file. */
   readonly notices: readonly string[];
 }
 
 const MAX_NAME_CHARS = 63;
-/** A route as JSON, without its path. */
+/** The largest size of a route as JSON, without its path. */
 const MAX_ROUTE_BYTES = 80 + MAX_NAME_CHARS;
 
-/** @throws BatonError `invalid-argument` if no function can be deployed */
+/**
+ * Returns the members of the project `name`.
+ * @throws BatonError `invalid-argument` if no function can be deployed
+ */
 export function layoutOf(project: LambdaProject, name: string): Layout {
   demandSmallEnough(project);
   const isSingle = project.functions.length === 1;
@@ -89,7 +98,10 @@ export function layoutOf(project: LambdaProject, name: string): Layout {
   };
 }
 
-/** @param name of the project */
+/**
+ * Returns the name that a declared function has in baton.
+ * @param name the name of the project
+ */
 export function functionNameOf(
   { functions }: LambdaProject,
   name: string,
@@ -98,7 +110,10 @@ export function functionNameOf(
   return functions.length === 1 ? name : memberName(name, field.key);
 }
 
-/** A route with an unknown path closes the routes that its requests could fall to. One with an access rule closes all. */
+/**
+ * Removes the routes whose path is unknown (`unplaced`), and protects the routes that their requests could
+ * fall to. If one of them has an access rule, all routes are protected.
+ */
 function placed(
   routes: readonly DeclaredRoute[],
   unplaced: readonly DeclaredRoute[],
@@ -146,7 +161,9 @@ function withGateways(
   return [...members.values()];
 }
 
-/** A gateway's variables must hold all routes. */
+/**
+ * Refuses a project with too many functions or routes. A gateway's variables must have room for all routes.
+ */
 function demandSmallEnough({ root, functions, otherRoutes }: LambdaProject): void {
   const hint = 'split the file into several projects';
   let bytes = 0;
@@ -166,7 +183,10 @@ function memberName(project: string, id: string): string {
   return `${name.slice(0, MAX_NAME_CHARS - hash.length)}${hash}`;
 }
 
-/** A function without any route that baton can serve takes JSON events. */
+/**
+ * Returns the routes and the reach of an address. It gets no routes if baton can serve none, and the function
+ * then takes JSON events.
+ */
 function addressOf(declared: readonly DeclaredRoute[]): Pick<Member, 'routes' | 'reach'> {
   const served = declared.filter((one) => !one.isUnsupported);
   const routes = declared.map(({ method, path, event, isProtected, isUnsupported, target }) => ({
@@ -182,7 +202,10 @@ function addressOf(declared: readonly DeclaredRoute[]): Pick<Member, 'routes' | 
   };
 }
 
-/** An address has one rule, that of the first route in the file. */
+/**
+ * Returns the CORS rule of an address. It can have only one, which is that of the first route in the file
+ * that has a rule.
+ */
 function corsOf(declared: readonly DeclaredRoute[], notices: string[]): DeclaredCors | undefined {
   const served = declared.filter((one) => !one.isUnsupported);
   const first = served.find(({ cors }) => cors?.rule['origins'] !== undefined);

@@ -1,4 +1,8 @@
-/** Finds and reads the file of a Lambda project: SAM's template.yaml, or serverless.yml. */
+/**
+ * Finds and reads the file of a Lambda project: a template.yaml of AWS SAM (sam.ts), or a serverless.yml of
+ * the Serverless Framework (serverless.ts). It also creates the warnings about the parts of the file that
+ * baton cannot read or does not apply.
+ */
 import { basename, dirname, join } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -21,7 +25,7 @@ export interface LambdaProject extends Declarations {
 const SERVERLESS_FILES = ['serverless.yml', 'serverless.yaml'];
 const FILES = ['template.yaml', 'template.yml', ...SERVERLESS_FILES];
 const MARK = /AWS::Serverless|^["']?provider["']?:/m;
-/** Keys that only describe, name, or define values for other keys. */
+/** The keys that only describe, name, or define values for other keys. Not applying them needs no warning. */
 const DESCRIPTIVE = new Set([
   ...['AWSTemplateFormatVersion', 'Transform', 'Description', 'Parameters', 'Outputs', 'Tags', 'DependsOn'],
   ...['FunctionName', 'Name', 'Architectures', 'MemorySize', 'BuildProperties'],
@@ -29,7 +33,9 @@ const DESCRIPTIVE = new Set([
   ...['architecture', 'memorySize', 'lambdaHashingVersion', 'profile'],
 ]);
 
-/** Looks only at the text, so it also finds a malformed file. */
+/**
+ * Whether a file seems to be a Lambda project's. Only its text is searched, so a malformed file is found too.
+ */
 export function isLambdaFile(file: string): boolean {
   const stat = statOf(file);
   return stat?.isFile() === true && MARK.test(headTextOf(file, Math.min(stat.size, limits.templateBytes)));
@@ -39,14 +45,20 @@ export function lambdaFileIn(directory: string): string | undefined {
   return FILES.map((name) => join(directory, name)).find(isLambdaFile);
 }
 
-/** All files that may have access rules. They include a serverless.yml in which no provider is found. */
+/**
+ * Returns all files in a directory that may have access rules. They include a serverless.yml in which no
+ * provider is found.
+ */
 export function lambdaFilesIn(directory: string): readonly string[] {
   return FILES.map((name) => join(directory, name)).filter((file) =>
     SERVERLESS_FILES.includes(basename(file)) ? statOf(file)?.isFile() : isLambdaFile(file),
   );
 }
 
-/** @returns undefined if the file is for another provider. @throws BatonError `invalid-argument` with the line */
+/**
+ * Reads a project's file. Returns undefined if it is for another provider than AWS, or has no resources.
+ * @throws BatonError `invalid-argument` with the line
+ */
 export function readLambdaProject(file: string): LambdaProject | undefined {
   const tree = readTree(file);
   if (childOf(tree, 'provider') === undefined) {
@@ -65,7 +77,9 @@ export function readLambdaProject(file: string): LambdaProject | undefined {
   return { file, root, overridden: [], ...serverlessDeclarations(root, dirname(file)) };
 }
 
-/** SAM accepts a repeated key, so it is an error only where baton reads it. */
+/**
+ * Returns the top field of a file. SAM accepts a repeated key, so that is an error only where baton reads it.
+ */
 function rootOf(tree: Tree, resolve: Resolve): Field {
   return new Field(tree, (one) => {
     if (one.repeatedKey === undefined) return resolve(one);
@@ -73,7 +87,10 @@ function rootOf(tree: Tree, resolve: Resolve): Field {
   });
 }
 
-/** Such a handler gets only literal values. @returns none unless the directory has a valid serverless.yml for AWS */
+/**
+ * Reads the handlers of a directory's serverless.yml for a deployment without that file. Such a handler gets
+ * only literal values. The result is empty unless the file is valid, and for AWS.
+ */
 export function loneHandlersIn(directory: string): readonly LoneHandler[] {
   const file = SERVERLESS_FILES.map((name) => join(directory, name)).find((one) => statOf(one)?.isFile());
   if (file === undefined) return [];
@@ -117,7 +134,7 @@ export function unappliedLines({ root }: LambdaProject): readonly string[] {
   ];
 }
 
-/** A resource or an event comes with its type. */
+/** Returns a field's name for a warning. A resource or an event comes with its type. */
 function nameOf(field: Field): string {
   const { path } = field;
   const isInner = path.length > 1 && (path[0] === 'Resources' || path[0] === 'functions');

@@ -1,4 +1,8 @@
-/** Resolves the references that a project's own files can answer. All others become UNKNOWN, and are never guessed. */
+/**
+ * Resolves the references in a Lambda project's file, such as `!Ref` and `${self:custom.name}`, as far as the
+ * project's own files have their values. All others become UNKNOWN, and are never guessed. project.ts gives
+ * one of these resolvers to the file's fields (field.ts).
+ */
 import { dirname, resolve } from 'node:path';
 import { limits } from '../../lib/limits.ts';
 import { statOf } from '../files/source.ts';
@@ -7,25 +11,25 @@ import type { IsOverridden } from './sam-config.ts';
 import { childOf, entriesOf, readTree, tooComplex, UNKNOWN, type Tree } from './tree.ts';
 
 const MAX_DEPTH = 30;
-/** An innermost variable of the Serverless Framework. */
+/** Matches an innermost variable, in the syntax of the Serverless Framework and of `Fn::Sub`. */
 const VARIABLE = /\$\{([^{}]*)\}/;
 
 const unknown = ({ place }: Tree): Tree => ({ place, value: UNKNOWN });
 
-/** The name and the argument of one of CloudFormation's functions. */
+/** Returns the name and the argument if a node is a call of one of CloudFormation's functions. */
 function callOf(tree: Tree): readonly [string, Tree] | undefined {
   if (typeof tree.value !== 'object' || tree.value.size !== 1) return undefined;
   return entriesOf(tree).find(([name]) => name === 'Ref' || name.startsWith('Fn::'));
 }
 
-/** Resolves none. */
+/** The resolver that makes every reference unknown. */
 export function withoutReferences(tree: Tree): Tree {
   const isReference =
     callOf(tree) !== undefined || (typeof tree.value === 'string' && tree.value.includes('${'));
   return isReference ? unknown(tree) : tree;
 }
 
-/** `Ref` and `Fn::Sub` of parameters that keep their default. */
+/** Returns the resolver for SAM. It resolves `Ref` and `Fn::Sub` of parameters that keep their default. */
 export function samReferences(root: Tree, isOverridden: IsOverridden): Resolve {
   const defaultOf = (name: unknown): string | undefined => {
     const parameter = childOf(root, 'Parameters', String(name));
@@ -49,7 +53,11 @@ export function samReferences(root: Tree, isOverridden: IsOverridden): Resolve {
   };
 }
 
-/** The sources `self`, `sls:stage`, `opt` and `file` of https://www.serverless.com/framework/docs/guides/variables */
+/**
+ * Returns the resolver for the Serverless Framework
+ * (https://www.serverless.com/framework/docs/guides/variables). It knows the sources `self`, `sls:stage` and
+ * `file`, and takes each `opt` as not given.
+ */
 export function serverlessReferences(root: Tree, file: string): Resolve {
   const known = new Map<Tree, Tree>();
   const files = new Map<string, Tree>();
@@ -80,7 +88,10 @@ export function serverlessReferences(root: Tree, file: string): Resolve {
     return { place: tree.place, value: text };
   }
 
-  /** @returns undefined if the source has no such value, so that the next one counts */
+  /**
+   * Returns the value of one alternative of a variable. It is undefined if the source has no such value, so
+   * that the next alternative counts.
+   */
   function lookUp(term: string, at: Tree, depth: number): Tree | undefined {
     const [, quoted, bare] = /^(?:['"](.*)['"]|(\d+|true|false))$/s.exec(term) ?? [];
     if ((quoted ?? bare) !== undefined) return { place: at.place, value: quoted ?? bare };

@@ -1,9 +1,17 @@
-/** Orders routes so that the first match is API Gateway's choice, and finds the APIs of a project that cannot share an address. */
+/**
+ * Orders the routes of a Lambda project so that the first match is the route that AWS's API Gateway would
+ * choose. It also finds the APIs of a project that cannot share an address, because they send the same
+ * request to different functions. layout.ts calls both. A route is greedy if it matches any number of
+ * segments, as `/files/{path+}` does.
+ */
 import type { DeclaredRoute } from './declared.ts';
 
 type Routes = readonly DeclaredRoute[];
 
-/** Of routes with the same method and path, one stays. It is protected if any of them is. */
+/**
+ * Returns the routes in the order in which they are tried. Of routes with the same method and path, one
+ * stays, which is protected if any of them is.
+ */
 export function ordered(routes: Routes, notices: string[]): Routes {
   const byKey = new Map<string, DeclaredRoute>();
   for (const route of routes) {
@@ -28,11 +36,17 @@ export function ordered(routes: Routes, notices: string[]): Routes {
 
 export interface Addresses {
   readonly main: Routes;
-  /** By id, the APIs that send some request to another function than an earlier API does. */
+  /**
+   * The routes of the further APIs by id. Such an API sends some request to another function than an earlier
+   * API does.
+   */
   readonly further: ReadonlyMap<string, Routes>;
 }
 
-/** The main address also serves the routes of further APIs, where its own do not match. */
+/**
+ * Divides the routes among addresses. The main address also serves the routes of further APIs, where its own
+ * do not match.
+ */
 export function addressesOf(routes: Routes, notices: string[]): Addresses {
   const shared = new Set<string>();
   const further = new Map<string, Routes>();
@@ -52,7 +66,10 @@ export function addressesOf(routes: Routes, notices: string[]): Addresses {
   return { main, further };
 }
 
-/** The two APIs that a file gets without declaring them act as one, unless they have the same path. */
+/**
+ * Whether two routes send some request to different functions. The two APIs that a file gets without
+ * declaring them act as one, unless the routes have the same path.
+ */
 function competes(one: DeclaredRoute, other: DeclaredRoute): boolean {
   if (!one.api || !other.api || one.target === other.target || !overlaps(one, other)) return false;
   return one.api.isDeclared || other.api.isDeclared || shapeOf(one) === shapeOf(other);
@@ -68,7 +85,10 @@ function withGuards(own: Routes, all: Routes): Routes {
   return [...own, ...guards];
 }
 
-/** A literal segment outranks a parameter, which outranks a greedy one. Then a method outranks ANY. */
+/**
+ * Returns a text by which routes are sorted. A literal segment outranks a parameter, which outranks a greedy
+ * one. Then a method outranks ANY.
+ */
 function rankOf({ path, method }: DeclaredRoute): string {
   const ranks = path.split('/').map((one) => (one.endsWith('+}') ? 3 : one.startsWith('{') ? 2 : 1));
   return `${path === '$default' ? 4 : ranks.join('')}0${Number(method === 'ANY')}`;
@@ -76,7 +96,7 @@ function rankOf({ path, method }: DeclaredRoute): string {
 
 const isGreedy = ({ path }: DeclaredRoute): boolean => path === '$default' || path.endsWith('+}');
 
-/** The path without the names of its parameters. */
+/** Returns the path without the names of its parameters. */
 const shapeOf = ({ path }: DeclaredRoute): string => path.replaceAll(/\{[^+}]+/g, '{');
 
 const segmentsOf = ({ path }: DeclaredRoute): readonly string[] => path.split('/').slice(1).filter(Boolean);

@@ -1,6 +1,7 @@
 /**
- * Finds the parameters that SAM's configuration files override. baton does not know which of their environments is meant, so it uses none
- * of the values.
+ * Finds the parameters of a SAM template that SAM's configuration files, such as samconfig.toml, override.
+ * baton does not know which of their environments is meant, so it uses none of the values. references.ts
+ * treats an overridden parameter as unknown.
  */
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
@@ -14,7 +15,10 @@ import { filesIn } from './unread-files.ts';
 /** Whether a deployment on AWS may give the parameter another value than this default. */
 export type IsOverridden = (name: string, byDefault: string) => boolean;
 
-/** Without a name, it cannot be read, and may set any parameter. */
+/**
+ * The value that a file gives a parameter. An override without a name could not be read, and may set any
+ * parameter.
+ */
 interface Override {
   readonly name?: string | undefined;
   readonly value?: string | undefined;
@@ -22,7 +26,7 @@ interface Override {
 
 const UNREADABLE: readonly Override[] = [{}];
 const CONFIG_FILE = /^samconfig.*\.(?:toml|ya?ml|json)$/;
-/** `Name=value` or `ParameterKey=Name,ParameterValue=value`. */
+/** Matches `Name=value` or `ParameterKey=Name,ParameterValue=value`. */
 const PAIR =
   /(?<!\S)(?:ParameterKey=(\w+),ParameterValue|(?!Parameter(?:Key|Value)=)(\w+))=(?:"([^"]*)"|'([^']*)'|(\S*))/g;
 
@@ -35,7 +39,11 @@ export function overridesFor(template: string): IsOverridden {
     overrides.some(({ name = parameter, value }) => name === parameter && value !== byDefault);
 }
 
-/** @param subdirectory of the template. A file above that counts only if it names it */
+/**
+ * Reads the overrides of one file.
+ * @param subdirectory the template's directory, as a path from the file's. A file above the template counts
+ * only if it names that path.
+ */
 function overridesOf(file: string, subdirectory: string): readonly Override[] {
   if ((statOf(file)?.size ?? 0) > limits.templateBytes) return UNREADABLE;
   try {
@@ -61,7 +69,7 @@ function pairsOf(written: unknown): readonly Override[] {
   if (Array.isArray(written)) return written.flatMap(pairsOf);
   if (isMap(written) && !('ParameterKey' in written))
     return Object.entries(written).map(([name, value]) => ({ name, value: String(value) }));
-  // Other text may name a further file.
+  // Text other than pairs may name a further file, so it counts as unreadable.
   if (typeof written !== 'string' || written.replaceAll(PAIR, '').trim() !== '') return UNREADABLE;
   return [...written.matchAll(PAIR)].map(([, long, short, ...values]) => ({
     name: long ?? short,

@@ -1,4 +1,10 @@
-/** Reads the functions of a SAM template: https://docs.aws.amazon.com/serverless-application-model/latest/developerguide/sam-resource-function.html */
+/**
+ * Reads the functions of an AWS SAM template, with their routes, schedules and settings, for project.ts
+ * (https://docs.aws.amazon.com/serverless-application-model/latest/developerguide/sam-resource-function.html).
+ *
+ * baton applies none of AWS's access rules. So a route counts as protected if the template has any such rule
+ * for it, or a part that baton cannot read and that may be one.
+ */
 import { join } from 'node:path';
 import {
   corsOf,
@@ -17,7 +23,7 @@ import type { Field } from './field.ts';
 import { unknownKeys, unreadEntries } from './known-keys.ts';
 import { childOf } from './tree.ts';
 
-/** Signs of access rules in an OpenAPI definition, or of a part that is in another file. */
+/** Matches the signs of access rules in an OpenAPI definition, or of a part that is in another file. */
 const OPENAPI_RULES = /^(?:security|x-amazon-apigateway-(?:auth|policy|endpoint)[\w-]*|Fn::Transform)$/;
 const FUNCTION = 'AWS::Serverless::Function';
 
@@ -43,7 +49,7 @@ export function samDeclarations(template: Field, base: string): Declarations {
   };
 }
 
-/** A macro can rewrite the whole template. */
+/** Returns the transforms that are not AWS's known ones. Such a macro can rewrite the whole template. */
 function macrosOf(template: Field): readonly Field[] {
   const transform = template.at('Transform');
   const all = transform.children.length > 0 ? transform.children : [transform];
@@ -157,7 +163,10 @@ function routeOf(
   };
 }
 
-/** @param api the properties of the event's API. SAM merges their maps with those of `globals` */
+/**
+ * Decides whether the route of an event is protected.
+ * @param api the properties of the event's API. SAM merges their maps with those of `globals`.
+ */
 function protectionOf(event: Field, api: Field, globals: Field): Guard {
   const on = event.at('Properties');
   const setting = (...keys: readonly string[]): Field => api.at(...keys).or(globals.at(...keys));

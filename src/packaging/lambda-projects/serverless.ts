@@ -1,4 +1,10 @@
-/** Reads the functions of a serverless.yml: https://www.serverless.com/framework/docs/providers/aws/guide/serverless.yml */
+/**
+ * Reads the functions of a serverless.yml, with their routes, schedules and settings, for project.ts
+ * (https://www.serverless.com/framework/docs/providers/aws/guide/serverless.yml).
+ *
+ * baton applies none of AWS's access rules. So a route counts as protected if the file has any such rule for
+ * it, or a part that baton cannot read and that may be one.
+ */
 import {
   corsOf,
   methodAndPath,
@@ -16,14 +22,14 @@ import {
 import type { Field } from './field.ts';
 import { unknownKeys, unreadEntries } from './known-keys.ts';
 
-/** Plugins and CloudFormation resources that may add access rules to any route. */
+/** These patterns match plugins and CloudFormation resources that may add access rules to any route. */
 const GUARDING_PLUGIN = /auth|waf|whitelist|allowlist|api-?key/i;
 const GUARDING_RESOURCE = /^(?:AuthorizationType|AuthType|ApiKeyRequired)$|::WebACLAssociation$/;
 const GUARDING_PROPERTY = /^(?:Policy|PRIVATE|DisableExecuteApiEndpoint)$/;
 
 /** The part of a function that its handler gets when it is deployed alone. */
 export interface LoneHandler extends Pick<DeclaredFunction, 'env'> {
-  /** Undefined unless it is in Node or Python. */
+  /** The name of the handler. It is undefined unless the function is in Node or Python. */
   readonly handler: string | undefined;
   readonly event: DeclaredRoute['event'];
 }
@@ -57,7 +63,7 @@ export function loneHandlers(service: Field): readonly LoneHandler[] {
   });
 }
 
-/** A list joins the maps of several files. */
+/** Returns the maps of a section, which may be a list that joins the maps of several files. */
 function partsOf(field: Field): readonly Field[] {
   return field.children[0]?.key === '0' ? field.children : [field];
 }
@@ -74,7 +80,7 @@ function payloadOf(provider: Field, isRest: boolean): DeclaredRoute['event'] {
   return isRest || provider.at('httpApi', 'payload').take()?.startsWith('1') === true ? '1.0' : '2.0';
 }
 
-/** The access rules that may apply to all routes. */
+/** Decides whether the file has access rules that may apply to all routes. */
 function guardOf(service: Field): Guard {
   const lists = [service.at('plugins'), service.at('plugins', 'modules')];
   const plugins = lists.flatMap((list) => [list, ...list.children]);
@@ -136,7 +142,7 @@ function routesOf(
   isFunction: boolean,
 ): readonly DeclaredRoute[] {
   const events = owner.at('events');
-  // An included list, or a map in place of the list.
+  // These events cannot be read, because they are an included list, or a map in place of the list.
   const misplaced = events.children.filter((one) => !/^\d+$/.test(one.key) || one.children[0]?.key === '0');
   const declared = events.children.flatMap((event) =>
     event.children.filter(isRoute).map((on) => routeOf(event, on, provider, guard, isFunction)),
@@ -154,7 +160,10 @@ function isRoute(on: Field): boolean {
   return on.exists && (on.key === 'http' || on.key === 'httpApi');
 }
 
-/** An event of another type, or with too little indentation, that has a path and an access rule. */
+/**
+ * Returns a protected route for an event that has a path and an access rule, but another type, or too little
+ * indentation.
+ */
 function otherProtectedRoutes(event: Field): readonly DeclaredRoute[] {
   if (event.children.some(isRoute)) return [];
   return [event, ...event.children]
@@ -162,7 +171,7 @@ function otherProtectedRoutes(event: Field): readonly DeclaredRoute[] {
     .map((on) => unsupportedRoute(on, undefined, on.at('path').text, { isProtected: true, unread: [] }));
 }
 
-/** An event such as `alexaSkill` is only a name. */
+/** Whether an event is more than a name, such as `alexaSkill`. */
 function isNoName(event: Field): boolean {
   return !/^\w+$/.test(event.text ?? '');
 }
@@ -181,7 +190,7 @@ function routeOf(event: Field, on: Field, provider: Field, guard: Guard, isFunct
     on.text === undefined
       ? parts.map((one) => (one.exists ? one.text : byDefault))
       : [...on.text.trim().split(/\s+/), byDefault];
-  // Other integrations build their events from templates.
+  // Only the proxy integration is supported, because others build their events from templates.
   const isProxy = !on.at('integration').exists || /proxy/i.test(on.at('integration').text ?? '');
   const isKnown = parts.every((one) => !one.exists || one.text !== undefined);
   if (!isFunction || !isKnown || !isProxy || on.at('async').isOn)

@@ -1,4 +1,8 @@
-/** Parses the YAML of another platform's file into a tree whose nodes know their lines. */
+/**
+ * Parses the YAML of another platform's file into a tree whose nodes know their lines, so that errors can
+ * name them. Aliases and merge keys are resolved, within limits on depth and size. Readers use the tree
+ * through field.ts.
+ */
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments, type ParsedNode } from 'yaml';
 import type { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -10,9 +14,12 @@ export const UNKNOWN: unique symbol = Symbol('unknown');
 export interface Tree {
   /** The file and the line, for errors. */
   readonly place: string;
-  /** A number keeps its text, so `1.10` is not 1.1, but `True` is `true`. The keys of a list are its indexes. */
+  /**
+   * The node's value. A number keeps its text, so `1.10` is not 1.1, but `True` is `true`. A list is a map
+   * whose keys are its indexes.
+   */
   readonly value: string | ReadonlyMap<string, Tree> | typeof UNKNOWN | undefined;
-  /** Its key, if its map has had that key before. */
+  /** The node's key, if its map has had that key before. */
   readonly repeatedKey?: string;
 }
 
@@ -22,7 +29,10 @@ export function childOf(tree: Tree | undefined, ...keys: readonly string[]): Tre
   return keys.reduce((at, key) => (typeof at?.value === 'object' ? at.value.get(key) : undefined), tree);
 }
 
-/** @throws BatonError `invalid-argument` with the line */
+/**
+ * Reads a file with a single document.
+ * @throws BatonError `invalid-argument` with the line
+ */
 export function readTree(file: string): Tree {
   const size = statOf(file)?.size ?? 0;
   const text = headTextOf(file, Math.min(size, limits.templateBytes));
@@ -36,7 +46,10 @@ export function readTree(file: string): Tree {
   return tree;
 }
 
-/** One for each document. A tag becomes CloudFormation's long form: `!Ref Table` is `{ Ref: Table }`. */
+/**
+ * Returns one tree for each document. A tag becomes CloudFormation's long form, so `!Ref Table` is `{ Ref:
+ * Table }`.
+ */
 export function readTrees(file: string, text: string): readonly Tree[] {
   const lineCounter = new LineCounter();
   const placeAt = (offset: number): string => `${file}, line ${lineCounter.linePos(offset).line}`;
@@ -53,7 +66,7 @@ export function readTrees(file: string, text: string): readonly Tree[] {
 }
 
 function documentTree(contents: ParsedNode | null, placeAt: (offset: number) => string): Tree {
-  /** Each with the number of nodes that an alias of it adds. */
+  /** The anchors by name, each with the number of nodes that an alias of it adds. */
   const anchors = new Map<string, { readonly tree: Tree; readonly nodes: number }>();
   let nodes = 0;
 
@@ -96,7 +109,10 @@ function documentTree(contents: ParsedNode | null, placeAt: (offset: number) => 
   return treeOf(contents, 0);
 }
 
-/** A variable cannot be merged here. It keeps its key, so that readers notice it. */
+/**
+ * Returns the entries that `<<` merges into a map. A variable cannot be merged here, so it stays under that
+ * key, where readers notice it.
+ */
 function mergedEntries(tree: Tree): (readonly [string, Tree])[] {
   return typeof tree.value === 'string' ? [['<<', tree]] : entriesOf(tree);
 }

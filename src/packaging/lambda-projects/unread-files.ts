@@ -1,17 +1,29 @@
-/** Finds files that declare Lambda functions in a form that baton does not read. They may have access rules. */
+/**
+ * Finds files that declare Lambda functions in a form that baton does not read, such as serverless.ts, or a
+ * project for CDK or Terraform. They may have access rules, so declared-access.ts does not make the code of
+ * such a function public.
+ */
 import { readdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { limits } from '../../lib/limits.ts';
 import { headTextOf, statOf } from '../files/source.ts';
 
 const SERVERLESS_FILE = /^serverless\.(?:[cm]?[jt]s|json)$/;
-/** A module of that name may also be the handler that wraps a server. */
+/**
+ * Matches the words of a configuration. A module such as serverless.js without them may be the handler that
+ * wraps a server.
+ */
 const SERVICE = /\b(?:provider|service)\b/;
 const OTHER_TOOL = /^(?:cdk\.json|sst\.config\.ts|serverless[.-].+\.(?:[cm]?[jt]s|json|ya?ml))$/;
 const TEMPLATE = /\.(?:ya?ml|json|template|tf)$/;
 const FUNCTION = /AWS::(?:Serverless|Lambda)::Function|"aws_lambda_function"/;
 
-/** @param handlerFile undefined: the code is no Lambda handler, so a name alone does not count */
+/**
+ * Returns a directory's template.json, or its configuration for the Serverless Framework in another format
+ * than YAML.
+ * @param handlerFile undefined if the code is no Lambda handler, in which case a file's name alone does not
+ * count
+ */
 export function unreadProjectFile(directory: string, handlerFile: string | undefined): string | undefined {
   const template = join(directory, 'template.json');
   if (FUNCTION.test(textOf(template))) return template;
@@ -20,7 +32,10 @@ export function unreadProjectFile(directory: string, handlerFile: string | undef
     .find((file) => file !== handlerFile && (handlerFile !== undefined || SERVICE.test(textOf(file))));
 }
 
-/** A template under any name, or the file of another tool. A template above the code counts if it names the way there. */
+/**
+ * Returns a template under any name, or the file of another tool. A template above the code counts only if it
+ * names the subdirectory that leads there.
+ */
 export function otherDeclaration(directory: string, code: string): string | undefined {
   const [subdirectory = ''] = relative(directory, code).split(sep);
   const declares = (name: string): boolean => {
@@ -31,7 +46,7 @@ export function otherDeclaration(directory: string, code: string): string | unde
   return name && join(directory, name);
 }
 
-/** @returns names; none if the directory cannot be listed */
+/** Returns the matching names in a directory, or none if it cannot be listed. */
 export function filesIn(directory: string, pattern: RegExp): readonly string[] {
   try {
     return readdirSync(directory).filter((name) => pattern.test(name));

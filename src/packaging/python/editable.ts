@@ -1,7 +1,9 @@
 /**
- * Makes a Python environment independent of this machine's paths. An editable install names its sources by an absolute path: in a .pth file
- * (https://docs.python.org/3/library/site.html), in an .egg-link, or in a finder module (https://peps.python.org/pep-0660/). The artifact
- * gets these files with relative paths, and the sources if they are outside the function's directory.
+ * Makes a packaged Python environment independent of this machine's paths, for package-program.ts. An
+ * editable install names its sources by an absolute path: in a .pth file
+ * (https://docs.python.org/3/library/site.html), in an .egg-link, or in a finder module
+ * (https://peps.python.org/pep-0660/). The artifact gets these files with relative paths, and the sources if
+ * they are outside the function's directory.
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -15,14 +17,17 @@ import { pythonEnvironment } from './python.ts';
 import type { Filter } from '../artifact/tree.ts';
 
 const PATH_FILE = /\.(?:pth|egg-link)$/;
-/** setuptools writes `__editable___NAME_finder.py`; Hatch and PDM write `_editable_impl_NAME.py`. */
+/**
+ * Matches a finder module. setuptools writes `__editable___NAME_finder.py`, and Hatch and PDM write
+ * `_editable_impl_NAME.py`.
+ */
 const FINDER = /^_.*editable.*\.py$/;
 const PATH_LINE = /^(?!#|import[ \t]).*\S/gm;
 const ABSOLUTE_LITERAL = /'(\/[^'\\\n]+)'|"(\/[^"\\\n]+)"/g;
-/** Workers have their own. */
+/** Matches the directories of the system. They are not packaged, because workers have their own. */
 const SYSTEM = /^\/(?:usr|lib|lib64|nix|opt)\//;
 
-/** @returns undefined if the directory has no Python environment */
+/** Returns the needs of a directory's Python environment, or undefined if it has none. */
 export function pythonNeeds(home: string): Needs | undefined {
   const name = pythonEnvironment(home);
   if (name === undefined) return undefined;
@@ -48,7 +53,7 @@ export function pythonNeeds(home: string): Needs | undefined {
     setup: [],
     addTo(tree, choice) {
       if (!contains(home, environment)) tree.add(environment);
-      // .batonignore excludes it.
+      // The environment is missing from the tree if .batonignore excludes it.
       if (!tree.has(environment)) return [];
       for (const [file, text] of texts) if (tree.has(file)) tree.write(file, text);
       for (const [file, text] of relocatedScripts(environment))
@@ -63,7 +68,10 @@ export function pythonNeeds(home: string): Needs | undefined {
   };
 }
 
-/** The first line of a script names the environment's Python by its absolute path. The new lines are valid both in the shell and in Python. */
+/**
+ * Returns the environment's scripts with new first lines, because the old ones name its Python by an absolute
+ * path. The new lines are valid both in the shell and in Python.
+ */
 function relocatedScripts(environment: string): readonly (readonly [file: string, text: string])[] {
   const bin = join(environment, 'bin');
   return entriesOf(bin)
@@ -72,7 +80,8 @@ function relocatedScripts(environment: string): readonly (readonly [file: string
     .filter((file) => FIRST_LINE.exec(headOf(file, 1_024))?.[0].includes('/bin/python') === true)
     .map((file) => {
       const text = readFileSync(file, 'utf8');
-      // Such an import may follow only one string, and the script may have a docstring.
+      // The shell's line is a string to Python. An import from `__future__` may follow only one string, and
+      // the script may have a docstring.
       const first = text.includes('__future__')
         ? '#!/usr/bin/env python'
         : `#!/bin/sh\n'''exec' "\${0%/*}/python" "$0" "$@"\n' '''`;
@@ -80,7 +89,10 @@ function relocatedScripts(environment: string): readonly (readonly [file: string
     });
 }
 
-/** The finder of setuptools names a single module without its suffix. Empty if there is no such module. */
+/**
+ * Returns the suffix of the module at a path, because the finder of setuptools names a single module without
+ * it. It is empty if there is no such module.
+ */
 function moduleSuffix(path: string): string {
   const stem = basename(path);
   const module = entriesOf(dirname(path)).find(
@@ -102,8 +114,8 @@ function installFiles(directory: string): readonly string[] {
 }
 
 /**
- * @param relativeOf gives the path from the file's directory; undefined: the path stays
- * @returns the file's new text; undefined: it is unchanged
+ * Returns a file's text with relative paths, or undefined if it is unchanged.
+ * @param relativeOf gives a path as seen from the file's directory, or undefined if it stays
  */
 function relocated(file: string, relativeOf: (path: string) => string | undefined): string | undefined {
   const text = readFileSync(file, 'utf8');
@@ -122,7 +134,10 @@ function relocated(file: string, relativeOf: (path: string) => string | undefine
   return changed === text ? undefined : changed;
 }
 
-/** Of a project's directory that contains the function, only its modules and packages are wanted. */
+/**
+ * Returns the filter for the sources of an editable install. If their directory contains the function, only
+ * its modules and packages are wanted.
+ */
 function importable(target: string, home: string): Filter {
   return (place, stat, source) => {
     if (place === target) return true;
@@ -133,7 +148,10 @@ function importable(target: string, home: string): Filter {
   };
 }
 
-/** uv downloads an interpreter if the system has none that fits: https://docs.astral.sh/uv/concepts/python-versions/ */
+/**
+ * Returns a notice if the environment uses a Python that uv has downloaded, as it does if the system has none
+ * that fits (https://docs.astral.sh/uv/concepts/python-versions/).
+ */
 function interpreterNotices(environment: string, name: string): readonly string[] {
   const programs = /^home *= *(.*\/uv\/python\/.*)$/m.exec(
     readFileSync(join(environment, 'pyvenv.cfg'), 'utf8'),

@@ -1,8 +1,11 @@
 /**
- * The gunicorn command that baton chooses, and its capacity: https://docs.gunicorn.org/en/stable/settings.html#worker-processes
+ * Defines the gunicorn command that baton chooses for a WSGI application, and computes its capacity: the
+ * number of requests that it serves at once
+ * (https://docs.gunicorn.org/en/stable/settings.html#worker-processes).
  *
- * That capacity becomes the function's `concurrency`, and follows GUNICORN_CMD_ARGS and WEB_CONCURRENCY in later deployments. The user's
- * `concurrency` or `target` outranks it. A function that already runs gunicorn without a limit gets only a warning.
+ * default-concurrency.ts makes that capacity the function's `concurrency`, which follows GUNICORN_CMD_ARGS
+ * and WEB_CONCURRENCY in later deployments. The user's `concurrency` or `target` outranks it. A function that
+ * already runs gunicorn without a limit gets only a warning.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,19 +17,24 @@ export const GUNICORN = '-m gunicorn --timeout 0 --bind "$HOST:$PORT"';
 const CONFIG_FILE = 'gunicorn.conf.py';
 const WORKER_SETTINGS = /^[^#\n]*\b(?:workers|threads|worker_class|import \*)/m;
 
-/** A shell command. The function's own flags follow these, and so replace them. */
+/**
+ * Returns a shell command that gives gunicorn default flags. The function's own flags follow these, and so
+ * replace them.
+ */
 export function withDefaultFlags(flags: string): string {
   return `export GUNICORN_CMD_ARGS="${flags} $GUNICORN_CMD_ARGS"`;
 }
 
-/** Those of {@link withDefaultFlags}; empty if the command has none. */
+/**
+ * Returns the flags of {@link withDefaultFlags} in a document's command, or the empty string if it has none.
+ */
 export function defaultFlagsIn({ command = [] }: Readonly<Record<string, unknown>>): string {
   return /GUNICORN_CMD_ARGS="(\S+) \$GUNICORN_CMD_ARGS"/.exec(String(command))?.[1] ?? '';
 }
 
 /**
- * The number of requests that it serves at once: its workers times their threads.
- * @param directory the function's; undefined: it is not at hand, and is taken to have no configuration file
+ * Returns the number of requests that gunicorn serves at once, which is its workers times their threads.
+ * @param directory the function's directory. Without it, the function is taken to have no configuration file.
  * @returns undefined for another command, for asynchronous workers, and if a configuration file decides
  */
 export function gunicornCapacity(

@@ -1,4 +1,8 @@
-/** Facts about a project's Python modules. ./probe.py reads them from the syntax trees, so comments and docstrings do not count. */
+/**
+ * Finds facts about a project's Python modules, such as their imports and their application object, from
+ * which sources.ts decides how the project starts. It runs probe.py with this machine's `python3`. That
+ * script reads the syntax trees, so comments and docstrings do not count, and no code of the project is run.
+ */
 import { spawnSync } from 'node:child_process';
 import { join, normalize } from 'node:path';
 import { factOfAll } from '../files/file-facts.ts';
@@ -19,15 +23,18 @@ export interface Sockets {
 }
 
 export interface PythonModule {
-  /** Dotted names. `from a import b` gives both `a` and `a.b`, and a relative name keeps its dots. */
+  /**
+   * The dotted names that the module imports. `from a import b` gives both `a` and `a.b`, and a relative name
+   * keeps its dots.
+   */
   readonly imports: readonly string[];
-  /** Without those whose ImportError it catches. */
+  /** The imports without those whose ImportError the module catches. */
   readonly requiredImports: readonly string[];
   /** The project's files among its imports. */
   readonly ownImports: readonly string[];
   /** The names of its top-level functions. */
   readonly functions: readonly string[];
-  /** Of a framework whose class it names. */
+  /** The interface of a framework whose class the module names. */
   readonly interface: Interface | null;
   /** A top-level variable or factory with a usual name. */
   readonly application: {
@@ -41,7 +48,7 @@ export interface PythonModule {
   readonly bareApplication: { readonly name: string; readonly interface: Interface } | null;
   /** The name of its Lambda handler. */
   readonly handler: string | null;
-  /** Of the long-lived connections that it serves. */
+  /** The protocol of the long-lived connections that it serves. */
   readonly socketProtocol: Sockets['protocol'] | null;
   /** A constant that it passes as Socket.IO's `async_mode`. */
   readonly asyncMode: string | null;
@@ -51,11 +58,17 @@ export interface PythonModule {
 }
 
 export class PythonModules {
-  /** False if this machine has no `python3`. No module is known then. */
+  /**
+   * Whether the modules could be examined. It is false if this machine has no `python3`, and no module is
+   * known then.
+   */
   readonly isExamined: boolean;
   readonly #modules: ReadonlyMap<string, PythonModule>;
 
-  /** Also examines the project's modules that these import. @param files paths from the directory; they need not exist */
+  /**
+   * Examines these files, and the project's modules that they import.
+   * @param files paths from the directory, which need not exist
+   */
   constructor(directory: string, files: readonly string[]) {
     const present = [...new Set(files.map(normalize))].filter((file) =>
       statOf(join(directory, file))?.isFile(),
@@ -64,19 +77,20 @@ export class PythonModules {
       ...present.map((file) => join(directory, file)),
       ...ownFiles(directory).files.filter(isPython),
     ];
-    // The PATH selects the Python, and so the syntax that is understood.
+    // The PATH is part of the cache's key, because it selects the Python, and so the syntax that is
+    // understood.
     const question = `modules ${directory} ${present.length} ${process.env['PATH']}`;
     const found = present.length === 0 ? {} : factOfAll(question, inputs, () => probe(directory, present));
     this.isExamined = found !== undefined;
     this.#modules = new Map(Object.entries(found ?? {}));
   }
 
-  /** Undefined if the file is missing, or is not Python. */
+  /** Returns the facts about a module, or undefined if the file is missing, or is not Python. */
   get(file: string): PythonModule | undefined {
     return this.#modules.get(normalize(file));
   }
 
-  /** The module and the project's modules that it imports, the nearest first. */
+  /** Returns a module and the project's modules that it imports, the nearest first. */
   loadedBy(file: string): readonly PythonModule[] {
     const files = new Set([file]);
     for (const one of files) for (const other of this.get(one)?.ownImports ?? []) files.add(other);
@@ -86,7 +100,7 @@ export class PythonModules {
 
 function probe(directory: string, files: readonly string[]): Record<string, PythonModule> | undefined {
   const { status, stdout } = spawnSync('python3', ['-IS', scriptPath('probe.py')], {
-    // In the project, a version manager would follow .python-version.
+    // Python does not run in the project, where a version manager would follow .python-version.
     cwd: '/',
     input: JSON.stringify([directory, files, MAX_FILES]),
     encoding: 'utf8',

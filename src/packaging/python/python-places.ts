@@ -1,6 +1,12 @@
-/** Finds the directories that Python code derives from `__file__`. */
+/**
+ * Finds the directories that Python code derives from `__file__`, and rewrites them in the form that
+ * JavaScript uses. files/references.ts can then find the files that code of both languages names with the
+ * same patterns.
+ */
 
-/** Stands for the path that is this many levels above the module; 0: the module itself. */
+/**
+ * Returns the mark that stands for the path this many levels above the module. Level 0 is the module itself.
+ */
 const mark = (levels: number): string => `\u00a7${levels}\u00a7`;
 const MARK = String.raw`\u00a7(\d+)\u00a7`;
 const pattern = (source: string): RegExp => new RegExp(source, 'gm');
@@ -12,7 +18,10 @@ const ASSIGNED = pattern(String.raw`^[ \t]*(\w+)(?: *:[\w. ]+)? *= *${MARK}[ \t\
 const JOINED = pattern(String.raw`${MARK}\s*(?:[/,+]|\.joinpath\()\s*[rf]?(['"])/?`);
 const FORMATTED = pattern(String.raw`f(['"])\{${MARK}\}/`);
 
-/** Rewrites them as JavaScript has them: `Path(__file__).parent.parent / "web"` → `__dirname, "../web"`. */
+/**
+ * Rewrites the paths from `__file__`. For example, `Path(__file__).parent.parent / "web"` becomes `__dirname,
+ * "../web"`.
+ */
 export function withOwnPlaces(code: string): string {
   if (!code.includes('__file__')) return code;
   let text = code.replaceAll(/\b__file__\b/g, mark(0));
@@ -25,6 +34,10 @@ export function withOwnPlaces(code: string): string {
     .replaceAll(pattern(MARK), (_all, levels: string) => `${start(levels, '"')}"`);
 }
 
+/**
+ * Folds one step into the marks: a conversion that changes nothing, a parent directory, or a variable that
+ * has a mark as its value.
+ */
 function simplified(code: string): string {
   let text = code
     .replaceAll(SAME, (_all, inner?: string, outer?: string) => mark(Number(inner ?? outer)))

@@ -1,4 +1,7 @@
-/** The Python programs of packaging. The build copies them beside the bundles. */
+/**
+ * Locates the Python programs that packaging runs on this machine. Their sources are in this folder, and
+ * baton's own build copies them beside its bundles.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -13,11 +16,11 @@ type Script =
 export function scriptPath(name: Script): string {
   const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
   const prebuilt = at(`../../../processes/${name}`);
-  // The second path is for code that runs from its sources.
+  // The second path applies if baton runs from its sources.
   return existsSync(prebuilt) ? prebuilt : at(`./${name}`);
 }
 
-/** For `python -c`, which keeps baton's other scripts off `sys.path`. */
+/** Returns a program's text for `python -c`, which keeps baton's other scripts off `sys.path`. */
 export function scriptSource(name: Script): string {
   return readFileSync(scriptPath(name), 'utf8');
 }

@@ -1,9 +1,10 @@
 /**
- * Servers for applications with WebSockets or Socket.IO. An open connection would occupy gunicorn's only thread:
- * https://flask-socketio.readthedocs.io/en/latest/deployment.html
+ * Chooses the server for a WSGI application with WebSockets or Socket.IO, for python.ts. With gunicorn's
+ * defaults, an open connection would occupy its only thread
+ * (https://flask-socketio.readthedocs.io/en/latest/deployment.html). The user's own command, and workers or
+ * threads in gunicorn.conf.py, are not changed.
  *
- * uvicorn alone rejects WebSockets, so a build adds wsproto. The user's own command, and workers or threads in gunicorn.conf.py, are not
- * changed.
+ * An ASGI application needs no such choice. But uvicorn alone rejects WebSockets, so a build adds wsproto.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,13 +12,14 @@ import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { entriesOf } from '../files/own-files.ts';
 import type { Sockets } from './probe.ts';
 
-/** gunicorn starts them on demand. */
+/** The most threads that gunicorn gets. It starts them on demand. */
 const THREADS = 100;
 
 /**
- * Socket.IO uses the first library that is installed, unless the application names one. The server must use the same.
+ * Returns gunicorn's flags, or `eventlet` for that library's own server, since gunicorn has dropped its
+ * worker for it. Socket.IO uses the first library that is installed, unless the application names one, and
+ * the server must use the same.
  * @param environment the relative path of the virtual environment, which may be for another platform
- * @returns gunicorn's flags; `eventlet`: that library's own server, since gunicorn has dropped its worker
  */
 export function socketServer(
   { protocol, asyncMode }: Sockets,
@@ -32,7 +34,10 @@ export function socketServer(
   return { flags: `--worker-class=${worker}` };
 }
 
-/** The arguments of Python. @param application an expression in the module */
+/**
+ * Returns the arguments of Python that start eventlet's server.
+ * @param application an expression in the module
+ */
 export function eventletLine(module: string, application: string): string {
   const statements = [
     'import eventlet',

@@ -1,4 +1,8 @@
-/** Finds the application, the server script or the Lambda handler among a directory's Python modules. */
+/**
+ * Finds the entry of a Python project among a directory's modules: a WSGI or ASGI application, a script that
+ * starts a server, or a Lambda handler. It decides from the facts of probe.ts. Detection uses the result
+ * (`Project.python`), and python.ts makes a command of it.
+ */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { entriesOf } from '../files/own-files.ts';
@@ -14,11 +18,11 @@ export const ENVIRONMENTS: readonly string[] = ['.venv', 'venv', 'env'];
 export interface Application {
   readonly type: Interface;
   readonly file: string;
-  /** As Python imports it. */
+  /** The name under which Python imports the file. */
   readonly module: string;
   readonly name: string;
   readonly isFactory: boolean;
-  /** It is a plain function, without a framework. */
+  /** Whether it is a plain function, without a framework. */
   readonly isBare?: boolean;
   readonly sockets?: Sockets;
 }
@@ -33,15 +37,24 @@ export interface PythonSources {
   readonly entry: PythonEntry | undefined;
   /** A plain WSGI or ASGI function. It is started only if the directory has no other server. */
   readonly bare: Application | undefined;
-  /** FILE.FUNCTION. An application that also has a server, such as FastAPI with Mangum, has none. */
+  /**
+   * The Lambda handler, whose name has the form FILE.FUNCTION. An application that also has a server, such as
+   * FastAPI with Mangum, has none.
+   */
   readonly handler: { readonly file: string; readonly name: string } | undefined;
-  /** The same, whatever else the directory has. */
+  /** The Lambda handler, even if the directory also has a server. */
   readonly anyHandler: PythonSources['handler'];
-  /** False if this machine has no `python3`. Only the names of files count then. */
+  /**
+   * Whether the modules could be examined. Without a `python3` on this machine, only the names of files
+   * count.
+   */
   readonly isExamined: boolean;
 }
 
-/** @param only a script that is deployed alone, without what lies beside it */
+/**
+ * Examines the Python modules of a directory.
+ * @param only the name of a script that is deployed alone, without the files beside it
+ */
 export function pythonSources(directory: string, only?: string): PythonSources {
   const files = only === undefined ? applicationFiles(directory) : [only];
   const modules = new PythonModules(resolve(directory), files);
@@ -70,7 +83,10 @@ export function pythonSources(directory: string, only?: string): PythonSources {
   return { entry, bare, handler, anyHandler, isExamined: modules.isExamined };
 }
 
-/** Also those of a package, as in `app/main.py`, `flaskr/__init__.py` or, once it is installed, `src/shop/main.py`. */
+/**
+ * Returns the files that may have the application. They include those of a package, such as `app/main.py`,
+ * `flaskr/__init__.py` or, once it is installed, `src/shop/main.py`.
+ */
 function applicationFiles(directory: string): readonly string[] {
   const scripts = entriesOf(directory).filter((entry) => entry.name.endsWith('.py'));
   const inPackages = (parent: string): readonly string[] =>
@@ -81,7 +97,10 @@ function applicationFiles(directory: string): readonly string[] {
   return [...USUAL, ...scripts.map(({ name }) => name).sort(), ...inPackages(''), ...inPackages('src')];
 }
 
-/** A script that reads the port listens on it, unless it only defines an application or a handler. */
+/**
+ * Whether a script listens on $PORT. One that reads the port does, unless it only defines an application or a
+ * handler.
+ */
 function startsOnPort(modules: PythonModules, file: string): boolean {
   const module = modules.get(file);
   if (module?.readsPort !== true) return false;
@@ -89,7 +108,10 @@ function startsOnPort(modules: PythonModules, file: string): boolean {
   return module.startsServer || module.hasMainBlock || !isOnlyDefined;
 }
 
-/** The server or its port may be in a module that the script imports. A handler's server on a fixed port is for local tests. */
+/**
+ * Whether a script starts a server, which may be in a module that it imports. A Lambda handler's server on a
+ * fixed port does not count, because it is for local tests.
+ */
 function loadsServer(modules: PythonModules, file: string): boolean {
   const loaded = modules.loadedBy(file);
   const readsPort = loaded.some((one) => one.readsPort);
@@ -121,7 +143,11 @@ function socketsOf(loaded: readonly PythonModule[]): Sockets | undefined {
   return protocol && { protocol, asyncMode: loaded.flatMap(({ asyncMode }) => asyncMode ?? [])[0] };
 }
 
-/** @param script it would run otherwise. If it has a main block, or another file has the function, it may start a server in an unknown way */
+/**
+ * Returns a plain WSGI or ASGI function.
+ * @param script the script that would run otherwise. If it has a main block, or another file has the
+ * function, it may start a server in an unknown way, so nothing is returned.
+ */
 function bareApplicationOf(
   modules: PythonModules,
   files: readonly string[],
@@ -136,7 +162,10 @@ function bareApplicationOf(
   return undefined;
 }
 
-/** Of a file that could not be examined, only AWS's default is found. */
+/**
+ * Returns the first Lambda handler in these files. In a file that could not be examined, only AWS's default
+ * is found.
+ */
 function handlerOf(modules: PythonModules, files: readonly string[]): PythonSources['handler'] {
   for (const file of files) {
     const module = modules.get(file);

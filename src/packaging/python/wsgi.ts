@@ -1,4 +1,8 @@
-/** Detects WSGI applications. They read only as much of a request body as its Content-Length announces (PEP 3333), so it is buffered for them. */
+/**
+ * Detects WSGI applications, which get the key `bufferBodyMiB` by default (cli/deploy/layers). They read only
+ * as much of a request body as its Content-Length announces (PEP 3333), so a chunked body must be buffered
+ * for them. Detection starts from the final command, so it also covers Procfiles and images.
+ */
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Packaged } from '../packaged.ts';
@@ -23,7 +27,8 @@ export interface WsgiDefaults {
 export const WSGI_DEFAULTS: WsgiDefaults = { bufferBodyMiB: BUFFER_BODY_MIB };
 
 /**
- * The keys that packaging adds to a function's document. Empty if the document has them, or is not a WSGI application.
+ * Returns the keys that packaging adds to a function's document. The result is empty if the document has
+ * them, or the code is not a WSGI application.
  * @param path the packaged file or directory
  */
 export function wsgiDefaults(
