@@ -14,6 +14,9 @@ export const SITE_DIRECTORY = 'site';
 /** The path of the schedules that come from wrangler's file. */
 export const SCHEDULED_PATH = '/__scheduled';
 
+/** The adapter must not import the table of limits: a new limit would change the artifacts that contain it. */
+export const LAMBDA_BODY_BYTES = 10_485_760;
+
 export interface SiteFile {
   readonly type: string;
   readonly bytes: number;
@@ -27,6 +30,8 @@ export interface SiteFile {
 export interface RuleSource {
   /** A regular expression for the decoded path. Its named groups are the placeholders. */
   readonly pattern: string;
+  /** The host of each matching request, followed by its path, contains all of them, if case is ignored. */
+  readonly texts: readonly string[];
   readonly host?: string;
   /** The rule does not apply to HTTPS. */
   readonly isPlainHttp?: boolean;

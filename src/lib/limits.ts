@@ -13,6 +13,7 @@
  * are private to one module.
  */
 import { assert } from './assert.ts';
+import { LAMBDA_BODY_BYTES } from './formats.ts';
 
 export const limits = {
   // # Functions and deployments
@@ -73,7 +74,7 @@ export const limits = {
    * @exceeded The caller gets 413, or 500 for a result.
    * @remarks API Gateway has the same limit.
    */
-  lambdaBodyBytes: 10_485_760,
+  lambdaBodyBytes: LAMBDA_BODY_BYTES as number,
   /**
    * SAM template or serverless.yml.
    * @exceeded The deployment is refused.

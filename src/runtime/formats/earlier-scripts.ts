@@ -3,7 +3,7 @@
  * That is a call between functions, so it reaches a revision without traffic.
  */
 import { logError } from '../log-error.ts';
-import type { SiteRequest } from './file-responses.ts';
+import type { SiteRequest, SiteResponse } from './site-response.ts';
 
 const HOPS_HEADER = 'x-site-revisions-back';
 /** Each may cost a cold start. */
@@ -11,7 +11,11 @@ const MAX_HOPS = 3;
 const TIMEOUT_MS = 10_000;
 
 /** @returns undefined unless an earlier revision has this file, with a hashed name */
-export async function earlierScript({ method, url, headers }: SiteRequest): Promise<Response | undefined> {
+export async function earlierScript({
+  method,
+  url,
+  headers,
+}: SiteRequest): Promise<SiteResponse | undefined> {
   const { BATON_URL: relay, BATON_FUNCTION: name, BATON_REVISION: revision } = process.env;
   const hops = headers.get(HOPS_HEADER) ?? '';
   if (relay === undefined || !(Number(revision) > 1) || hops.length >= MAX_HOPS) return undefined;
@@ -29,9 +33,10 @@ export async function earlierScript({ method, url, headers }: SiteRequest): Prom
     const cacheControl = response.headers.get('cache-control') ?? '';
     if (response.status === 200 && cacheControl.includes('immutable')) {
       const type = response.headers.get('content-type') ?? '';
-      return new Response(await response.arrayBuffer(), {
-        headers: { 'cache-control': cacheControl, 'content-type': type },
-      });
+      const body = Buffer.from(await response.arrayBuffer());
+      const own = new Headers({ 'cache-control': cacheControl, 'content-type': type });
+      if (method !== 'HEAD') own.set('content-length', `${body.length}`);
+      return { status: 200, headers: own, body };
     }
     await response.body?.cancel();
   } catch (error) {

@@ -2,7 +2,7 @@
  * The adapter that is packaged with a function in another format than baton's own. It presents the function to the shim as an ordinary
  * handler or Node application, so workers need to know nothing of it.
  */
-import type { IncomingMessage, RequestListener } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { SITE_DIRECTORY, type AdapterConfig } from '../../lib/formats.ts';
 import { findServer } from '../exported-server.ts';
@@ -10,12 +10,12 @@ import { runHook } from '../hooks.ts';
 import { logError } from '../log-error.ts';
 import { findApplication } from '../node-application.ts';
 import { useClasses } from '../web-classes.ts';
-import { defaultOf, findHandler, sendFailure, sendResponse, type Handler } from '../web-handler.ts';
-import type { SiteRequest } from './file-responses.ts';
+import { defaultOf, findHandler, sendFailure, type Handler } from '../web-handler.ts';
 import { clientListener, lambdaListener } from './lambda.ts';
 import { gatewayListener } from './lambda-gateway.ts';
 import { prepareLambda } from './lambda-globals.ts';
 import { Site } from './site.ts';
+import { send, webResponseOf, type SiteRequest } from './site-response.ts';
 import { asWorker } from './worker.ts';
 
 type Module = Readonly<Record<string, unknown>>;
@@ -38,7 +38,7 @@ export async function adapt(
     prepareLambda(lambda);
     return asApplication(await clientListener(lambda.command, lambda));
   }
-  if (load === undefined) return (request: Request) => site?.serve(request);
+  if (load === undefined) return site && asApplication(siteListener(site));
   for (const [name, value] of Object.entries(variables))
     process.env[name] ??= typeof value === 'string' ? value : JSON.stringify(value);
   if (lambda !== undefined) prepareLambda(lambda);
@@ -83,8 +83,17 @@ function withBindings(
   return async (request, env, context) => {
     // Workers add their own values to it, so it is not frozen.
     bound ??= { ...variables, ...env, ...bindings } as typeof env;
-    return (await site?.beforeHandler(request)) ?? handler(request, bound, context);
+    const found = await site?.beforeHandler(request);
+    return found === undefined ? handler(request, bound, context) : webResponseOf(found);
   };
+}
+
+function siteListener(site: Site): RequestListener {
+  return (incoming, response) =>
+    void site
+      .serve(siteRequestOf(incoming))
+      .then((found) => send(found, response))
+      .catch((error: unknown) => fail(error, response));
 }
 
 /** Always a new function: the hooks of the adapter must not replace those of the application. */
@@ -93,15 +102,20 @@ function behindSite(site: Site | undefined, listener: RequestListener): RequestL
   return (incoming, response) =>
     void site
       .beforeHandler(siteRequestOf(incoming))
-      .then((file) => (file === undefined ? listener(incoming, response) : sendResponse(file, response)))
-      .catch((error: unknown) => {
-        logError(error);
-        sendFailure(error, response);
-      });
+      .then((file) => (file === undefined ? listener(incoming, response) : send(file, response)))
+      .catch((error: unknown) => fail(error, response));
+}
+
+function fail(error: unknown, response: ServerResponse): void {
+  logError(error);
+  sendFailure(error, response);
 }
 
 /** Leaves the body to the application. */
 function siteRequestOf({ method = 'GET', url = '/', headers }: IncomingMessage): SiteRequest {
-  const fields = Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]);
-  return { method, url: `http://localhost${url}`, headers: new Headers(fields) };
+  return {
+    method,
+    url: `http://localhost${url.startsWith('/') ? url : '/'}`,
+    headers: { get: (name) => headers[name]?.toString() ?? null, has: (name) => name in headers },
+  };
 }

@@ -7,8 +7,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { LambdaEvent, LambdaRoute } from '../../lib/formats.ts';
-import { limits } from '../../lib/limits.ts';
+import { LAMBDA_BODY_BYTES, type LambdaEvent, type LambdaRoute } from '../../lib/formats.ts';
 import { isMap } from '../../lib/objects.ts';
 
 type Pairs = readonly (readonly [name: string, value: string])[];
@@ -46,9 +45,9 @@ export function bodyOf(incoming: IncomingMessage): Promise<Buffer | undefined> {
     const pieces: Buffer[] = [];
     let bytes = 0;
     incoming.on('data', (piece: Buffer) => {
-      if ((bytes += piece.length) <= limits.lambdaBodyBytes) pieces.push(piece);
+      if ((bytes += piece.length) <= LAMBDA_BODY_BYTES) pieces.push(piece);
     });
-    incoming.on('end', () => resolve(bytes > limits.lambdaBodyBytes ? undefined : Buffer.concat(pieces)));
+    incoming.on('end', () => resolve(bytes > LAMBDA_BODY_BYTES ? undefined : Buffer.concat(pieces)));
     incoming.on('error', reject);
   });
 }

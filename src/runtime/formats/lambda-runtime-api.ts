@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { limits } from '../../lib/limits.ts';
+import { LAMBDA_BODY_BYTES } from '../../lib/formats.ts';
 import { bodyOf } from './lambda-events.ts';
 
 export interface Invocation {
@@ -140,7 +140,7 @@ export class RuntimeApi {
 function settle(call: Call, action: string, { headers, trailers }: IncomingMessage, body?: Buffer): void {
   if (body === undefined)
     return call.reject(
-      failure('Function.ResponseSizeTooLarge', `the result exceeds ${limits.lambdaBodyBytes} bytes`),
+      failure('Function.ResponseSizeTooLarge', `the result exceeds ${LAMBDA_BODY_BYTES} bytes`),
     );
   const lateError = trailers['lambda-runtime-function-error-type'];
   if (lateError) return call.reject(failure(lateError, 'the stream of the result failed'));

@@ -5,7 +5,8 @@
  * 451 send the target's content. A forced rule hides a file under all its paths, even without a target, and forced errors ignore case.
  */
 import type { HeaderRule, RedirectRule, RuleSource, SiteRules } from '../../lib/formats.ts';
-import type { SiteRequest } from './file-responses.ts';
+import { RuleIndex } from './rule-index.ts';
+import type { SiteRequest, SiteResponse } from './site-response.ts';
 
 type Values = Readonly<Record<string, string | undefined>>;
 
@@ -18,14 +19,14 @@ export interface MatchedRule extends RedirectRule {
 }
 
 export class Rules {
-  readonly #headers: readonly (readonly [RegExp, HeaderRule])[];
-  readonly #redirects: readonly (readonly [RegExp, RedirectRule])[];
+  readonly #headers: RuleIndex<HeaderRule>;
+  readonly #redirects: RuleIndex<RedirectRule>;
+  /** Those of the rules that were tried. */
+  readonly #patterns = new Map<RuleSource, RegExp>();
 
   constructor({ headers, redirects }: SiteRules) {
-    this.#headers = headers.map((rule) => [new RegExp(rule.pattern, 's'), rule]);
-    // A rule that denies must not fail open for a file's name in another case.
-    const flagsOf = ({ isForced, status }: RedirectRule): string => (isForced && status >= 400 ? 'is' : 's');
-    this.#redirects = redirects.map((rule) => [new RegExp(rule.pattern, flagsOf(rule)), rule]);
+    this.#headers = new RuleIndex(headers, ({ texts }) => texts);
+    this.#redirects = new RuleIndex(redirects, ({ texts }) => texts);
   }
 
   /**
@@ -33,7 +34,10 @@ export class Rules {
    * @param aliases other paths of the same file. A rule with placeholders matches them only if it denies.
    */
   redirectsOf(request: SiteRequest, path: string, aliases: readonly string[] = []): readonly MatchedRule[] {
-    return this.#redirects.flatMap(([pattern, rule]) => {
+    const host = hostOf(request);
+    return this.#redirects.candidates([path, ...aliases].map((one) => host + one)).flatMap((rule) => {
+      // A rule that denies must not fail open for a file's name in another case.
+      const pattern = this.#patternOf(rule, rule.isForced && rule.status >= 400 ? 'is' : 's');
       const values =
         valuesOf(pattern, rule, request, path) ??
         aliases
@@ -47,12 +51,12 @@ export class Rules {
   }
 
   /** A rule replaces the site's own header, and adds to that of an earlier rule. */
-  setHeaders(request: SiteRequest, path: string, { status, headers }: Response): void {
+  setHeaders(request: SiteRequest, path: string, { status, headers }: SiteResponse): void {
     const isFile = status < 300 || status === 304;
     const isCompressed = headers.has('content-encoding');
     const replaced = new Set<string>();
-    for (const [pattern, rule] of this.#headers) {
-      const values = valuesOf(pattern, rule, request, path);
+    for (const rule of this.#headers.candidates([hostOf(request) + path])) {
+      const values = valuesOf(this.#patternOf(rule, 's'), rule, request, path);
       if (values === undefined) continue;
       for (const [name, value] of rule.headers) {
         if ((!isFile && OF_FILE.test(name)) || (isCompressed && name === 'content-encoding')) continue;
@@ -63,20 +67,29 @@ export class Rules {
       }
     }
   }
+
+  #patternOf(rule: RuleSource, flags: string): RegExp {
+    const pattern = this.#patterns.get(rule) ?? new RegExp(rule.pattern, flags);
+    this.#patterns.set(rule, pattern);
+    return pattern;
+  }
+}
+
+function hostOf({ headers }: SiteRequest): string {
+  return (headers.get('x-forwarded-host') ?? headers.get('host') ?? '').replace(/:\d+$/, '').toLowerCase();
 }
 
 /** Undefined: the rule does not match. */
 function valuesOf(
   pattern: RegExp,
   { host, isPlainHttp }: RuleSource,
-  { headers }: SiteRequest,
+  request: SiteRequest,
   path: string,
 ): Values | undefined {
   const match = pattern.exec(path);
   if (match === null) return undefined;
-  const called = (headers.get('x-forwarded-host') ?? headers.get('host'))?.replace(/:\d+$/, '').toLowerCase();
-  if (host !== undefined && host !== called) return undefined;
-  if (isPlainHttp === true && headers.get('x-forwarded-proto') === 'https') return undefined;
+  if (host !== undefined && host !== hostOf(request)) return undefined;
+  if (isPlainHttp === true && request.headers.get('x-forwarded-proto') === 'https') return undefined;
   return match.groups ?? {};
 }
 

@@ -6,7 +6,9 @@
 import type { RedirectRule, SiteConfig } from '../../lib/formats.ts';
 import { hasHashedName } from '../../lib/hashed-name.ts';
 import { earlierScript } from './earlier-scripts.ts';
-import { FileResponses, type SiteRequest } from './file-responses.ts';
+import { FileResponses } from './file-responses.ts';
+import { RuleIndex } from './rule-index.ts';
+import { webResponseOf, type SiteRequest, type SiteResponse } from './site-response.ts';
 import { Rules, type MatchedRule } from './site-rules.ts';
 
 const NOT_FOUND_PAGE = '404.html';
@@ -15,6 +17,7 @@ export class Site {
   readonly #config: SiteConfig;
   readonly #responses: FileResponses;
   readonly #rules: Rules | undefined;
+  readonly #handlerFirst: RuleIndex<string>;
   /** The top directories that have scripts with hashed names. */
   #scriptRoots: ReadonlySet<string> | undefined;
 
@@ -22,10 +25,11 @@ export class Site {
     this.#config = config;
     this.#responses = new FileResponses(directory);
     this.#rules = config.rules && new Rules(config.rules);
+    this.#handlerFirst = new RuleIndex(config.handlerFirst, (one) => one.replace(/^!/, '').split('*'));
   }
 
   /** The response of a site that has no handler. */
-  async serve(request: SiteRequest): Promise<Response> {
+  async serve(request: SiteRequest): Promise<SiteResponse> {
     const path = pathOf(request);
     if (path === undefined) return plain(400, 'Bad Request');
     if (!isRead(request)) return plain(405, 'Method Not Allowed', { allow: 'GET, HEAD' });
@@ -36,17 +40,17 @@ export class Site {
   }
 
   /** For a handler, which may read the body: it is not compressed. */
-  fetch({ method, url, headers: given }: SiteRequest): Promise<Response> {
+  async fetch({ method, url, headers: given }: Request): Promise<Response> {
     const headers = new Headers(given);
     headers.delete('accept-encoding');
-    return this.serve({ method, url, headers });
+    return webResponseOf(await this.serve({ method, url, headers }));
   }
 
   /** Undefined: the request is the handler's. */
-  async beforeHandler(request: SiteRequest): Promise<Response | undefined> {
+  async beforeHandler(request: SiteRequest): Promise<SiteResponse | undefined> {
     const path = pathOf(request);
     if (path === undefined || !isRead(request) || request.headers.has('upgrade')) return undefined;
-    if (isHandlerFirst(this.#config.handlerFirst, path)) return undefined;
+    if (isHandlerFirst(this.#handlerFirst.candidates([path]), path)) return undefined;
     const isPage = acceptsHtml(request);
     // A rule for all missing paths must leave the handler its requests.
     const applies = (rule: RedirectRule): boolean => isRedirect(rule) || (isPage && rule.status === 200);
@@ -60,12 +64,13 @@ export class Site {
     asked: string,
     isPage: boolean,
     applies: (rule: RedirectRule) => boolean,
-  ): Promise<Response | undefined> {
+  ): Promise<SiteResponse | undefined> {
     const path = this.#withoutBase(asked);
     const rules = this.#rules?.redirectsOf(request, asked) ?? [];
     // The first matching rule decides, and yields to a file unless it is forced.
     const rule = rules.find((one) => (one.isForced || applies(one)) && !isLoop(one, request));
-    const byRule = (): Promise<Response> | Response | undefined => rule && this.#follow(request, rule);
+    const byRule = (): Promise<SiteResponse> | SiteResponse | undefined =>
+      rule && this.#follow(request, rule);
     return (
       (rule?.isForced === true ? byRule() : undefined) ??
       this.#insteadOfHidden(request, asked, path) ??
@@ -81,7 +86,7 @@ export class Site {
     request: SiteRequest,
     asked: string,
     path: string,
-  ): Promise<Response> | Response | undefined {
+  ): Promise<SiteResponse> | SiteResponse | undefined {
     const file = this.#rules && this.#fileAt(path);
     if (file === undefined) return undefined;
     const rules = this.#rules?.redirectsOf(request, asked, this.#pathsOf(file)) ?? [];
@@ -128,7 +133,7 @@ export class Site {
     return path.startsWith(`${base}/`) ? path.slice(base.length) : path;
   }
 
-  #earlierScript(request: SiteRequest, path: string): Promise<Response | undefined> | undefined {
+  #earlierScript(request: SiteRequest, path: string): Promise<SiteResponse | undefined> | undefined {
     if (!isHashedScript(path)) return undefined;
     const { files } = this.#config;
     this.#scriptRoots ??= new Set(
@@ -140,7 +145,7 @@ export class Site {
   }
 
   /** Undefined: the rule is a rewrite to a file that the site lacks. */
-  #follow(request: SiteRequest, rule: MatchedRule): Promise<Response> | Response | undefined {
+  #follow(request: SiteRequest, rule: MatchedRule): Promise<SiteResponse> | SiteResponse | undefined {
     const { to, status } = rule;
     if (isRedirect(rule)) return plain(status, 'Redirect', { location: locationOf(to, request) });
     const target = this.#targetOf(rule);
@@ -151,12 +156,12 @@ export class Site {
     return status === 404 ? this.#notFound(request, asked) : plain(status, 'Not Available');
   }
 
-  #withHeaders(request: SiteRequest, path: string, response: Response): Response {
+  #withHeaders(request: SiteRequest, path: string, response: SiteResponse): SiteResponse {
     this.#rules?.setHeaders(request, path, response);
     return response;
   }
 
-  #match(request: SiteRequest, path: string): Promise<Response> | Response | undefined {
+  #match(request: SiteRequest, path: string): Promise<SiteResponse> | SiteResponse | undefined {
     if (path.endsWith('/')) {
       const page = path.slice(0, -1);
       const isPage = this.#has(`${page}.html`);
@@ -168,7 +173,7 @@ export class Site {
     return file ?? (this.#has(`${path}/index.html`) ? redirect(request, './', path, '/') : undefined);
   }
 
-  #fallback(request: SiteRequest, path: string, isPage: boolean): Promise<Response> | undefined {
+  #fallback(request: SiteRequest, path: string, isPage: boolean): Promise<SiteResponse> | undefined {
     const { fallback } = this.#config;
     return fallback === undefined || !isPage || path.includes('/.')
       ? undefined
@@ -176,7 +181,7 @@ export class Site {
   }
 
   /** With the 404 page of the nearest directory that has one. */
-  #notFound(request: SiteRequest, path: string): Promise<Response> | Response {
+  #notFound(request: SiteRequest, path: string): Promise<SiteResponse> | SiteResponse {
     for (let end = path.lastIndexOf('/'); end >= 0; end = end === 0 ? -1 : path.lastIndexOf('/', end - 1)) {
       const page = this.#file(request, path.slice(0, end + 1) + NOT_FOUND_PAGE, 404);
       if (page !== undefined) return page;
@@ -188,7 +193,7 @@ export class Site {
     return Object.hasOwn(this.#config.files, path);
   }
 
-  #file(request: SiteRequest, path: string, status = 200): Promise<Response> | undefined {
+  #file(request: SiteRequest, path: string, status = 200): Promise<SiteResponse> | undefined {
     const file = this.#has(path) ? this.#config.files[path] : undefined;
     return file && this.#responses.of(request, path, file, status);
   }
@@ -234,7 +239,7 @@ function matches(pattern: string, path: string): boolean {
 }
 
 /** The location is relative, so it is right under any prefix. Browsers do not keep a 307, which the next deployment may make wrong. */
-function redirect({ url }: SiteRequest, from: string, path: string, end: string): Response {
+function redirect({ url }: SiteRequest, from: string, path: string, end: string): SiteResponse {
   const name = encodeURIComponent(path.slice(path.lastIndexOf('/') + 1));
   return plain(307, 'Temporary Redirect', { location: `${from}${name}${end}${new URL(url).search}` });
 }
@@ -251,6 +256,8 @@ function locationOf(to: string, { url, headers }: SiteRequest): string {
   return prefix + (to.includes('?') ? to : to.replace(/#|$/, (end) => new URL(url).search + end));
 }
 
-function plain(status: number, text: string, headers: Readonly<Record<string, string>> = {}): Response {
-  return new Response(`${text}\n`, { status, headers: { 'cache-control': 'no-store', ...headers } });
+function plain(status: number, text: string, headers: Readonly<Record<string, string>> = {}): SiteResponse {
+  const body = Buffer.from(`${text}\n`);
+  const own = { 'content-type': 'text/plain;charset=UTF-8', 'content-length': `${body.length}` };
+  return { status, headers: new Headers({ 'cache-control': 'no-store', ...own, ...headers }), body };
 }
