@@ -1,9 +1,11 @@
-/** The gRPC server's windows are set through a private method of grpc-js, so a new version of it may break them. */
+/** The windows of gRPC are set through private methods of grpc-js, so a new version of it may break them. */
 import { once } from 'node:events';
-import { connect } from 'node:http2';
+import { connect, createServer, type ServerHttp2Session } from 'node:http2';
+import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
+import { GrpcChannel } from '../../../src/api/client/grpc-channel.ts';
 import { limits } from '../../../src/lib/limits.ts';
-import { ArtifactChunk } from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { ArtifactChunk, ReadRunReply } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { startReplica } from './replica.ts';
 
 it("an upload has a wide window, and the connection's window grows with the rate", async () => {
@@ -29,4 +31,37 @@ it("an upload has a wide window, and the connection's window grows with the rate
   await once(call.end(Buffer.concat([prefix, chunk])).resume(), 'close');
   expect(session.state.remoteWindowSize).toBeGreaterThan(4 * 65_535);
   session.close();
+});
+
+it("a response has a wide window, and the client's connection keeps a narrow one until data flows", async () => {
+  let data = Buffer.alloc(0);
+  const server = createServer().on('stream', (stream) => {
+    const message = ReadRunReply.encode({
+      ...ReadRunReply.decode(new Uint8Array()),
+      output: [{ stderr: false, data }],
+    }).finish();
+    const prefix = Buffer.alloc(5);
+    prefix.writeUInt32BE(message.length, 1);
+    stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
+    stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+    stream.resume().end(Buffer.concat([prefix, message]));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const channel = new GrpcChannel(address, { token: undefined, identity: undefined, forwarded: false });
+  onTestFinished(() => {
+    channel.close();
+    server.close();
+  });
+  const request = { name: 'a', id: 'b', worker: 'c', at: 0 };
+  const [[session]] = await Promise.all([
+    once(server, 'session') as Promise<[ServerHttp2Session]>,
+    channel.call('readRun', request, 10_000),
+  ]);
+  expect(session.remoteSettings?.initialWindowSize).toBe(limits.apiWindowBytes);
+  expect(session.state.remoteWindowSize).toBeLessThanOrEqual(65_535);
+
+  data = Buffer.alloc(1 << 20);
+  await channel.call('readRun', request, 10_000);
+  await expect.poll(() => session.state.remoteWindowSize).toBeGreaterThan(4 * 65_535);
 });
