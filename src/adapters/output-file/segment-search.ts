@@ -8,6 +8,7 @@ import { completeLinesOf, indexNameOf, logNameOf, revisionWord, runOf, type Segm
 import { mayContain } from './word-index.ts';
 
 const INDEXES_AT_ONCE = 16;
+const SAMPLE_BYTES = 16_384;
 
 interface Candidate extends Segment {
   readonly output: FunctionOutput;
@@ -39,7 +40,7 @@ export class SegmentSearch {
   async #scan(candidate: Candidate, search: LogSearch): Promise<void> {
     const { output, first, last: cursor, lines, fromMs, toMs, bytes } = candidate;
     const content = await this.#read(candidate).catch(() => undefined);
-    if (content !== undefined) search.addRun(runOf(output.uid, content, textsOf(candidate, search)));
+    if (content !== undefined) search.addRun(runOf(output.uid, content, textsOf(candidate, search, content)));
     if (content?.length === bytes) return;
     const isEvicted = first < (output.segments[0]?.first ?? Number.POSITIVE_INFINITY);
     search.addDiscarded({
@@ -73,11 +74,19 @@ function wordsOf({ fromMs, toMs }: Segment, { query, filter }: LogSearch): strin
 }
 
 /** Every matching line contains one of these. */
-function textsOf(segment: Segment, search: LogSearch): readonly string[] {
+function textsOf(segment: Segment, search: LogSearch, content: Buffer): readonly string[] {
   const { callId, contains, containsAny } = search.filter;
-  if (callId === '' && contains !== '') return [contains];
-  if (callId === '' && containsAny.length > 0) return containsAny;
-  return wordsOf(segment, search)[0] ?? [''];
+  if (callId !== '' || (contains === '' && containsAny.length === 0))
+    return wordsOf(segment, search)[0] ?? [''];
+  if (contains === '') return containsAny;
+  const isRarer = containsAny.length > 0 && countOf(containsAny, content) < countOf([contains], content);
+  return isRarer ? containsAny : [contains];
+}
+
+/** How often the texts occur at the start of a segment. */
+function countOf(texts: readonly string[], content: Buffer): number {
+  const sample = content.toString('utf8', 0, SAMPLE_BYTES);
+  return texts.reduce((sum, text) => sum + sample.split(text).length - 1, 0);
 }
 
 async function mayMatch(candidate: Candidate, search: LogSearch): Promise<boolean> {

@@ -1,5 +1,5 @@
 /** `--grep`. Workers search only for plain text, because a regular expression can take very long; the command line applies the rest. */
-import { limits } from '../../lib/limits.ts';
+import { fewTextsOf, longestOf, outlinesOf, textsOf } from './expand.ts';
 
 export interface Grep {
   /** Every matching line contains this, and one of `containsAny` unless that is empty. */
@@ -9,16 +9,17 @@ export interface Grep {
 }
 
 const SPECIAL = /[\\^$.*+?()[\]{}|]/;
-/** Groups, counted repetitions and escapes such as `\x41`, whose characters a match need not contain. */
-const COMPLEX = /[({]|\\(?![dDwWsSbB\W])/;
-const ESCAPE_OR_CLASS = /\\.|\[(?:\\.|[^\]\\])*\]/gs;
+/** One more character makes a text about this many times as rare. */
+const RARITY_PER_CHAR = 8;
+/** Longer patterns would take seconds to expand. */
+const MAX_EXPANDED_CHARS = 16_384;
 
 export function grepOf(pattern: string): Grep {
   const expression = SPECIAL.test(pattern) ? compiled(pattern) : undefined;
   if (expression === undefined)
     return { contains: pattern, containsAny: [], matches: (line) => line.includes(pattern) };
   const matches = (line: string): boolean => line.includes(pattern) || expression.test(line);
-  return { contains: '', containsAny: requiredTexts(pattern), matches };
+  return { ...requiredTexts(pattern), matches };
 }
 
 function compiled(pattern: string): RegExp | undefined {
@@ -29,13 +30,23 @@ function compiled(pattern: string): RegExp | undefined {
   }
 }
 
-/** The longest plain text of each alternative. Empty if one has none. */
-function requiredTexts(pattern: string): string[] {
-  if (COMPLEX.test(pattern)) return [];
-  const texts = pattern
-    .replaceAll(ESCAPE_OR_CLASS, '.')
-    .split('|')
-    .map((alternative) => alternative.split(/[^*?][*?]+|[\^$.*+?]|[\ud800-\udfff][*?]*/))
-    .map((parts) => parts.reduce((longest, part) => (part.length > longest.length ? part : longest)));
-  return texts.includes('') || texts.length > limits.logSearchTexts ? [] : texts;
+function requiredTexts(pattern: string): Omit<Grep, 'matches'> {
+  if (pattern.length > MAX_EXPANDED_CHARS) return { contains: '', containsAny: [] };
+  const outlines = outlinesOf(pattern, false);
+  const common = textsOf(outlines[0] ?? '').filter(
+    (text) => pattern.includes(text) && outlines.every((one) => textsOf(one).includes(text)),
+  );
+  // The longest text may be in all lines, such as the key of a JSON field, so the others are required too.
+  const contains = longestOf(common);
+  const plain = fewTextsOf(outlines, contains);
+  const listed = fewTextsOf(outlinesOf(pattern, true), contains);
+  // The pattern also matches as plain text.
+  const chosen = [...new Set([...(shareOf(listed) < shareOf(plain) ? listed : plain), pattern])];
+  const texts = chosen.filter((text) => !chosen.some((other) => other !== text && text.includes(other)));
+  return { contains, containsAny: texts.includes('') ? [] : texts };
+}
+
+/** Estimates the share of lines that contain one of the texts. */
+function shareOf(texts: readonly string[]): number {
+  return texts.reduce((sum, { length }) => sum + RARITY_PER_CHAR ** -length, 0);
 }
