@@ -42,6 +42,11 @@ const CALL_TIMEOUT_MS = 60_000;
 /** The longest that a command waits for the cluster's description after its own calls. */
 const DESCRIPTION_MS = 2_000;
 
+interface Connection {
+  readonly client: ApiClient;
+  readonly close: () => Promise<void>;
+}
+
 interface GlobalFlags extends TargetFlags {
   readonly token?: string;
   readonly certs?: string;
@@ -66,6 +71,8 @@ export class Context {
   #isNamed = false;
   #order: { readonly isDeployment: boolean; begun?: Promise<number | undefined> } | undefined;
   #begunAt: number | undefined;
+  /** Within {@link sharingClients}: the open clients, by replica. */
+  #shared: Map<string | undefined, Promise<Connection>> | undefined;
 
   constructor(terminal: Terminal, command: Command) {
     this.terminal = terminal;
@@ -210,15 +217,10 @@ export class Context {
   /** Opens a client, runs `work` with it and closes it. @param replica call this replica; for a local cluster only */
   async withClient<T>(work: (client: ApiClient) => Promise<T>, replica?: string): Promise<T> {
     const target = this.#target;
-    const client: ApiClient = new ApiClient({
-      servers: this.#servers(replica),
-      token: this.token,
-      identity: this.identity(),
-      timeoutMs: CALL_TIMEOUT_MS,
-      onChange: () => this.nameCluster(client),
-    });
-    if (target.kind !== 'local') await client.avoidCutOffReplica();
-    const refreshed = target.kind === 'context' ? this.#refresh(target, client) : undefined;
+    const shared = this.#shared;
+    const opening = shared?.get(replica) ?? this.#open(replica);
+    shared?.set(replica, opening);
+    const { client, close } = await opening;
     try {
       const order = this.#order;
       if (order !== undefined)
@@ -229,12 +231,48 @@ export class Context {
       const override = this.flags.token === undefined ? variable('BATON_TOKEN') && 'BATON_TOKEN' : '--token';
       throw withContextHint(error, target.saved, override);
     } finally {
-      if (refreshed !== undefined) await within(backgroundClock, DESCRIPTION_MS, refreshed);
-      client.close();
+      if (shared === undefined) await close();
     }
   }
 
-  /** Makes one call, with a client of its own. */
+  /** During `work`, {@link withClient} keeps its client, with its connections and the reads that it shares. */
+  async sharingClients<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#shared !== undefined) return work();
+    this.#shared = new Map();
+    try {
+      return await work();
+    } finally {
+      await this.renewClients();
+      this.#shared = undefined;
+    }
+  }
+
+  /** Closes the shared clients, so that later calls connect and read anew. */
+  async renewClients(): Promise<void> {
+    const all = [...(this.#shared?.values() ?? [])];
+    this.#shared?.clear();
+    for (const opening of all) await (await opening.catch(() => undefined))?.close();
+  }
+
+  async #open(replica: string | undefined): Promise<Connection> {
+    const target = this.#target;
+    const client: ApiClient = new ApiClient({
+      servers: this.#servers(replica),
+      token: this.token,
+      identity: this.identity(),
+      timeoutMs: CALL_TIMEOUT_MS,
+      onChange: () => this.nameCluster(client),
+    });
+    if (target.kind !== 'local') await client.avoidCutOffReplica();
+    const refreshed = target.kind === 'context' ? this.#refresh(target, client) : undefined;
+    const close = async (): Promise<void> => {
+      if (refreshed !== undefined) await within(backgroundClock, DESCRIPTION_MS, refreshed);
+      client.close();
+    };
+    return { client, close };
+  }
+
+  /** Makes one call, with the client of {@link withClient}. */
   call<M extends UnaryMethod>(method: M, request: RequestOf<M>): Promise<ReplyOf<M>> {
     return this.withClient((client) => client.call(method, request));
   }

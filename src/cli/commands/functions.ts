@@ -1,5 +1,5 @@
 /** The commands that create, call, route and delete functions. */
-import type { ApiClient } from '../../api/client/client.ts';
+import type { ApiClient, DeleteFunctionReply, FunctionMessage } from '../../api/client/client.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
@@ -40,20 +40,9 @@ function addDeleteCommand(program: UserCommand): void {
     .description('delete functions')
     .argument('<name...>', 'function names')
     .runs(async (context, names: string[]) => {
-      const wanted = names.map((name) => ({ name: functionName(name), where: '' }));
+      const wanted = names.map((name) => functionName(name));
       context.takeOrder({ isDeployment: false });
-      const rows = await context.withClient(async (client) => {
-        const projects = new Set<string>();
-        const replies = await oneByOne(wanted, 'deleted', async ({ name }) => {
-          const project = await projectBeforeDeletion(context, client, name);
-          if (project !== undefined) projects.add(project);
-          const reply = await client.deleteFunction(name, undefined, context.begunAt);
-          await noteKeptSecrets(context, client, name);
-          return reply;
-        });
-        for (const project of projects) await noteRemaining(context, client, project);
-        return replies;
-      });
+      const rows = await context.withClient((client) => deleteAll(context, client, wanted));
       for (const { name, laggards } of rows) warnLaggards(context, name, laggards);
       context.value(
         rows.map(({ name, uid, laggards, cancelledCalls }) => ({
@@ -70,14 +59,36 @@ function addDeleteCommand(program: UserCommand): void {
     });
 }
 
+/** Only the deletions wait for each other. The reads before and after them are sent together. */
+async function deleteAll(
+  context: Context,
+  client: ApiClient,
+  names: readonly string[],
+): Promise<readonly DeleteFunctionReply[]> {
+  const items = names.map((name) => ({ name, where: '', read: client.call('getFunction', { name }) }));
+  await Promise.allSettled(items.map(({ read }) => read));
+  const projects = new Set<string>();
+  const deleted: string[] = [];
+  const replies = await oneByOne(items, 'deleted', async ({ name, read }) => {
+    const project = await projectBeforeDeletion(context, client, name, read);
+    if (project !== undefined) projects.add(project);
+    const reply = await client.deleteFunction(name, undefined, context.begunAt);
+    deleted.push(name);
+    return reply;
+  }).finally(() => Promise.all(deleted.map((name) => noteKeptSecrets(context, client, name))));
+  for (const project of projects) await noteRemaining(context, client, project);
+  return replies;
+}
+
 /** A Lambda project without routes has no function of its own name. Its functions are then named before the deletion fails. */
 async function projectBeforeDeletion(
   context: Context,
   client: ApiClient,
   name: string,
+  read: Promise<FunctionMessage>,
 ): Promise<string | undefined> {
   try {
-    return projectOf(await client.call('getFunction', { name }));
+    return projectOf(await read);
   } catch (error) {
     if (isBatonError(error, 'not-found')) await noteRemaining(context, client, name);
     // The deletion explains a missing right better.

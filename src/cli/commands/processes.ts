@@ -1,6 +1,6 @@
 /** Waits for a function's background processes after a command has replaced them, so that a crash loop is no success. */
 import { systemClock } from '../../adapters/system/clock.ts';
-import type { ApiClient, ProcessState } from '../../api/client/client.ts';
+import type { ApiClient, FunctionMessage, ProcessState } from '../../api/client/client.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
@@ -14,6 +14,7 @@ const STALL_MS = 120_000;
 
 /**
  * @param revision the wait ends if the processes follow another one
+ * @param read replaces the first read of the function
  * @throws BatonError `trial-failed` for a crash loop; `no-capacity`; `timeout`
  */
 export function demandRunningProcesses(
@@ -21,11 +22,15 @@ export function demandRunningProcesses(
   client: ApiClient,
   name: string,
   revision?: number,
+  read?: Promise<FunctionMessage | undefined>,
 ): Promise<readonly ProcessState[]> {
+  let first = read;
   const beganMs = performance.now();
   let changed = { line: '', atMs: beganMs };
   const attempt = async (): Promise<Attempt<readonly ProcessState[]>> => {
-    const fn = await client.call('getFunction', { name }).catch((error: unknown) => {
+    const asked = first ?? client.call('getFunction', { name });
+    first = undefined;
+    const fn = await asked.catch((error: unknown) => {
       if (!isTransient(error) || performance.now() - changed.atMs > STALL_MS) throw error;
     });
     if (fn === undefined) return undefined;

@@ -21,6 +21,7 @@ import type { Context } from '../context.ts';
 import { onInterrupt } from '../terminal/interrupt.ts';
 import { counted } from '../terminal/quantities.ts';
 import { printable } from '../terminal/terminal.ts';
+import { currentFunction } from '../commands/current.ts';
 import { demandRunningProcesses } from '../commands/processes.ts';
 import { withPulls } from '../commands/pulls.ts';
 import { noteRegistered, whileOpen } from './cancellation.ts';
@@ -52,6 +53,11 @@ export async function putDocument(
   const hasRelease = document['release'] !== undefined;
   if (hasRelease) deployment.releaseId ??= await client.newRequestId();
   const options = { ...rest, releaseId: deployment.releaseId, begunAt: context.begunAt };
+  const hasProcesses = waits && document['processes'] !== undefined;
+  // If the deployment changes nothing, this saves a round trip after it.
+  const read = hasProcesses
+    ? currentFunction(client, String(document['name'])).catch(() => undefined)
+    : undefined;
   const reply = await withPulls(context, client, document, async () => {
     if (hasRelease) await release(context, client, document, options, deployment);
     const put = (sent: Document): Promise<PutFunctionReply> => register(context, client, sent, options);
@@ -68,8 +74,16 @@ export async function putDocument(
       },
     );
   });
-  if (waits && document['processes'] !== undefined) {
-    const processes = await demandRunningProcesses(context, client, reply.name, reply.revision);
+  if (hasProcesses) {
+    const isCurrent =
+      reply.unchanged && reply.stagedSecrets.length === 0 && (await read)?.generation === reply.generation;
+    const processes = await demandRunningProcesses(
+      context,
+      client,
+      reply.name,
+      reply.revision,
+      isCurrent ? read : undefined,
+    );
     for (const process of processes)
       context.progress(`${reply.name}: process ${process.name}: ${stateText(process)}`);
   }

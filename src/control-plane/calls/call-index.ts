@@ -27,7 +27,7 @@ import { encodeCallOrders } from '../../wire/call-codec.ts';
 import { Alarm } from '../loop/alarm.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { StoreFollower } from './follower.ts';
-import { inParallel } from './pool.ts';
+import { inParallel } from '../../lib/pool.ts';
 import { Retention } from './retention.ts';
 import { Settlement } from './settlement.ts';
 

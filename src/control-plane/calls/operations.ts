@@ -25,7 +25,7 @@ import type { CallIndex } from './call-index.ts';
 import { cancelAll, purge, type Clearing } from './clearing.ts';
 import { LeaderCalls } from './leader-calls.ts';
 import { listCalls } from './listing.ts';
-import { inParallel } from './pool.ts';
+import { inParallel } from '../../lib/pool.ts';
 
 /**
  * How long an operation waits for the leader's index, and for the cancellations after a deletion. It is

@@ -17,7 +17,7 @@ import type { FollowedHead } from '../../ports/call-store.ts';
 import type { Timer } from '../../ports/system.ts';
 import { callFilter, decodeCallHead, isEndKey } from '../../wire/call-codec.ts';
 import type { Leadership } from '../leader/leadership.ts';
-import { inParallel } from './pool.ts';
+import { inParallel } from '../../lib/pool.ts';
 
 /** The most that one purge removes. NATS takes no write during a purge, so a large one has several steps. */
 export const PURGE_STEP: Use = { calls: 10_000, bytes: 67_108_864 };

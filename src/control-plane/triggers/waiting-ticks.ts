@@ -8,7 +8,7 @@ import { asyncPolicy, type CallHead } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { isSchedule, type Trigger } from '../../core/model/trigger.ts';
 import type { LeaderCalls } from '../calls/leader-calls.ts';
-import { inParallel } from '../calls/pool.ts';
+import { inParallel } from '../../lib/pool.ts';
 
 const WAIT_MS = 4_000;
 const CANCELS_AT_ONCE = 64;

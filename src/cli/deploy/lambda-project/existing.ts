@@ -28,6 +28,7 @@ export function lookUpIn(
   flags: { readonly replica?: string; readonly plan?: boolean },
 ): LookUp {
   const lookUp = async (client: ApiClient, name: string): Promise<Existing | undefined> => {
+    await client.readAhead([name]);
     const current = await currentFunction(client, name);
     const stored = storedOf(current);
     if (stored === undefined) return undefined;

@@ -115,9 +115,10 @@ async function describeProject(declared: LambdaProject, request: Request): Promi
     given: name === given ? flagValue(overrides, 'access') : undefined,
     stored: (await lookUp?.(name))?.settings['access'],
   };
+  const existing = await Promise.all(chosen.map(async (member) => lookUp?.(member.name)));
   const functions: Described[] = [];
   const command = `baton deploy ${shellWord(path ?? '.')}`;
-  for (const member of chosen) {
+  for (const [i, member] of chosen.entries()) {
     const changes = overrides.changes.filter((change) => appliesTo(member, chosen, name, change));
     const described = describeMember(member, {
       file,
@@ -129,7 +130,7 @@ async function describeProject(declared: LambdaProject, request: Request): Promi
       command,
       buildKeys: overrides.buildKeys,
       keptRoutes: kept.get(member.name),
-      existing: await lookUp?.(member.name),
+      existing: existing[i],
       isLocal: lookUp === undefined,
     });
     functions.push(described);

@@ -42,7 +42,7 @@ import {
   type Overrides,
 } from '../project/project.ts';
 import { tellNotices } from '../../commands/answers.ts';
-import { currentFunction } from '../../commands/current.ts';
+import { currentFunction, readAhead } from '../../commands/current.ts';
 import type { DeployFlags } from '../flags.ts';
 import { DEFAULT_LIFETIME_MS, type PreviewFlags } from './preview-flags.ts';
 import { moveHosts, previewHostsOf } from './preview-hosts.ts';
@@ -74,6 +74,7 @@ export async function previewTarget(
   const target = documentsTarget(context, functions, flags, async (prepared) => {
     const expiresMs = expiry();
     const members: (Member & Prepared)[] = [];
+    await readAhead(context, withPreviewNames(prepared, name), flags.replica);
     for (const one of prepared)
       members.push({ ...(await separated(one, expiresMs)), original: String(one.document.name) });
     return context.withClient(async (client) => {
@@ -124,12 +125,16 @@ export async function describePreview(
     (original, document) =>
       moveHosts(context, nameInPreview(original, name), document, hosts, literal);
   return context.withClient(async (client) => {
-    const functions: Layered[] = [];
-    for (const one of given) {
+    await client.readAhead(withPreviewNames(given, name));
+    const read = given.map(async (one) => {
       const original = String(one.document.name);
       const production = storedOf(await currentFunction(client, original));
       const stored = storedOf(await currentFunction(client, nameInPreview(original, name)));
       const hosts = await hostsFor(client, [one.document, one.buildKeys, production, stored]);
+      return { one, original, production, stored, hosts };
+    });
+    const functions: Layered[] = [];
+    for (const { one, original, production, stored, hosts } of await Promise.all(read)) {
       const move = moverOf(hosts);
       const buildKeys = move(original, { ...one.buildKeys }) as BuildKeys;
       const listed = listedSecrets(one.document) ?? [];
@@ -159,6 +164,13 @@ export async function describePreview(
     };
     return { functions, values, expiry, separated };
   }, flags.replica);
+}
+
+function withPreviewNames(functions: readonly Described[], preview: string): readonly string[] {
+  return functions.flatMap(({ document }) => [
+    String(document.name),
+    nameInPreview(String(document.name), preview),
+  ]);
 }
 
 /**
