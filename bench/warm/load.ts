@@ -30,6 +30,8 @@ end
 export interface Load {
   readonly connections: number;
   readonly bodyBytes: number;
+  /** Without its first slash. Default: the number of `bodyBytes`. */
+  readonly path?: string;
   /** Each request is a POST of this body. */
   readonly json?: string;
   readonly scheme?: 'https';
@@ -62,10 +64,10 @@ export class LoadGenerator {
   /** @throws BatonError `unavailable` when wrk fails */
   async run(
     address: string,
-    { connections, bodyBytes, json, scheme }: Load,
+    { connections, bodyBytes, path, json, scheme }: Load,
     seconds: number,
   ): Promise<LoadResult> {
-    const url = `${scheme ?? 'http'}://${address}/${bodyBytes}`;
+    const url = `${scheme ?? 'http'}://${address}/${path ?? bodyBytes}`;
     const flags = ['-t', '1', '-c', `${connections}`, '-d', `${seconds}s`, '-s', this.#script];
     const body = json === undefined ? [] : ['--', json];
     try {

@@ -7,7 +7,8 @@
  * A fifth compares the runtime of handlers with Hono's Node server (runtime/measure.ts).
  * A sixth measures the cost of TLS between a data plane and a worker (tls.ts). A seventh compares one data plane with three on a port (data-planes.ts).
  * An eighth takes the path of a browser, beside Caddy (browser/measure.ts).
- * `--only proxies`, `access`, `tracing`, `whole`, `runtime`, `tls`, `data-planes` or `browser` runs one part; `--routes N` shrinks the second.
+ * A ninth compares a static site with Caddy and nginx (site.ts), which it installs with micromamba if they are missing.
+ * `--only proxies`, `access`, `tracing`, `whole`, `runtime`, `tls`, `data-planes`, `browser` or `site` runs one part; `--routes N` shrinks the second.
  *
  * The parts run `wrk` with 32 connections, and need `nginx`, `haproxy` and root for jails. `browser` needs `h2load` and `caddy`; its
  * hosts are network namespaces, between which baton encrypts and Caddy does not. Node keeps optimizing for up to a minute, so a
@@ -40,12 +41,13 @@ import { startProxies, type Target } from './proxies.ts';
 import { warmSvg, warmTable } from './report.ts';
 import { LOADS, overRounds, SMALL_BYTES, type WarmResult, type WarmRow } from './result.ts';
 import { measureRuntime, runtimeTable } from './runtime/measure.ts';
+import { measureSite, siteTable } from './site.ts';
 import { measureTls, tlsTable } from './tls.ts';
 import { measureTracing } from './tracing.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
 import { measureWhole, wholeTable } from './whole.ts';
 
-const PARTS = ['proxies', 'access', 'tracing', 'whole', 'runtime', 'tls', 'data-planes', 'browser'];
+const PARTS = ['proxies', 'access', 'tracing', 'whole', 'runtime', 'tls', 'data-planes', 'browser', 'site'];
 
 await runBench('bench:warm', async (bench) => {
   const flags = flagsOf({
@@ -68,7 +70,8 @@ await runBench('bench:warm', async (bench) => {
   const runs = (part: string): boolean => (only ?? part) === part;
   const options = { before, routes: count('routes', flags.routes), rounds: times, seconds, warmUp };
   if (runs('browser')) demandPrograms('caddy', 'h2load');
-  if (only !== 'browser') demandPrograms('nginx', ...(runs('proxies') ? ['haproxy'] : []), 'wrk');
+  if (only === 'site') demandPrograms('wrk');
+  else if (only !== 'browser') demandPrograms('nginx', ...(runs('proxies') ? ['haproxy'] : []), 'wrk');
   const proxies = runs('proxies') ? await compareProxies(bench, times, seconds, warmUp) : undefined;
   const access = runs('access') ? await measureAccess(bench, options) : [];
   const tracing = runs('tracing') ? await measureTracing(bench, options) : [];
@@ -77,6 +80,7 @@ await runBench('bench:warm', async (bench) => {
   const tls = runs('tls') ? await measureTls(bench, options) : [];
   const planes = runs('data-planes') ? await measureDataPlanes(bench, options) : undefined;
   const browser = runs('browser') ? await measureBrowser(bench, options) : undefined;
+  const site = runs('site') ? await measureSite(bench, options) : [];
   const visits = browser === undefined ? [] : [...browser.rates, ...browser.latencies];
   const machine = describeMachine(bench.directory);
   if (proxies !== undefined) process.stdout.write(warmTable(proxies, machine));
@@ -87,11 +91,12 @@ await runBench('bench:warm', async (bench) => {
   if (tls.length > 0) process.stdout.write(`\n${tlsTable(tls)}`);
   if (planes !== undefined) process.stdout.write(`\n${dataPlanesTable(planes)}`);
   if (browser !== undefined) process.stdout.write(`\n${browserTables(browser)}`);
+  if (site.length > 0) process.stdout.write(`\n${siteTable(site)}`);
   const ok =
     planes?.ok !== false &&
     proxies?.ok !== false &&
     path?.ok !== false &&
-    [...access, ...tracing, ...tls, ...visits].every(({ failed }) => failed === 0);
+    [...access, ...tracing, ...tls, ...visits, ...site].every(({ failed }) => failed === 0);
   const rows = [
     proxies?.rows ?? [],
     access,
@@ -101,6 +106,7 @@ await runBench('bench:warm', async (bench) => {
     tls,
     planes?.rows ?? [],
     visits,
+    site,
   ].flat();
   writeJson(json, {
     ...proxies,
