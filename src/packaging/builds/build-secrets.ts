@@ -1,9 +1,16 @@
-/** A build gets a secret only on request. The cluster never returns values, so they come from the user's shell. */
+/**
+ * Passes secrets to a build (build.ts), and keeps their values out of its printed output. A build gets a
+ * secret only if `--build-secret` or `buildSecrets` names it. The cluster never returns the value of a
+ * secret, so that comes from the user's shell.
+ */
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { BuildKeys } from '../kinds/project.ts';
 import type { Variables } from './step.ts';
 
-/** @throws BatonError `invalid-argument` if the shell lacks one */
+/**
+ * Returns the values of the requested secrets.
+ * @throws BatonError `invalid-argument` if the shell lacks one
+ */
 export function passedSecrets({ buildSecrets = [] }: BuildKeys): Variables {
   const missing = buildSecrets.filter((name) => process.env[name] === undefined);
   if (missing.length > 0)

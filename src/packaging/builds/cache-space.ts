@@ -1,4 +1,8 @@
-/** Bounds the build cache, and empties it when its disk is full. An entry that a running process has opened is never removed. */
+/**
+ * Bounds the size of the build cache (cache.ts), and empties it when its disk is full. The least recently
+ * used entries go first. Several processes of baton may share the cache, so an entry that a running process
+ * has opened is never removed.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, statfsSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,17 +12,20 @@ import { headOf, statOf } from '../files/source.ts';
 
 const MIB = 1_048_576;
 const UNUSED_MS = 14 * 86_400_000;
-/** The entries that are not in use may have this many bytes, and this share of their disk. */
+/** The entries that are not in use may have at most this many bytes, and at most this share of their disk. */
 const MAX_BYTES = 2_048 * MIB;
 const MAX_SHARE = 0.1;
 const ENTRY = /^.*-[\da-f]{16}$/;
 export const LOCK = 'lock';
 export const STATE = 'state.json';
-/** Searches for a project's root end at this directory. Its time is that of the entry's last use. */
+/**
+ * The directory that marks an entry. Its name ends the searches for a project's root, and its time is that of
+ * the entry's last use.
+ */
 const MARKER = '.git';
 /** This directory has an empty file for each process that has opened the entry. */
 const USERS = 'users';
-/** The entry's bytes, measured once after each use. */
+/** This file has the entry's bytes, which are measured once after each use. */
 const SIZE = 'size';
 
 export function markUsed(entry: string): void {
@@ -30,7 +37,10 @@ export function markUsed(entry: string): void {
   rmSync(join(entry, SIZE), { force: true });
 }
 
-/** Keeps the most recently used entries that fit, unless they were not used for two weeks. */
+/**
+ * Removes unused entries. The most recently used ones stay as far as they fit, unless they were not used for
+ * two weeks.
+ */
 export function trimCache(cache: string, maxBytes: number = limitOf(cache)): void {
   const unused = entriesOf(cache)
     .filter(({ name }) => ENTRY.test(name))
@@ -52,7 +62,10 @@ export function trimCache(cache: string, maxBytes: number = limitOf(cache)): voi
     }
 }
 
-/** The state goes first, so that an interrupted removal does not count as an installation. */
+/**
+ * Removes an entry's content. The state goes first, so that an interrupted removal does not count as an
+ * installation.
+ */
 export function emptyEntry(entry: string): void {
   const content = entriesOf(entry).filter(({ name }) => ![LOCK, MARKER, USERS].includes(name));
   for (const name of [STATE, ...content.map((one) => one.name)])
@@ -64,7 +77,10 @@ export function isDiskFull(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException | undefined)?.code ?? '');
 }
 
-/** Removes all entries that are not in use. A tool does not report which disk was full. @returns the error for the user */
+/**
+ * Removes all entries that are not in use, and returns the error for the user. That names several places,
+ * because a tool does not report which disk was full.
+ */
 export function freeDisk(cache: string): BatonError {
   trimCache(cache, 0);
   const disk = existsSync(cache) ? statfsSync(cache) : undefined;
@@ -87,7 +103,7 @@ export function isRunning(pid: number): boolean {
   }
 }
 
-/** Release 0.4 has only the lock. */
+/** Whether a running process has opened or locked an entry. Release 0.4 writes only the lock. */
 function isInUse(entry: string): boolean {
   const lock = existsSync(join(entry, LOCK)) ? [headOf(join(entry, LOCK))] : [];
   return [...lock, ...entriesOf(join(entry, USERS)).map(({ name }) => name)].map(Number).some(isRunning);

@@ -8,11 +8,17 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 
-/** `downloads`: packages are installed again, but tools keep their downloads. */
+/**
+ * The caches that a command may use. With `downloads`, packages are installed again, but tools keep their
+ * downloads.
+ */
 export type CacheUse = 'all' | 'downloads' | 'none';
 
 const OF_PYTHON = ['PIP_CACHE_DIR', 'UV_CACHE_DIR', 'POETRY_CACHE_DIR', 'PIPENV_CACHE_DIR'];
-/** pnpm's store is missing: it is addressed by content, and an installation works only with the store that it was made from. */
+/**
+ * The variables that name the caches of tools. pnpm's store is missing, because it is addressed by content,
+ * and an installation works only with the store that it was made from.
+ */
 const DIRECTORIES = [
   'npm_config_cache',
   'YARN_CACHE_FOLDER',
@@ -30,7 +36,10 @@ export function withCacheUse<T>(use: CacheUse, work: () => T): T {
 
 export const ignoresCaches = (): boolean => current.getStore()?.use === 'none';
 
-/** True once for each entry, if the command has this use. So the functions of one project share the new content. */
+/**
+ * Whether a cache entry must be renewed because the command has this use. It is true only once for each
+ * entry, so the functions of one project share the new content.
+ */
 export function takeRenewal(entry: string, use: CacheUse): boolean {
   const command = current.getStore();
   if (command?.use !== use || command.renewed.has(entry)) return false;
@@ -38,12 +47,12 @@ export function takeRenewal(entry: string, use: CacheUse): boolean {
   return true;
 }
 
-/** As {@link emptyToolCaches}, for Python's installers only. */
+/** Returns the variables of {@link emptyToolCaches} for Python's installers only. */
 export function emptyWheelCaches(directory: string): Readonly<Record<string, string>> {
   return Object.fromEntries(OF_PYTHON.map((name) => [name, join(directory, name)]));
 }
 
-/** The variables that give package managers and build tools empty caches below the directory. */
+/** Returns the variables that give package managers and build tools empty caches below the directory. */
 export function emptyToolCaches(directory: string): Readonly<Record<string, string>> {
   const moved = DIRECTORIES.map((name) => [name, join(directory, name)] as const);
   return { TURBO_FORCE: 'true', NX_SKIP_NX_CACHE: 'true', ...Object.fromEntries(moved) };

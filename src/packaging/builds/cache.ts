@@ -1,4 +1,8 @@
-/** The build cache: one directory for each project and platform, outside the project. */
+/**
+ * Defines the entries of the build cache, which is ~/.cache/baton/builds by default. An entry is a directory
+ * with a lock and a recorded state. There is one for the work copy of each project and platform, and others
+ * for downloaded tools and interpreters, bytecode and facts about files. cache-space.ts bounds their size.
+ */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -14,19 +18,25 @@ import { takeRenewal } from './cache-use.ts';
 const LOCK_PATIENCE_MS = 1_800_000;
 
 export interface BuildState {
-  /** The boot in which it was written. Undefined: by 0.5 or earlier, which did not sync installations. */
+  /**
+   * The id of the boot in which the state was written. It is undefined if release 0.5 or earlier wrote it,
+   * which did not sync installations.
+   */
   readonly boot?: string;
   /** The digests of the configuration files that the installation has seen (installer-files.ts). */
   readonly configuration?: Readonly<Record<string, string>>;
   /** The digest of the last complete installation's steps and inputs. */
   readonly installed?: string;
-  /** If that installation has compiled wheels: the digest of the function's variables, any of which they may depend on. */
+  /**
+   * The digest of the function's variables, if that installation has compiled wheels, which may depend on any
+   * of them.
+   */
   readonly compiledWith?: string | undefined;
-  /** Under `baton dev`: paths that this installation added beside the sources. */
+  /** Under `baton dev`, the paths that this installation added beside the sources. */
   readonly added?: readonly string[];
   /** The digest of the last complete build's steps and sources. */
   readonly built?: string;
-  /** Under `baton dev`: the sources that were copied. */
+  /** Under `baton dev`, the sources that were copied. */
   readonly copied?: readonly string[];
 }
 
@@ -34,7 +44,7 @@ export function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex');
 }
 
-/** The entry need not exist. */
+/** Returns the path of an entry, which need not exist. */
 export function entryPath(directory: string, variant: string): string {
   const name = basename(directory).replaceAll(/[^\w-]/g, '_');
   return join(cacheDirectory(), `${name}-${digestOf([directory, variant]).slice(0, 16)}`);
@@ -43,7 +53,10 @@ export function entryPath(directory: string, variant: string): string {
 export class CacheEntry {
   readonly path: string;
 
-  /** The entry stays in the cache while this process runs. @throws BatonError `io` */
+  /**
+   * Opens or creates an entry, which then stays in the cache while this process runs.
+   * @throws BatonError `io`
+   */
   constructor(directory: string, variant: string) {
     const cache = cacheDirectory();
     const path = entryPath(directory, variant);
@@ -72,19 +85,28 @@ export class CacheEntry {
     writeAtomically(join(this.path, STATE), JSON.stringify({ ...state, boot: bootId() }));
   }
 
-  /** Syncs the entry first, so that the state never vouches for files that a power failure has emptied. */
+  /**
+   * Records a complete installation. The entry is synced first, so that the state never vouches for files
+   * that a power failure has emptied.
+   */
   async recordInstallation(state: BuildState): Promise<void> {
     await syncTree(this.path);
     this.state = state;
   }
 
-  /** A package manager would keep the empty files of an installation that was not synced before a power failure. */
+  /**
+   * Empties an entry that a power failure may have damaged. A package manager would keep the empty files of
+   * an installation that was not synced.
+   */
   #dropUnsynced(): void {
     const { boot, installed } = this.state;
     if (boot === undefined || (installed === undefined && boot !== bootId())) emptyEntry(this.path);
   }
 
-  /** Waits while another process uses the entry. @throws BatonError `io` if a disk is full; the entry is empty then */
+  /**
+   * Runs some work under the entry's lock, and waits while another process has that.
+   * @throws BatonError `io` if a disk is full; the entry is empty then
+   */
   async exclusively<T>(work: () => Promise<T>): Promise<T> {
     const path = join(this.path, LOCK);
     const refusal = (pid: string): BatonError | undefined =>

@@ -1,7 +1,9 @@
 /**
- * Python's installers keep the wheels that they compile, and use them again whatever the variables of the compilation were.
+ * Detects that a Python installation compiles packages from their sources. Python's installers cache the
+ * wheels that they compile, and use them again whatever the variables of the compilation were.
  *
- * So they get empty caches if a compiler's variable such as CFLAGS is set, or if the last installation has a compiled package.
+ * So build.ts gives them empty caches if a compiler's variable such as CFLAGS is set, or if the last
+ * installation has a compiled package.
  */
 import { join } from 'node:path';
 import { entriesOf } from '../files/own-files.ts';
@@ -9,7 +11,10 @@ import { linesOf } from '../files/source.ts';
 
 const OF_COMPILERS =
   /^(?:CC|CXX|FC|(?:C|CPP|CXX|F|LD|RUST|ARCH)FLAGS|PKG_CONFIG_PATH)$|(?:^|_)(?:CMAKE|SKBUILD|MESON|MATURIN|CFLAGS|LDFLAGS)(?:_|$)/;
-/** PyPI accepts only the tags manylinux and musllinux: https://packaging.python.org/en/latest/specifications/platform-compatibility-tags/ */
+/**
+ * Matches the tag of a wheel that was compiled here. For Linux, PyPI accepts only the tags manylinux and
+ * musllinux (https://packaging.python.org/en/latest/specifications/platform-compatibility-tags/).
+ */
 const LOCAL_TAG = /^Tag: .*-linux_/;
 
 export function isCompilerVariable(name: string): boolean {

@@ -1,9 +1,10 @@
 /**
- * Leaves development dependencies out of a program's artifact, with and without a build.
+ * Leaves Node's development dependencies, here also called tools, out of a program's artifact, with and
+ * without a build. package-path.ts calls this before it selects the files.
  *
- * A package stays if the server imports or names it, or if another package loads it (./kept-packages.ts).
- * All stay if a command runs one of them, since a tool loads others as its plugins, and also if baton cannot
- * tell which ones the server loads.
+ * A package stays if the server imports or names it, or if another package loads it (kept-packages.ts). All
+ * stay if a command runs one of them, since a tool loads others as its plugins, and also if baton cannot tell
+ * which ones the server loads.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -30,21 +31,21 @@ import type { WorkCopy } from './step.ts';
 
 const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;
 const TYPESCRIPT = /\.[cm]?tsx?$/;
-/** These compile the sources of pages, whose imports, styles and plugins may need any package. */
+/** The packages that compile the sources of pages, whose imports, styles and plugins may need any package. */
 const COMPILERS = new Set(['vite', 'webpack', '@rspack/core', '@parcel/core', 'browserify', 'rollup']);
-/** These do so only if the server's own code imports them. */
+/** The packages that do so only if the server's own code imports them. */
 const IMPORTED_COMPILERS = new Set(['next', 'esbuild']);
 const LOADS_DIRECTORY = /autoload|^(?:knex|typeorm|umzug|kysely|@mikro-orm|awilix|require-(?:dir|all))/;
-/** A call that loads a module by a name that is neither a literal nor evidently a path. */
+/** Matches a call that loads a module by a name that is neither a literal nor evidently a path. */
 const COMPUTED =
   /(?<![\w$.]|function |async )(?:require|import)\((?!\s*(?:\)|\/\*|['"][^'"]*['"]\s*[,)]|`[^`$]*`|['"`][./]|`\$\{[^}]*\}\/|`file:|(?:\w+\.)?(?:join|resolve|pathToFileURL)\(|new URL\(|__dirname|[\w.]*(?:[pP]ath|[fF]ile|[dD]ir|[uU]rl|URL)\w*\b))/;
-/** As in `express.static('node_modules')`. */
+/** Matches code that serves all packages, such as `express.static('node_modules')`. */
 const ALL_PACKAGES =
   /(?:\b(?:static|serveStatic|sirv|serve)\(|\broot:)[^;\n]*['"`/]node_modules\/?['"`]\s*[),}](?!\s*['"`])/;
-/** As in `express.static(__dirname)`, whose pages may load any package. */
+/** Matches code such as `express.static(__dirname)`, whose pages may load any package. */
 const WHOLE_DIRECTORY =
   /\b(?:static|serveStatic|sirv)\(\s*(?:__dirname|import\.meta\.dirname|process\.cwd\(\)|['"]\.\/?['"])\s*[,)]/;
-/** Scripts in these directories are for browsers. */
+/** Matches the directories whose scripts are for browsers. */
 const FOR_BROWSERS = /(?:^|\/)(?:public|static|assets|client)\//;
 const PYTHON_TOOLS =
   /^(?:\[dependency-groups\]|\[dev-packages\]|\[tool\.poetry\.(?:dev-|group\.)|dev-dependencies\s*=)/;
@@ -60,11 +61,14 @@ export interface PackageUse {
   readonly command: readonly string[];
   /** The values of the function's variables, which may name a package. */
   readonly values: readonly string[];
-  /** The build has put the development dependencies that the server imports into its output. */
+  /** Whether the build has put the development dependencies that the server imports into its output. */
   readonly isBundled: boolean;
 }
 
-/** @param copy set if a build has installed the packages in `directory` */
+/**
+ * Decides which packages of a directory are left out.
+ * @param copy the work copy, if a build has installed the packages in `directory`
+ */
 export function developmentFiles(
   directory: string,
   copy: WorkCopy | undefined,
@@ -101,7 +105,8 @@ export function developmentFiles(
         ...members,
         ...installedPackages(directory).filter((path) => ofTools?.has(realpathSync(path)) !== true),
       ];
-  // The package manager knows neither the variants for the workers, nor the packages that the build has added.
+  // The dependencies of these are followed too, because the package manager knows neither the variants for
+  // the workers, nor the packages that the build has added.
   kept.addInstalled([...production, ...homes]);
   const needed = new Set([...kept.directories].flatMap(ancestorsOf));
   const isLeftOut = (path: string): boolean => {
@@ -125,7 +130,10 @@ interface Program {
   readonly isBuilt: boolean;
 }
 
-/** The packages that the code, its data files, the commands and the variables use, with all that those load. */
+/**
+ * Collects the packages that the code, its data files, the commands and the variables use, with all that
+ * those load.
+ */
 function usedPackages({ directory, homes, words, code, values, tools, isBuilt }: Program): KeptPackages {
   const found = (names: readonly string[], from: readonly string[]): readonly string[] =>
     names.flatMap((name) => from.flatMap((at) => findPackage(name, at) ?? []));
@@ -180,7 +188,10 @@ function compilerOf(
   );
 }
 
-/** For the packages that only their own tool can tell apart: those of a Python environment, and of Yarn's Plug'n'Play. */
+/**
+ * Returns a notice for the development dependencies that only their own tool can tell from other packages:
+ * those of a Python environment, and of Yarn's Plug'n'Play.
+ */
 export function inseparableNotices(directory: string): readonly string[] {
   const notice = (place: string): string =>
     `any development dependencies in ${place} are packaged, because baton cannot tell them from the others`;
@@ -196,7 +207,10 @@ export function inseparableNotices(directory: string): readonly string[] {
   return isZipped && manifestOf(directory).devDependencies !== undefined ? [notice('.yarn/cache')] : [];
 }
 
-/** Tests, the configuration of tools and TypeScript count only if a command or another module loads them. */
+/**
+ * Returns the modules that the server may run. Tests, the configuration of tools and TypeScript count only if
+ * a command or another module loads them.
+ */
 function serverCode(
   directory: string,
   homes: readonly string[],
@@ -246,9 +260,12 @@ function mayLoadAny(file: string): boolean {
   });
 }
 
-/** The packages that the module imports, and the tools that it names, as a view engine or a child process. */
+/**
+ * Returns the packages that a module imports, and the tools that it names, for example as a view engine or a
+ * child process.
+ */
 function namesIn(file: string, home: string): readonly string[] {
-  // A server may import its manifest, which names all packages.
+  // A manifest is skipped: a server may import it, but it names all packages.
   if (isPython(file) || /^package(?:-lock)?\.json$/.test(basename(file))) return [];
   const { imports, resolved, texts: literals } = referencesIn(file, true);
   const texts = isScript(file) ? literals : [...literals, ...wordsOf(file)];

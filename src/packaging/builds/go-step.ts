@@ -1,4 +1,7 @@
-/** Compiles a Go module for the workers' platform. */
+/**
+ * Defines and runs the build step that compiles a Go program for the workers' platform, with the Go toolchain
+ * of this machine. Go modules, Lambda functions and the commands of processes use it.
+ */
 import { join } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
 import { OWN_PLATFORM } from '../../os/machine.ts';
@@ -9,7 +12,11 @@ import type { GoStep, WorkCopy } from './step.ts';
 /** With these tags a program needs no C library, unless one of its packages does. */
 const FLAGS = ['-trimpath', '-buildvcs=false', '-tags=netgo,osusergo'];
 
-/** @param source the main package. @param file the program's path in the work copy */
+/**
+ * Creates the step.
+ * @param source the main package
+ * @param file the program's path in the work copy
+ */
 export function goStep(directory: string, source: string, file: string, platform: string): GoStep {
   const [system, architecture] = platform.split('/');
   const variables = platform === OWN_PLATFORM ? '' : `GOOS=${system} GOARCH=${architecture} `;
@@ -23,7 +30,10 @@ export function hasGoMain(directory: string): boolean {
     .some(({ name }) => /^func main\(/m.test(readSourceText(join(directory, name))));
 }
 
-/** Runs in the project itself, where go.work and replaced modules are found. Go writes nothing there. */
+/**
+ * Runs the step. Go runs in the project itself, where go.work and replaced modules are found, but writes
+ * nothing there.
+ */
 export function buildGo({ directory, source, file, platform }: GoStep, copy: WorkCopy): Promise<void> {
   const [GOOS = '', GOARCH = ''] = platform.split('/');
   const command = ['go', 'build', ...FLAGS, '-o', join(copy.directory, file), source];

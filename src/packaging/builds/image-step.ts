@@ -1,8 +1,10 @@
 /**
- * Builds a Dockerfile on this machine, and saves the image as an archive.
+ * Defines and runs the build step for a Dockerfile (kinds/dockerfile.ts). Docker, Podman or Buildah builds
+ * the image on this machine, and saves it as an archive, which is then packaged as a local image.
  *
- * The context is the work copy, and the builder keeps its own cache. Docker ignores BUILDX_BUILDER. On a host with cgroups of both versions,
- * Podman and Buildah run with `--isolation chroot`, unless BUILDAH_ISOLATION is set.
+ * The context is the work copy, and the builder keeps its own cache. Docker is run without BUILDX_BUILDER. On
+ * a host with cgroups of both versions, Podman and Buildah run with `--isolation chroot`, unless
+ * BUILDAH_ISOLATION is set.
  */
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -24,12 +26,15 @@ const TAG_MS = 60_000;
 const SNAP_HINT =
   'fix the cause in its output below; Docker from a snap cannot read hidden directories, so it needs BATON_BUILD_CACHE=~/baton-builds';
 
-/** @throws BatonError if this machine lacks a builder or skopeo */
+/**
+ * Creates the step.
+ * @throws BatonError if this machine lacks a builder or skopeo
+ */
 export async function imageStep(project: Project, file: string): Promise<ImageStep> {
   const { workers, variables, secrets } = await project.surroundings();
   const { platform } = workers;
   const declared = readSourceText(join(project.directory, file)).match(/(?<=^ *ARG +)\w+/gim) ?? [];
-  // Without a value, the builder reads the variable.
+  // These arguments are passed without values, so the builder reads them from its variables.
   const args = [...new Set(declared)].filter(
     (name) => Object.hasOwn(variables, name) && !secrets.includes(name),
   );
@@ -45,7 +50,8 @@ export async function imageStep(project: Project, file: string): Promise<ImageSt
     ...(project.request.buildSecrets ?? []).flatMap((name) => ['--secret', `id=${name},env=${name}`]),
     ...[...args.flatMap((name) => ['--build-arg', name]), '-f', file],
   ];
-  // The builder's own proxies and authorities are the shell's, which must not get into the image. A value may have a password, so it is not shown.
+  // Variables for proxies and authorities get explicit values, because the builder's own are the shell's,
+  // which must not get into the image. A value may have a password, so it is not shown.
   const command = build.map((word) =>
     args.includes(word) && isNetworkVariable(word) ? `${word}=${variables[word]}` : word,
   );
@@ -76,8 +82,9 @@ async function buildWithoutDaemon({ command, shown }: ImageStep, tag: string, co
 }
 
 /**
- * A builder in a container keeps its result unless it gets --load, a flag that the legacy builder rejects: https://docs.docker.com/build/builders/
- * Each build has a new tag, so an earlier image cannot be saved in its place.
+ * Builds and saves the image with Docker. A builder in a container keeps its result unless it gets --load, a
+ * flag that the legacy builder rejects (https://docs.docker.com/build/builders/). Each build has a new tag,
+ * so an earlier image cannot be saved in its place.
  * @param lasting the tag that keeps the layers for the next build
  */
 async function buildWithDocker(
@@ -103,8 +110,9 @@ function isSnap(): boolean {
 }
 
 /**
- * A Dockerfile's short names mean Docker Hub, but Debian's Podman and Buildah have no default registry. They get a copy of their
- * configuration that has one. Its drop-in files still override that (containers-registries.conf.d(5)).
+ * Returns the variable that makes a Dockerfile's short names mean Docker Hub. Debian's Podman and Buildah
+ * have no default registry, so they get a copy of their configuration that has one. Its drop-in files still
+ * override that (containers-registries.conf.d(5)).
  */
 function defaultRegistry(scratch: string): Readonly<Record<string, string>> {
   const { CONTAINERS_REGISTRIES_CONF: named, REGISTRIES_CONFIG_PATH: earlierName } = process.env;
@@ -127,7 +135,10 @@ export function imageArchive(scratch: string): string {
   return join(scratch, 'image.tar');
 }
 
-/** The first one that is installed. Docker is passed over while its daemon does not answer. */
+/**
+ * Returns the builder that BATON_BUILDER names, or else the first that is installed. Docker is passed over
+ * while its daemon does not respond.
+ */
 function builderOf(shown: string, file: string): string {
   const { BATON_BUILDER: chosen = '' } = process.env;
   if (chosen !== '' && !BUILDERS.includes(chosen))

@@ -39,7 +39,10 @@ import { dropOwnPackage } from './python-own-package.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 
 const RECORD = 'inventory.json';
-/** npm, pnpm and Yarn 1 write these after the scripts of the dependencies, and before those of the project. */
+/**
+ * The files that npm, pnpm and Yarn 1 write after the scripts of the dependencies, and before those of the
+ * project.
+ */
 const LAST_WRITTEN = ['.package-lock.json', '.modules.yaml', '.yarn-integrity'];
 const PACKAGES = /(?:^|\/)(?:node_modules|\.venv)$/;
 
@@ -48,7 +51,7 @@ export interface Installation {
   readonly mirror: Mirror;
   readonly copy: WorkCopy;
   readonly steps: Steps;
-  /** The digest of its steps and inputs. */
+  /** The digest of the installation's steps and inputs. */
   readonly installed: string;
   readonly env: NodeJS.ProcessEnv;
   /** The digest of the function's variables. */
@@ -61,6 +64,7 @@ interface InstallationRecord {
   readonly variables: VariableDigests;
 }
 
+/** Brings the work copy's sources and packages up to date, for a deployment (build.ts). */
 export async function install(work: Installation): Promise<void> {
   const { entry, copy, steps, installed } = work;
   const notify = (line: string): void => void (steps.install.length > 0 && copy.notify(line));
@@ -74,7 +78,7 @@ export async function install(work: Installation): Promise<void> {
   await installAnew(work);
 }
 
-/** @returns why the installation cannot be used */
+/** Reuses the last installation, or returns the reason why that is not possible. */
 async function reuse(work: Installation): Promise<string | undefined> {
   const { entry, mirror, copy, steps, env, ofFunction, run } = work;
   const record = readRecord(entry);
@@ -132,7 +136,10 @@ async function installAnew(work: Installation): Promise<void> {
   await entry.recordInstallation({ installed, compiledWith, configuration });
 }
 
-/** @returns undefined if the output of the hooks cannot be told from the packages */
+/**
+ * Returns the traces by which the output of the project's install scripts (its hooks) is recognized, or
+ * undefined if it cannot be told from the packages.
+ */
 function hookTraces({ mirror, copy, steps }: Installation, untilMs: number): HookTraces | undefined {
   const places = (steps.hooked ?? []).map((directory) => mirror.placeOf(directory));
   const packages = places.filter((place) => place !== copy.root).map((place) => mirror.pathOf(place));
@@ -142,7 +149,10 @@ function hookTraces({ mirror, copy, steps }: Installation, untilMs: number): Hoo
   return afterMs === undefined ? undefined : { afterMs, untilMs, packages };
 }
 
-/** For `baton dev`. The function runs in the copy, so the files that it and its builds have written stay. */
+/**
+ * Does the work of `install` for `baton dev`. The function runs in the copy, so the files that it and its
+ * builds have written stay.
+ */
 export async function installInPlace(work: Installation): Promise<void> {
   const { entry, mirror, copy, steps, installed, run } = work;
   recover(work);
@@ -159,7 +169,7 @@ export async function installInPlace(work: Installation): Promise<void> {
   await mirror.write();
   removeAdditions((path) => wasSource.has(path));
   const hooks = (steps.hooks ?? []).filter((hook) => !steps.build.some(({ shown }) => shown === hook.shown));
-  // A hook may fail on its own earlier output.
+  // A hook may fail on its own earlier output, so a failure leads to a new installation.
   if (isInstalled && (await succeeds(hooks, run))) return;
   entry.state = { copied };
   removeAdditions((path) => PACKAGES.test(path) || (isInstalled && added.includes(path)));
@@ -169,7 +179,10 @@ export async function installInPlace(work: Installation): Promise<void> {
   await entry.recordInstallation({ installed, added: mirror.additions(), copied, configuration });
 }
 
-/** Only an installation is synced. A power failure may have emptied the sources that were copied since, and the caches of builds. */
+/**
+ * Repairs the copy after an interrupted build or a reboot. Only an installation is synced, so a power failure
+ * may have emptied the sources that were copied since, and the caches of builds.
+ */
 function recover({ entry, mirror, copy, steps: { caches = [] } }: Installation): void {
   restoreWorkersEnvironment(copy);
   if (entry.state.boot === bootId()) return;
@@ -185,7 +198,8 @@ async function succeeds(steps: readonly Step[], run: Installation['run']): Promi
     for (const step of steps) await run(step);
     return true;
   } catch (error) {
-    // After Ctrl-C, no installation may start.
+    // Only a failed command counts as a failure. Other errors are thrown, so that no installation starts
+    // after Ctrl-C.
     if (isBatonError(error) && error.message.includes('failed with exit code')) return false;
     throw error;
   }

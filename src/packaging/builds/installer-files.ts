@@ -1,4 +1,7 @@
-/** Finds a changed configuration file that a package's install script may read, such as `.puppeteerrc.cjs`. */
+/**
+ * Finds a changed configuration file that a package's install script may read, such as `.puppeteerrc.cjs`.
+ * installation.ts then installs the packages again, although their manifests are unchanged.
+ */
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { statOf } from '../files/source.ts';
@@ -9,13 +12,16 @@ import type { Mirror } from './mirror.ts';
 import type { WorkCopy } from './step.ts';
 
 const CONFIGURATION = /(?:^|\/)\.(?:config\/)?[^/]+$|config\.\w+$|\.(?:json[c5]?|ya?ml|toml|ini|cfg|conf)$/;
-/** A larger file is data. */
+/** A file of more bytes is taken for data, and not for configuration. */
 const MAX_BYTES = 1_048_576;
 
-/** By the absolute path of the source. */
+/** The digests of files, by the absolute path of the source. */
 export type FileDigests = Readonly<Record<string, string>>;
 
-/** Of the files at the top of the project and of its workspace, and in their `.config`. */
+/**
+ * Returns the digests of the configuration files at the top of the project and of its workspace, and in their
+ * `.config`.
+ */
 export function configurationDigests(mirror: Mirror, { root, directory }: WorkCopy): FileDigests {
   const places = new Set([root, directory].flatMap((at) => [at, join(at, '.config')]));
   const files = mirror.sourcesLike(CONFIGURATION).filter((file) => {
@@ -26,9 +32,9 @@ export function configurationDigests(mirror: Mirror, { root, directory }: WorkCo
 }
 
 /**
- * A file counts if it is named after a package with an install script, or if the code of such a package names it.
- * @param root has the installed packages
- * @returns its name
+ * Returns the name of a changed file that counts. It counts if it is named after a package with an install
+ * script, or if the code of such a package names it.
+ * @param root the directory that has the installed packages
  */
 export function changedInstallerFile(
   before: FileDigests,

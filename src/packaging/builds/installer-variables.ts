@@ -1,4 +1,7 @@
-/** Finds a changed variable that an installation may read. Most variables are for the running program, and need no new installation. */
+/**
+ * Finds a changed variable that an installation of packages may read. installation.ts then installs them
+ * again. Not every change counts, because most variables are for the running program.
+ */
 import { join } from 'node:path';
 import { ownFiles } from '../files/own-files.ts';
 import { manifestOf } from '../node/installed-packages.ts';
@@ -9,12 +12,15 @@ import { installedPackages } from './production-packages.ts';
 
 const OF_TOOLS =
   /^(?:(?:npm_config|yarn|pnpm|bun|pip|pipenv|uv|poetry|prisma|puppeteer|playwright)_|\w+flags$)/i;
-/** These differ between two terminals, or are set by the installation's step. */
+/**
+ * Matches the variables that are ignored, because they differ between two terminals, or are set by the
+ * installation's step.
+ */
 const IGNORED = /^(?:_|PATH|OLDPWD|SHLVL|CI|NODE_ENV|npm_config_(?:user_agent|loglevel|yes))$/;
 const SCRIPTS = ['preinstall', 'install', 'postinstall'];
 const CODE = /\.(?:[cm]?js|sh|py|gypi?)$/;
 
-/** By name. The values may be credentials, so they are not stored. */
+/** The digests of variables, by name. The values may be credentials, so they are not stored. */
 export type VariableDigests = Readonly<Record<string, string>>;
 
 export function variableDigests(env: NodeJS.ProcessEnv): VariableDigests {
@@ -23,8 +29,9 @@ export function variableDigests(env: NodeJS.ProcessEnv): VariableDigests {
 }
 
 /**
- * A variable counts if it configures an installer, or if an input or a package with an install script mentions it.
- * @param root has the installed packages
+ * Returns the name of a changed variable that counts. It counts if it configures an installer, or if an input
+ * or a package with an install script mentions it.
+ * @param root the directory that has the installed packages
  */
 export function changedInstallerVariable(
   before: VariableDigests,
@@ -38,7 +45,7 @@ export function changedInstallerVariable(
   return mentionedIn([...inputs, ...scriptedPackages(root).flatMap(codeOfPackage)], changed)[0];
 }
 
-/** The directories of the installed packages that have an install script. */
+/** Returns the directories of the installed packages that have an install script. */
 export function scriptedPackages(root: string): readonly string[] {
   return installedPackages(root).filter((at) => SCRIPTS.some((name) => manifestOf(at).scripts?.[name]));
 }

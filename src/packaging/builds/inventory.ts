@@ -16,23 +16,30 @@ import { NODE_LOCKS } from './package-manager.ts';
 const DIRECTORY = 'directory';
 const IN_PACKAGES = /(?:^|\/)(?:node_modules|\.venv)(?:\/|$)/;
 const OF_TOOL = /(?:^|\/)node_modules\/\.(?:cache|tmp|vite[^/]*)(?:\/|$)/;
-/** Package managers write these until they exit. */
+/** Matches the paths that package managers write until they exit. */
 const OF_MANAGER = /(?:^|\/)node_modules(?:\/\.[^/]+)?$/;
-/** Builds often write these again with the same content, as `prisma generate` does. */
+/** Matches the files that builds often write again with the same content, as `prisma generate` does. */
 const GENERATED = /(?:^|\/)node_modules\/(?:\.prisma\/|\.[^/]+$)/;
-/** Python checks bytecode against its source, and packaging leaves it out. */
+/**
+ * Matches bytecode, which is ignored here, because Python checks it against its source, and packaging leaves
+ * it out.
+ */
 const BYTECODE = /(?:^|\/)\.venv\/.*\/__pycache__$/;
 
-/** While a directory has the change time `completeAtMs`, all its entries are listed, so it need not be read. */
+/**
+ * A path with its version. While a directory has the change time `completeAtMs`, all its entries are listed,
+ * so it need not be read.
+ */
 type Listed = readonly [path: string, version: string, completeAtMs?: number];
 
 export interface Inventory {
-  /** Each directory after its content. */
+  /** The paths that the installation has added, each directory after its content. */
   readonly added: readonly Listed[];
-  /** Sources whose copies the installation has changed, such as a lock file or a generated client. */
+  /** The sources whose copies the installation has changed, such as a lock file or a generated client. */
   readonly rewritten: readonly Listed[];
 }
 
+/** The traces of the project's hooks, which are its own install scripts, such as `postinstall`. */
 export interface HookTraces {
   /** The root's hooks ran between these times. */
   readonly afterMs: number;
@@ -41,7 +48,10 @@ export interface HookTraces {
   readonly packages: readonly string[];
 }
 
-/** @returns undefined if a hook has changed installed packages, since it could not run on the original ones again */
+/**
+ * Lists the files of a new installation, for installation.ts. Returns undefined if a hook has changed
+ * installed packages, since it could not run on the original ones again.
+ */
 export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | undefined {
   const added: Listed[] = [];
   let isPatched = false;
@@ -53,7 +63,7 @@ export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | un
     isPatched ||= isRecent;
     return false;
   };
-  /** @returns whether it is listed */
+  /** Lists a path with its content, and returns whether it is listed. */
   const visit = (path: string): boolean => {
     if (BYTECODE.test(path)) return false;
     const stat = lstatSync(mirror.at(path));
@@ -73,8 +83,8 @@ export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | un
 
 /**
  * Brings the sources up to date, and removes all that is neither a source nor installed (BI1).
- * @param caches paths that stay
- * @returns a listed file that has changed or is gone (BI2)
+ * @param caches the paths that stay nevertheless
+ * @returns a listed file that has changed or is gone, if there is one (BI2)
  */
 export async function restoreInventory(
   mirror: Mirror,
@@ -101,7 +111,7 @@ export async function restoreInventory(
   return undefined;
 }
 
-/** The first listed file that has changed or is gone. */
+/** Returns the first listed file that has changed or is gone. */
 export function firstChanged(mirror: Mirror, { added }: Inventory): string | undefined {
   return added.find(([path, version]) => versionOf(mirror, path) !== version)?.[0];
 }
@@ -124,6 +134,7 @@ function versionOf(mirror: Mirror, path: string, stat = statIn(mirror, path)): s
   const { mode, size, nlink, mtimeMs, ctimeMs } = stat;
   if (stat.isFile() && (GENERATED.test(path) || !IN_PACKAGES.test(path)))
     return `${mode} ${size} ${crc32(readFileSync(mirror.at(path)))}`;
-  // pnpm and Bun link files to their stores, and each new link moves the change time.
+  // A file with several links is judged by its modification time. pnpm and Bun link files to their stores,
+  // and each new link moves the change time.
   return `${mode} ${size} ${Math.round((nlink > 1 ? mtimeMs : ctimeMs) * 1_000)}`;
 }

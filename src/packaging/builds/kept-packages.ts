@@ -1,6 +1,7 @@
 /**
- * Follows the packages that a program uses to all that they load: their dependencies, their undeclared
- * imports, and the packages that their configuration names.
+ * Collects the Node packages that stay in a program's artifact, for development-packages.ts. It follows the
+ * packages that the program uses to all that they load: their dependencies, their undeclared imports, and the
+ * packages that their configuration names.
  *
  * A build has the package manager's list of packages for production, so only a certain use adds to that.
  * Without a build, nobody has tried the program with that list, so a possible use is enough.
@@ -11,11 +12,20 @@ import { findPackage, manifestOf, packageOf } from '../node/installed-packages.t
 import { certainImports, packageNameIn, possibleLoads } from '../node/package-loads.ts';
 import { dependenciesOf } from './native-packages.ts';
 
-/** As vite.config.ts, .sequelizerc or knexfile.js. The groups have its name without an extension, and its tool. */
+/**
+ * Matches a file of configuration, such as vite.config.ts, .sequelizerc or knexfile.js. The groups have its
+ * name without an extension, and its tool.
+ */
 const CONFIGURATION = /^(([\w-]+)\.config|\.([\w-]+)rc|([a-z]+)file|[a-z]+config)(?:\.\w+)?$/;
-/** Libraries such as Babel and Hexo load these by a short name, or because they are installed. */
+/**
+ * Matches the plugins that libraries such as Babel and Hexo load by a short name, or because they are
+ * installed.
+ */
 const PLUGIN = /^@?(\w+)[-/](?:plugin|preset|loader|renderer|generator|adapter|driver)-/;
-/** It includes its compilers and their imports, none of which `next start` uses. */
+/**
+ * Next.js is not searched, because it includes its compilers and their imports, none of which `next start`
+ * uses.
+ */
 const SERVES_ITS_BUILD = 'next';
 
 export interface Project {
@@ -24,12 +34,12 @@ export interface Project {
   readonly homes: readonly string[];
   /** The directories of its development dependencies. */
   readonly tools: readonly string[];
-  /** The directories of the packages that a file of configuration imports or names. */
+  /** Returns the directories of the packages that a file of configuration imports or names. */
   readonly usedBy: (file: string) => readonly string[];
 }
 
 export class KeptPackages {
-  /** Without links. */
+  /** The directories of the packages that stay, with links resolved. */
   readonly directories: Set<string> = new Set();
   /** A used package that may load any development dependency. */
   loaderOfAny: string | undefined;
@@ -49,7 +59,10 @@ export class KeptPackages {
     );
   }
 
-  /** @param names of the packages and programs that the code and the commands use themselves */
+  /**
+   * Adds the packages that the program uses, with all that they load.
+   * @param names the names of the packages and programs that the code and the commands use themselves
+   */
   addUsed(directories: readonly string[], names: readonly string[]): void {
     for (const name of names) this.#configured.add(toolOf(name));
     const seen = new Set<string>();
@@ -61,7 +74,7 @@ export class KeptPackages {
     } while (added.length > 0);
   }
 
-  /** The program may load these by a name that is not in its code. */
+  /** Adds packages for production, which the program may load by a name that is not in its code. */
   addInstalled(directories: readonly string[]): void {
     this.#add([...directories, ...this.#unused], false);
   }
@@ -72,7 +85,7 @@ export class KeptPackages {
       if (this.directories.has(path)) continue;
       const name = packageOf(path)?.name;
       this.directories.add(path);
-      // The code of the project's own members is searched as the server's.
+      // The project's own members are not searched here, because their code is searched as the server's.
       const isOpen = name !== undefined && name !== SERVES_ITS_BUILD;
       const undeclared = isOpen ? this.#undeclared(path, name, isUsed) : [];
       (name === SERVES_ITS_BUILD && isUsed ? this.#unused : queue).push(
@@ -113,7 +126,10 @@ export class KeptPackages {
     return [...files.flatMap(usedBy), ...homes.flatMap((at) => this.#fromManifest(at)), ...plugins];
   }
 
-  /** A tool may also have its configuration in package.json, under its name. */
+  /**
+   * Returns the development dependencies that package.json names in a tool's configuration, which may be
+   * there under the tool's name.
+   */
   #fromManifest(home: string): readonly string[] {
     const manifest = manifestOf(home);
     const texts = Object.entries(manifest)
@@ -125,7 +141,10 @@ export class KeptPackages {
   }
 }
 
-/** @babel/register, drizzle-kit and tailwindcss have the configuration of babel, drizzle and tailwind. */
+/**
+ * Returns the name under which a package has its configuration. For @babel/register, drizzle-kit and
+ * tailwindcss, that is babel, drizzle and tailwind.
+ */
 function toolOf(name: string): string {
   return name.replace(/^@|[-/].*|(?<=tailwind)css/g, '');
 }

@@ -1,16 +1,20 @@
-/** Searches files for the names of variables and of other files. */
+/**
+ * Searches the text of files for the names of variables and of other files. Builds use such a mention as a
+ * sign that an install script or a build reads the variable or the file, and so must run again if that has
+ * changed.
+ */
 import { headOf, statOf } from '../files/source.ts';
 
 const READ_BYTES = 4_194_304;
 
-/** @returns the names that are a whole word in one of the files */
+/** Returns the names that are a whole word in one of the files. */
 export function mentionedIn(files: readonly string[], names: readonly string[]): readonly string[] {
   const open = new Set(names.filter((name) => /^\w+$/.test(name)));
   const pattern = new RegExp(`\\b(?:${[...open].join('|')})\\b`, 'g');
   return matchesIn(files, pattern, open);
 }
 
-/** @returns the names of files that end a quoted path in one of the files */
+/** Returns the names of files that end a quoted path in one of the files. */
 export function quotedIn(files: readonly string[], names: readonly string[]): readonly string[] {
   const open = new Set(names.filter((name) => /^[\w.-]+$/.test(name)));
   const pattern = new RegExp(`(?<=['"\`/])(?:${[...open].join('|').replaceAll('.', '\\.')})(?=['"\`])`, 'g');

@@ -1,8 +1,10 @@
 /**
- * Keeps a copy of a project's sources up to date, so that a build writes nothing into the project.
+ * Keeps a build's work copy of the project's sources up to date, so that a build (build.ts) writes nothing
+ * into the project. A source is a path in the project, and a place is its path in the copy.
  *
- * The copy has no .git, no installed packages and no .tsbuildinfo. Of earlier output, it omits only dist and the directories that the build
- * script names. Under `baton dev` the function runs in such a copy, which is built again after each change.
+ * The copy has no .git, no installed packages and no .tsbuildinfo. Of earlier output, it omits only dist and
+ * the directories that the build script names. Under `baton dev` the function runs in such a copy, which is
+ * built again after each change.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -27,17 +29,20 @@ import { entriesOf, isDependencies } from '../files/own-files.ts';
 
 /** Other work, such as a progress line, gets a turn after this many files. */
 const FILES_PER_TURN = 200;
-/** The records of tools. They describe packages or output that the copy may lack. */
+/**
+ * Matches the records of tools, which are not copied. They describe packages or output that the copy may
+ * lack.
+ */
 const TOOL_STATE = /^\.pnp\.|^install-state\.gz$|tsbuildinfo$/;
 
 export class Mirror {
   readonly #base: string;
   readonly #target: string;
-  /** By path from the base; each directory before its content. */
+  /** The sources by their path from the base, each directory before its content. */
   readonly #sources = new Map<string, Stats>();
   #trustsCopies = true;
 
-  /** @param base contains all sources, which keep their places relative to it in `target` */
+  /** @param base a directory that contains all sources, which keep their paths relative to it in `target` */
   constructor(base: string, target: string) {
     this.#base = base;
     this.#target = target;
@@ -47,7 +52,7 @@ export class Mirror {
     return join(this.#target, relative(this.#base, source));
   }
 
-  /** The reverse of {@link placeOf}. A path outside the copy is returned as it is. */
+  /** Returns the source of a place. A path outside the copy is returned as it is. */
   sourceOf(place: string): string {
     return contains(this.#target, place) ? join(this.#base, pathFrom(this.#target, place)) : place;
   }
@@ -56,12 +61,12 @@ export class Mirror {
     return this.#sources.has(pathFrom(this.#base, source));
   }
 
-  /** The place of a relative path in the copy. */
+  /** Returns the place of a relative path in the copy. */
   at(path: string): string {
     return `${this.#target}/${path}`;
   }
 
-  /** The relative path of a place in the copy. */
+  /** Returns the relative path of a place in the copy. */
   pathOf(place: string): string {
     return relative(this.#target, place);
   }
@@ -90,7 +95,7 @@ export class Mirror {
     }
   }
 
-  /** Changes when a source does. */
+  /** A hash that changes when a source does. */
   get fingerprint(): string {
     const hash = createHash('sha256');
     for (const [path, stat] of this.#sources)
@@ -98,12 +103,12 @@ export class Mirror {
     return hash.digest('hex');
   }
 
-  /** Relative paths of the copied sources. */
+  /** The relative paths of the copied sources. */
   get paths(): readonly string[] {
     return [...this.#sources.keys()];
   }
 
-  /** Relative paths of the entries in the copy that are no sources, without their content. */
+  /** Returns the relative paths of the entries in the copy that are no sources, without their content. */
   additions(): readonly string[] {
     return [...this.#sources]
       .filter(([, stat]) => stat.isDirectory())
@@ -111,7 +116,7 @@ export class Mirror {
       .filter((path) => !this.#sources.has(path));
   }
 
-  /** Absolute paths. */
+  /** Returns the absolute paths of the sources whose relative path matches. */
   sourcesLike(pattern: RegExp): readonly string[] {
     return this.paths.filter((path) => pattern.test(path)).map((path) => join(this.#base, path));
   }
@@ -121,7 +126,7 @@ export class Mirror {
     return stat && versionText(stat);
   }
 
-  /** Relative paths of the files that were written since they were copied. */
+  /** Returns the relative paths of the files that were written since they were copied. */
   changedCopies(): readonly string[] {
     return [...this.#sources].flatMap(([path, source]) => {
       const copy = source.isFile() ? lstatSync(this.at(path), { throwIfNoEntry: false }) : undefined;
@@ -129,14 +134,18 @@ export class Mirror {
     });
   }
 
-  /** The next write also replaces the files that have their source's size and time. */
+  /** Makes the next write also replace the files that have their source's size and time. */
   copyAllAgain(): void {
     this.#trustsCopies = false;
   }
 
-  /** Copies the sources that differ. @param kept relative paths whose copies stay as they are */
+  /**
+   * Copies the sources that differ from their copies.
+   * @param kept the relative paths whose copies stay as they are
+   */
   async write(kept?: ReadonlySet<string>): Promise<void> {
-    // A renamed directory brings other files to a path, and their times do not show it.
+    // The versions of the copied sources are recorded, because a renamed directory brings other files to a
+    // path, and their times do not show it.
     const record = `${this.#target}.versions`;
     const copied = new Set(this.#trustsCopies ? textOf(record).split('\0') : []);
     const versions: string[] = [];
@@ -165,20 +174,26 @@ export class Mirror {
     writeFileSync(record, versions.join('\0'));
   }
 
-  /** A link to another source leads to its copy. */
+  /** Returns the target for the copy of a link. A link to another source leads to that source's copy. */
   #linkText(link: string): string {
     const end = resolve(dirname(link), readlinkSync(link));
     return this.#sources.has(relative(this.#base, end)) ? relative(dirname(link), end) || '.' : end;
   }
 }
 
-/** A source that changed after it was copied differs, even if it has its old size and time. */
+/**
+ * Whether a copy is up to date. A source that changed after it was copied differs, even if it has its old
+ * size and time.
+ */
 function isSame(source: Stats, copy: Stats): boolean {
   if (!source.isFile()) return source.isDirectory() && copy.isDirectory();
   return source.ctimeMs < copy.ctimeMs && isAlike(source, copy);
 }
 
-/** On macOS, a path also finds the directory that had its name in other capitals. */
+/**
+ * Whether a directory's name has exactly these capitals. On macOS, a path also finds a directory whose name
+ * differs only in them.
+ */
 function hasItsCase(path: string): boolean {
   return basename(realpathSync.native(path)) === basename(path);
 }

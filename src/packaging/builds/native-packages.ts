@@ -1,4 +1,8 @@
-/** Node packages with machine code, where the workers differ from this machine. */
+/**
+ * Handles Node packages with machine code, for workers that differ from this machine. It judges whether
+ * installed packages fit the workers, and has the build step that adds the variants for their platform. It
+ * also follows the declared dependencies of installed packages.
+ */
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Surroundings } from '../kinds/project.ts';
@@ -10,31 +14,33 @@ import { misfitOf } from '../finish/misfit.ts';
 import { installedPackages } from './production-packages.ts';
 import type { ForeignPackagesStep, Step, WorkCopy } from './step.ts';
 
-/** The directories of these packages and of all that they depend on, without links. */
+/** Returns the directories of these packages and of all that they depend on, with links resolved. */
 export function withDependencies(directories: readonly string[]): ReadonlySet<string> {
   const found = new Set(directories);
   for (const from of found) for (const path of dependenciesOf(from)) found.add(path);
   return found;
 }
 
-/** The directories of the installed packages that its manifest declares. */
+/** Returns the directories of the installed packages that a package's manifest declares. */
 export function dependenciesOf(directory: string): readonly string[] {
   const { name, dependencies, optionalDependencies, peerDependencies } = manifestOf(directory);
   const names = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
-  // `prisma generate` writes the client there.
+  // `prisma generate` writes the client into this directory.
   if (name === '@prisma/client') names.push('.prisma');
   return names.flatMap((one) => findPackage(one, directory) ?? []);
 }
 
 /**
- * Packages such as sharp have an optional dependency for each platform. The workers' ones are added beside this machine's, which the build
- * needs: https://docs.npmjs.com/cli/configuring-npm/package-json#optionaldependencies
+ * Creates the step that adds the workers' variants of packages. Packages such as sharp have an optional
+ * dependency for each platform
+ * (https://docs.npmjs.com/cli/configuring-npm/package-json#optionaldependencies). The workers' ones are added
+ * beside this machine's, which the build needs.
  */
 export function foreignPackagesStep(platform: string): Step {
   return { action: 'foreign-packages', shown: `add the optional packages for ${platform}`, platform };
 }
 
-/** The optional dependencies of a package that are named for the platform, and not installed. */
+/** Returns the optional dependencies of a package that are named for the platform, and not installed. */
 function missingVariants(
   owner: string,
   platform: string,
@@ -54,7 +60,10 @@ export function isNative(path: string): boolean {
   return variants.some((one) => manifestOf(one).cpu !== undefined) || addonsOf(path).length > 0;
 }
 
-/** Whether an installed package seems to be for the workers. This only decides whether to build; ../finish checks the result. */
+/**
+ * Whether an installed package seems to be for the workers. This only decides whether to build, and
+ * machine-code.ts checks the result.
+ */
 export function runsOn(path: string, surroundings: Surroundings): boolean {
   const addons = addonsOf(path);
   if (addons.length === 0) return missingVariants(path, surroundings.workers.platform).length === 0;
@@ -64,7 +73,10 @@ export function runsOn(path: string, surroundings: Surroundings): boolean {
   });
 }
 
-/** The addons in the usual places. A package that names its systems, such as fsevents, is optional. */
+/**
+ * Returns a package's addons in the usual places. A package that names its systems, such as fsevents, is
+ * optional, so it counts as having none.
+ */
 function addonsOf(path: string): readonly string[] {
   if (manifestOf(path).os !== undefined) return [];
   const bindings = entriesOf(join(path, 'lib/binding')).map(({ name }) => `lib/binding/${name}`);
@@ -76,7 +88,7 @@ function addonsOf(path: string): readonly string[] {
 }
 
 export async function addForeignPackages({ platform }: ForeignPackagesStep, copy: WorkCopy): Promise<void> {
-  // Also those for development, since a command may run one, such as tsx.
+  // Development dependencies get their variants too, since a command may run one, such as tsx.
   const wanted = [copy.directory, ...installedPackages(copy.root)].flatMap((owner) =>
     missingVariants(owner, platform),
   );
@@ -84,7 +96,7 @@ export async function addForeignPackages({ platform }: ForeignPackagesStep, copy
   const cwd = join(copy.scratch, 'foreign');
   rmSync(cwd, { recursive: true, force: true });
   mkdirSync(cwd);
-  // Aliases, because two owners may need different versions.
+  // The variants are installed under aliases, because two packages may need different versions of one.
   const aliases = wanted.map(({ name, version }, i) => [`package-${i}`, `npm:${name}@${version}`]);
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ dependencies: Object.fromEntries(aliases) }));
   if (existsSync(join(copy.root, '.npmrc'))) cpSync(join(copy.root, '.npmrc'), join(cwd, '.npmrc'));

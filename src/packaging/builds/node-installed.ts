@@ -1,4 +1,7 @@
-/** Checks the packages that a Node project has installed against its pins and the workers' platform. */
+/**
+ * Checks the packages that a Node project has already installed against its lock file, its package.json and
+ * the workers' platform. If they do not fit, needed-steps.ts plans a build instead of deploying them.
+ */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import semver from 'semver';
@@ -13,7 +16,10 @@ import { isNative, runsOn, withDependencies } from './native-packages.ts';
 import { managerOf } from './package-manager.ts';
 import { readSourceText } from '../../config/text.ts';
 
-/** Each finds the name and the version of all packages. npm's file is JSON, whose entries have the version before any other table. */
+/**
+ * These patterns find the name and the version of all packages in a lock file. npm's file is JSON, whose
+ * entries have the version before any other table.
+ */
 const NPM_ENTRY = /node_modules\/((?:@[^/"]+\/)?[^/"]+)":\s*\{[^{}]*?"version":\s*"([^"]+)"/g;
 const LOCK_ENTRIES: Readonly<Record<string, RegExp>> = {
   'package-lock.json': NPM_ENTRY,
@@ -34,7 +40,10 @@ export function lacksImportedPackage(directory: string): boolean {
   return imports.some((path) => missing.some((name) => contains(name, path)));
 }
 
-/** @returns why the installed packages do not count; undefined if they do, or there are none */
+/**
+ * Returns the reason why the installed packages cannot be deployed, or undefined if they can, or there are
+ * none.
+ */
 export async function packagesMismatch(project: Project): Promise<string | undefined> {
   const { directory } = project;
   const installed = [...withDependencies([directory, ...membersOf(directory)])].filter(
@@ -70,7 +79,10 @@ async function lockMismatch(directory: string, installed: readonly string[]): Pr
   return undefined;
 }
 
-/** An override replaces the range of a dependency, so only the lock file can tell then. */
+/**
+ * Compares the installed versions with the ranges in package.json. An override replaces the range of a
+ * dependency, so with overrides only the lock file is checked.
+ */
 function rangeMismatch(directory: string): string | undefined {
   const root = manifestOf(workspaceOf(directory) ?? directory);
   if (['overrides', 'resolutions', 'pnpm'].some((key) => key in root)) return undefined;

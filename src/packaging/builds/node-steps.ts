@@ -1,4 +1,9 @@
-/** Installs and builds a Node project with its own package manager and lock file. */
+/**
+ * Plans the steps that install and build a Node project with its own package manager and lock file
+ * (package-manager.ts). For a member of a workspace, they install at the workspace's root, and first build
+ * the members that it depends on. The plan also lists the files on which the installation depends, so that it
+ * can be reused (installation.ts).
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -14,20 +19,29 @@ import { foreignPackagesStep } from './native-packages.ts';
 import { managerOf, NODE_LOCKS } from './package-manager.ts';
 import { commandStep, commandText, type RunOptions, type Step, type Steps } from './step.ts';
 
-/** Without a build script, these may compile the project. An installation runs them, but is not repeated when a source changes. */
+/**
+ * The scripts that may compile a project which has no build script. An installation runs them, but is not
+ * repeated when a source changes.
+ */
 const HOOKS = ['postinstall', 'prepare'];
 const NO_BUILD =
   /^(?:npx )?(?:husky|simple-git-hooks|lefthook|only-allow|patch-package|prisma generate)\b[^&;]*$/;
 const LIFE_CYCLE = ['preinstall', 'install', ...HOOKS];
-/** Whether and when an installation runs these depends on the manager and its version, so baton cannot repeat them alone. */
+/**
+ * The scripts that baton cannot repeat alone, because whether and when an installation runs them depends on
+ * the manager and its version.
+ */
 const IRREGULAR = ['preinstall', 'prepublish', 'preprepare', 'postprepare'];
 const ADDON_SOURCE = /\.(?:[ch](?:pp|xx)?|cc|hh|inc|mm?|[sS]|gypi?)$/;
 const SCRIPTS = ['build', 'heroku-postbuild', ...LIFE_CYCLE];
 const CONFIGURATION = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', 'bunfig.toml'];
 export const USUAL_OUTPUTS: readonly string[] = ['dist', 'build', 'out', '_site'];
-/** Files that an installation reads, at any depth. Prisma generates its client then. */
+/**
+ * Matches the files that an installation reads, at any depth. That includes schemas, because Prisma generates
+ * its client then.
+ */
 const INPUT = /\/package\.json$|\.(?:patch|prisma|tgz)$/;
-/** Builds need development dependencies, and nobody answers questions. */
+/** The variables of an installation. Builds need development dependencies, and nobody answers questions. */
 const INSTALL_ENV = { NODE_ENV: 'development', CI: 'true', HUSKY: '0' };
 const YARN_ENV = { YARN_NODE_LINKER: 'node-modules' };
 /** pnpm would take the results of install scripts from its store, whatever variables they have read. Version 11 has the second prefix. */
@@ -38,11 +52,14 @@ export interface NodeBuild extends Pick<RunOptions, 'env'> {
   readonly usual?: string | undefined;
   /** All that the started module imports, if that is known. */
   readonly imports?: readonly string[] | undefined;
-  /** The result is static files, so the workers' Node does not matter. */
+  /** Whether the result is static files, so that the workers' Node does not matter. */
   readonly isStatic?: boolean;
 }
 
-/** At the root of a workspace, also those of its members. */
+/**
+ * Returns the names of a directory's dependencies. At the root of a workspace, they include those of its
+ * members.
+ */
 export function declaredDependencies(directory: string): readonly string[] {
   return [directory, ...membersOf(directory)].flatMap((at) => Object.keys(manifestOf(at).dependencies ?? {}));
 }
@@ -58,7 +75,10 @@ export function hasNodePackages({ directory, packages }: Project): boolean {
   );
 }
 
-/** @throws BatonError `invalid-argument` if the workers' Node is too old for the project */
+/**
+ * Returns the steps of a Node project.
+ * @throws BatonError `invalid-argument` if the workers' Node is too old for the project
+ */
 export async function nodeSteps(project: Project, build: NodeBuild = {}): Promise<Steps> {
   const { directory } = project;
   const root = workspaceOf(directory) ?? directory;
@@ -113,7 +133,8 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
     hooked,
     build: [...memberSteps, ...own],
     withheld: [
-      // Without a lock file, the packages of all members would be resolved.
+      // The manifests of unneeded members are not copied, because without a lock file, the packages of all
+      // members would be resolved.
       ...members
         .filter((at) => lock === undefined && !needed.includes(at))
         .map((at) => join(at, 'package.json')),
@@ -126,7 +147,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
   };
 }
 
-/** The packages that a manifest names by a directory. */
+/** Returns the packages that a manifest names by a directory. */
 function localPackages(directory: string): readonly string[] {
   const { dependencies, devDependencies, optionalDependencies } = manifestOf(directory);
   return Object.values({ ...dependencies, ...devDependencies, ...optionalDependencies })
@@ -134,7 +155,10 @@ function localPackages(directory: string): readonly string[] {
     .map((path) => resolve(directory, path));
 }
 
-/** `copied`: files that become part of the installation. `hooked`: the packages whose install scripts may read any source. */
+/**
+ * Finds how an installation depends on the project's own packages. `copied` has the files that become part of
+ * it, and `hooked` the packages whose install scripts may read any source.
+ */
 function ownPackages(
   root: string,
   members: readonly string[],
@@ -145,7 +169,7 @@ function ownPackages(
   // npm links local packages, and the other managers copy them.
   const read = [...(isNpm ? [] : locals), ...(readsSources(root, IRREGULAR) ? [root] : [])];
   const linked = [...new Set([...(isNpm ? locals : []), ...members, root])];
-  // An installation compiles these without a script.
+  // An installation compiles the addons of these packages without a script.
   const addons = linked.filter((at) => existsSync(join(at, 'binding.gyp')));
   return {
     copied: [
@@ -172,7 +196,10 @@ function hookSteps(directory: string, root: string, program: string): readonly S
     .map((name) => commandStep([program, 'run', name], options));
 }
 
-/** Output that a fresh clone lacks. Few builds remove it first, so the output of a deleted source would stay. */
+/**
+ * Returns the output of earlier builds, which a fresh clone lacks, and which is not copied. Few builds remove
+ * it first, so the output of a deleted source would stay.
+ */
 function earlierOutput(directory: string): readonly string[] {
   const { scripts = {} } = manifestOf(directory);
   const words = buildScripts(directory).flatMap((name) => scripts[name]?.split(/[^\w-]+/) ?? []);
@@ -182,7 +209,10 @@ function earlierOutput(directory: string): readonly string[] {
     .filter((path) => git.ignores(path, true) && !hasTrackedFiles(path));
 }
 
-/** An ignored directory may still have committed files, such as a dist/index.html that is written by hand. */
+/**
+ * Whether Git tracks a file in a directory. An ignored one may still have committed files, such as a
+ * dist/index.html that is written by hand.
+ */
 function hasTrackedFiles(directory: string): boolean {
   // The repository's own configuration could name a monitor, which Git would run.
   const { status, stdout } = spawnSync('git', ['-c', 'core.fsmonitor=', 'ls-files'], { cwd: directory });
@@ -199,7 +229,7 @@ function buildCommands(
   return names.map((name) => [program, 'run', name]);
 }
 
-/** The names of the scripts that build a package. */
+/** Returns the names of the scripts that build a package. */
 export function buildScripts(directory: string): readonly string[] {
   const { scripts } = manifestOf(directory);
   const script = ['build', 'heroku-postbuild'].find((name) => scripts?.[name]);
@@ -207,7 +237,9 @@ export function buildScripts(directory: string): readonly string[] {
   return HOOKS.filter((name) => Boolean(scripts?.[name]) && !NO_BUILD.test(scripts?.[name] ?? ''));
 }
 
-/** This member of a workspace and those that it or the root depends on, each after its dependencies. */
+/**
+ * Returns this member of a workspace and those that it or the root depends on, each after its dependencies.
+ */
 function neededMembers(directory: string, root: string, members: readonly string[]): readonly string[] {
   const byName = new Map(members.map((at) => [manifestOf(at).name, at]));
   const seen = new Set<string>();
@@ -226,7 +258,10 @@ function neededMembers(directory: string, root: string, members: readonly string
   return [...visit(root).slice(0, -1), ...visit(directory)];
 }
 
-/** Whether a script or the code may use a development dependency. @param installed the packages whose scripts run */
+/**
+ * Whether a script or the code may use a development dependency.
+ * @param installed the packages whose scripts run
+ */
 function needsTools(directory: string, installed: readonly string[], { imports }: NodeBuild): boolean {
   const listed = Object.keys(manifestOf(directory).dependencies ?? {});
   return (
@@ -235,7 +270,10 @@ function needsTools(directory: string, installed: readonly string[], { imports }
   );
 }
 
-/** Only the lowest major version counts: projects that name an older Node run on a newer one. */
+/**
+ * Refuses workers whose Node is older than `engines.node` allows. Only the lowest major version counts,
+ * because projects that name an older Node run on a newer one.
+ */
 function demandNode({ shown, manifest }: Project, node: string): void {
   const range = manifest.engines?.node;
   if (typeof range !== 'string') return;

@@ -1,4 +1,7 @@
-/** Chooses the package manager of a Node project, in a version that reads its lock file. */
+/**
+ * Chooses the package manager of a Node project, which is npm, pnpm, Yarn or Bun, in a version that reads its
+ * lock file. node-steps.ts plans the installation with it, and tools.ts provides the program.
+ */
 import { join } from 'node:path';
 import { detect } from 'package-manager-detector/detect';
 import semver from 'semver';
@@ -11,19 +14,23 @@ interface Row {
   readonly program: string;
   /** The package that has the program. */
   readonly package: string;
-  /** The version that is installed if the project needs no other, and those that this machine may have instead. */
+  /**
+   * `usual` is the version that is installed if the project needs no other. `own` is the range that this
+   * machine may have instead.
+   */
   readonly usual: string;
   readonly own: string;
   readonly locks: readonly string[];
+  /** The arguments that install, with a lock file and without one. */
   readonly locked: readonly string[];
   readonly unlocked: readonly string[];
   readonly production: ProductionQuery;
-  /** The versions that write a lock file with this beginning. */
+  /** Returns the versions that write a lock file with this beginning. */
   readonly versionsOf?: (head: string) => string | undefined;
 }
 
 export interface Manager extends Pick<Row, 'program' | 'locks' | 'production'> {
-  /** Undefined for the npm that comes with Node. */
+  /** The program to provide. It is undefined for the npm that comes with Node. */
   readonly tool: Tool | undefined;
   /** The name of the project's lock file. */
   readonly lock: string | undefined;
@@ -31,7 +38,10 @@ export interface Manager extends Pick<Row, 'program' | 'locks' | 'production'> {
   readonly install: readonly string[];
 }
 
-/** By the format of the lock file. Yarn rewrites any other format, so `--immutable` fails. */
+/**
+ * The versions of Yarn, by the format of the lock file. Yarn rewrites any other format, so `--immutable`
+ * fails.
+ */
 const YARN_VERSIONS: Readonly<Record<string, string>> = {
   4: '2',
   5: '3.1',
@@ -40,9 +50,15 @@ const YARN_VERSIONS: Readonly<Record<string, string>> = {
   9: '4.14',
 };
 const PNPM_VERSIONS: Readonly<Record<string, string>> = { 5: '7', 6: '8' };
-/** The format's number has stayed. But a document that pins pnpm itself may come first, and a patch has only its hash, without a path. */
+/**
+ * Matches a lock file of pnpm 11 or later, whose format has the same number as before. But a document that
+ * pins pnpm itself may come first, and a patch has only its hash, without a path.
+ */
 const SINCE_PNPM_11 = /^---|\npatchedDependencies:\r?\n +\S.*: +['"]?[\da-z]+['"]?\r?\n/;
-/** pnpm lists its catalogs and overrides before the patches. */
+/**
+ * The bytes that are read of a lock file. They are many, because pnpm lists its catalogs and overrides before
+ * the patches.
+ */
 const LOCK_HEAD_BYTES = 262_144;
 
 const NPM_FLAGS = ['--no-audit', '--no-fund'];
@@ -136,7 +152,7 @@ export async function managerOf(root: string): Promise<Manager> {
   };
 }
 
-/** npm installs nothing if `devEngines` demands another version of it. */
+/** Returns the version of npm that `devEngines` demands, because any other installs nothing. */
 function demandedNpm(root: string): Tool | undefined {
   const engines = [manifestOf(root).devEngines?.packageManager].flat();
   const { version = '', onFail = 'error' } = engines.find((one) => one?.name === 'npm') ?? {};
@@ -145,7 +161,7 @@ function demandedNpm(root: string): Tool | undefined {
   return { program: 'npm', registry: 'npm', packages: [`npm@${version}`], own: version };
 }
 
-/** The range in `packageManager`, or else in `devEngines`. */
+/** Returns the range in `packageManager`, or else in `devEngines`. */
 function declaredVersions(root: string, program: string): string | undefined {
   const { packageManager, devEngines } = manifestOf(root);
   const engine = [devEngines?.packageManager].flat().find((one) => one?.name === program);

@@ -1,4 +1,8 @@
-/** The settings of pip on this machine. uv reads none of them: https://docs.astral.sh/uv/pip/compatibility/ */
+/**
+ * Has the variables with which builds run pip, and translates this machine's settings of pip into variables
+ * for uv. uv reads none of those settings itself (https://docs.astral.sh/uv/pip/compatibility/), so it would
+ * ignore the user's mirror or private index.
+ */
 import { outputOf, type Variables, type WorkCopy } from './step.ts';
 
 export const PIP_ENV: Variables = {
@@ -7,10 +11,13 @@ export const PIP_ENV: Variables = {
   PIP_USER: '0',
 };
 
-/** Sections of `pip config list`. A later one overrides an earlier one. */
+/** The sections of `pip config list`. A later one overrides an earlier one. */
 const SECTIONS = ['global', 'install', ':env:'];
 
-/** Variables with which `uv pip` uses the indexes that pip would use. The user's own variables for uv take precedence. */
+/**
+ * Returns the variables with which `uv pip` uses the indexes that pip would use. The user's own variables for
+ * uv take precedence.
+ */
 export async function pipSettingsForUv(copy: WorkCopy): Promise<Variables> {
   const listed = await outputOf(copy, ['python3', '-m', 'pip', 'config', 'list'], { cwd: '/' }).catch(
     () => '',

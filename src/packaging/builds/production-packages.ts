@@ -1,7 +1,9 @@
 /**
- * Asks a project's package manager which of the installed packages are for production. The answer lasts as long as the installation.
+ * Asks a Node project's package manager which of the installed packages are for production. A build needs the
+ * development dependencies too, so development-packages.ts uses the answer to leave them out afterwards. The
+ * answer is stored in the work copy, and lasts as long as the installation.
  *
- * npm and pnpm list them. Yarn and Bun first install them alone.
+ * npm and pnpm list those packages. Yarn and Bun first install them alone.
  */
 import { existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -12,7 +14,10 @@ import { succeeds, type ProductionQuery, type RunOptions, type WorkCopy } from '
 
 const ANSWER = 'production-packages.json';
 
-/** The directories of the packages for production, without links. Empty if no package manager has run. */
+/**
+ * Returns the directories of the packages for production, with links resolved. There are none if no package
+ * manager has run.
+ */
 export function productionPackages({ scratch }: WorkCopy): readonly string[] {
   const file = join(scratch, ANSWER);
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as string[]) : [];
@@ -37,7 +42,9 @@ export async function installAndAsk(
   writeFileSync(join(copy.scratch, ANSWER), JSON.stringify(kept));
 }
 
-/** The directories of all packages of a project and its members, also in the stores of pnpm and Bun. */
+/**
+ * Returns the directories of all packages of a project and its members, also in the stores of pnpm and Bun.
+ */
 export function installedPackages(root: string): readonly string[] {
   const packages: string[] = [];
   const directories = moduleDirectories(root);
@@ -56,12 +63,18 @@ function moduleDirectories(root: string): string[] {
   return [root, ...membersOf(root)].map((at) => join(at, 'node_modules'));
 }
 
-/** Not its path, since two installations may hoist differently. */
+/**
+ * Identifies a package by name and version. Its path would not do, since two installations may hoist
+ * differently.
+ */
 function identityOf(path: string): string {
   return `${packageOf(path)?.name}@${manifestOf(path).version}`;
 }
 
-/** npm prints the whole list, and then fails if a peer dependency is not met. */
+/**
+ * Runs the command that lists the packages. Its output counts even after a failure, because npm prints the
+ * whole list, and then fails if a peer dependency is not met.
+ */
 async function listedBy(
   command: readonly string[],
   copy: WorkCopy,
@@ -76,7 +89,10 @@ async function listedBy(
     : undefined;
 }
 
-/** The installation is removed again, because its scripts have not run. */
+/**
+ * Installs only the packages for production, and returns them. The installation is removed again, because its
+ * scripts have not run.
+ */
 async function installedBy(
   command: readonly string[],
   copy: WorkCopy,

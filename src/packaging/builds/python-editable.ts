@@ -1,6 +1,8 @@
 /**
- * Has a Python project's build backend make an editable installation, and keeps the parts of it that work on any machine: the metadata, the
- * scripts, and the paths of the modules. If the backend fails, the metadata and the scripts are written from pyproject.toml.
+ * Builds a Python project's own package, for python-own-package.ts. The project's build backend makes an
+ * editable installation, of which only the parts that work on any machine are taken: the metadata, the
+ * scripts, and the paths of the modules. If the backend fails, the metadata and the scripts are written from
+ * pyproject.toml.
  */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative } from 'node:path';
@@ -17,11 +19,17 @@ import { succeeds, type PythonPackagesStep, type WorkCopy } from './step.ts';
 /** The folders of the result: for site-packages, for the environment's programs, and for the project's directory. */
 export const PARTS = { site: 'site', bin: 'bin', generated: 'generated' } as const;
 
-/** Sorts after project.pth, so the modules that this file has made importable keep their precedence. */
+/**
+ * The file with the paths of the modules. It sorts after project.pth, so the modules which that file has made
+ * importable keep their precedence.
+ */
 const PATH_FILE = 'project_editable.pth';
-/** They describe this machine or its installer. */
+/** Matches the files of the metadata that describe this machine or its installer. */
 const LOCAL_FILES = /^(?:RECORD|WHEEL|INSTALLER|REQUESTED|direct_url\.json|uv_\w+\.json)$/;
-/** Other backends' import hooks may compile the project when it is imported. */
+/**
+ * Matches the import hook of setuptools, which is the only one that is taken. Those of other backends may
+ * compile the project when it is imported.
+ */
 const OF_SETUPTOOLS = /^__editable__/;
 const BY_PRODUCT = /\.egg-info\/|^(?:build|target)\/|\.pyc$/;
 const PLACE_OF_SITE = '.venv/lib/python/site-packages';
@@ -34,7 +42,10 @@ export interface Editable {
   readonly repository: string | undefined;
 }
 
-/** @param result an empty directory, which gets the {@link PARTS}. @returns the last words of the backend, if it has failed */
+/**
+ * Builds the package, and returns the backend's error if it has failed.
+ * @param result an empty directory, which gets the {@link PARTS}
+ */
 export async function buildEditable(editable: Editable, result: string): Promise<string | undefined> {
   const { step, own, copy } = editable;
   const installed = join(copy.scratch, 'editable-installation');
@@ -61,7 +72,10 @@ export async function buildEditable(editable: Editable, result: string): Promise
   return failure;
 }
 
-/** @throws anything but the failure of a command, such as Ctrl-C or a full disk */
+/**
+ * Returns the line of a failed command's output that has its cause.
+ * @throws any other error, such as that of Ctrl-C or a full disk
+ */
 function causeOf(error: unknown): string {
   if (!isBatonError(error, 'invalid-argument') || error.message.includes('was ended by')) throw error;
   const lines = String(error.fields['log'] ?? '').split('\n');
@@ -84,7 +98,10 @@ function removeWithEmptyParents(path: string, root: string): void {
     removeWithEmptyParents(dirname(path), root);
 }
 
-/** A work copy has no .git. For the backend it gets a clone that shares the objects, and in which no file counts as changed. */
+/**
+ * Runs some work with Git's history, which a work copy lacks. For the backend, the copy gets a clone that
+ * shares the objects, and in which no file counts as changed.
+ */
 async function withHistory({ copy, repository }: Editable, work: () => Promise<void>): Promise<void> {
   if (repository === undefined) return work();
   const clone = join(copy.scratch, 'history');
@@ -126,7 +143,10 @@ function keepPortableParts(installed: string, result: string, directory: string)
   }
 }
 
-/** https://packaging.python.org/en/latest/specifications/entry-points/#use-for-scripts */
+/**
+ * Writes the scripts and the metadata that pyproject.toml declares
+ * (https://packaging.python.org/en/latest/specifications/entry-points/#use-for-scripts).
+ */
 function writeDeclaredParts({ name, version, scripts }: OwnPackage, result: string): void {
   const named = Object.entries(scripts).filter(([script]) => script === basename(script));
   for (const [script, target] of named) {
@@ -143,7 +163,10 @@ function writeDeclaredParts({ name, version, scripts }: OwnPackage, result: stri
   writeFileSync(join(metadata, 'entry_points.txt'), `[console_scripts]\n${entries.join('')}`);
 }
 
-/** https://packaging.python.org/en/latest/specifications/recording-installed-packages/#the-record-file */
+/**
+ * Writes the list of the metadata's files
+ * (https://packaging.python.org/en/latest/specifications/recording-installed-packages/#the-record-file).
+ */
 function writeRecord(metadata: string): void {
   const names = entriesOf(metadata).flatMap((entry) => (entry.isFile() ? entry.name : []));
   const lines = [...names, 'RECORD'].sort().map((name) => `${basename(metadata)}/${name},,\n`);

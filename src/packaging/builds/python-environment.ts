@@ -1,6 +1,7 @@
 /**
- * Makes installed packages independent of this machine. A real virtual environment names its interpreter by its path, so the result only
- * looks like one: its `bin/python` is a script that starts the worker's `python3.N` with the packages.
+ * Makes the Python packages that a build has installed (python-install.ts) independent of this machine. A
+ * real virtual environment names its interpreter by its path, so the resulting `.venv` only looks like one:
+ * its `bin/python` is a script that starts the worker's `python3.N` with the packages.
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,14 +11,19 @@ import { binaryOf } from '../finish/binary.ts';
 import { scriptSource } from '../python/scripts.ts';
 
 const OF_MACHINE = /^(?:(?:de)?activate(?:\.\w+|_this\.py)?|pydoc\.bat|python[\d.]*|\u{1D70B}thon)$/iu;
-/** pip writes the second form where the interpreter's path is long. */
+/**
+ * Matches the first line of a Python script. pip writes the second form if the interpreter's path is long.
+ */
 export const FIRST_LINE: RegExp = /^#!(?:.*python.*|\/bin\/sh\n'''exec'.*\n' ''')/;
 
 export function siteOf(directory: string, version: string): string {
   return join(directory, `.venv/lib/python${version}/site-packages`);
 }
 
-/** `isUsual`: it is the version of the workers' `python3`. `isIsolated`: the packages of the machine are not seen. */
+/**
+ * Turns a directory's `.venv` into such an environment. `isUsual` is true if the version is that of the
+ * workers' `python3`, and `isIsolated` if the packages of the machine are not to be seen.
+ */
 export function writeEnvironment(
   directory: string,
   version: string,
@@ -46,12 +52,14 @@ ${isUsual ? '' : search}
 PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}$here/lib/python${version}/site-packages" exec "$python" "$@"
 `;
   for (const name of ['python', 'python3']) writeFileSync(join(bin, name), launcher, { mode: 0o755 });
-  // Python reads .pth files only in site directories.
+  // This module makes the packages' directory a site directory, because Python reads .pth files only in
+  // those.
   writeFileSync(
     join(site, 'sitecustomize.py'),
     `${isIsolated ? scriptSource('without_other_sites.py') : ''}import os, site\nsite.addsitedir(os.path.dirname(__file__))\n`,
   );
-  // A script in any directory can import the project's modules, even if the project is no package, or does not build.
+  // These paths let a script in any directory import the project's modules, even if the project is no
+  // package, or does not build.
   const roots = [
     ...(existsSync(join(directory, 'src')) ? ['../../../../src\n'] : []),
     ...(existsSync(join(directory, 'pyproject.toml')) ? ['../../../..\n'] : []),
@@ -78,14 +86,17 @@ export function makePortable(directory: string, version: string): void {
     if (!existsSync(record)) continue;
     for (const file of ['direct_url.json', 'uv_cache.json']) rmSync(join(site, name, file), { force: true });
     const lines = readFileSync(record, 'utf8').split('\n');
-    // The hash of a script covers its original first line.
+    // The lines of scripts are dropped, because the hash of a script covers its original first line.
     const isKept = (line: string): boolean =>
       !line.startsWith('../') && existsSync(join(site, line.split(',')[0] ?? ''));
     writeFileSync(record, lines.filter(isKept).join('\n'));
   }
 }
 
-/** A program that embeds Python, such as uWSGI, has this machine's paths compiled in. A script gives it those of the worker. */
+/**
+ * Wraps each program that embeds Python, such as uWSGI, which has this machine's paths compiled in. A script
+ * gives it those of the worker.
+ */
 function wrapEmbeddingPrograms(bin: string, version: string): void {
   const wrapper = `#!/bin/sh
 VIRTUAL_ENV=$(cd "\${0%/*}/.." && pwd)

@@ -1,4 +1,9 @@
-/** Build steps run on this machine. If it cannot load the workers' Python packages, a second environment takes their place meanwhile. */
+/**
+ * Gives build steps Python packages that work on this machine. The steps run here, but the work copy's
+ * `.venv` has the packages for the workers. If this machine cannot load those, because of its platform or its
+ * version of Python, a second environment takes their place while the steps run. build.ts calls
+ * `withOwnPackages`.
+ */
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
@@ -9,7 +14,7 @@ import { addOwnPackage } from './python-own-package.ts';
 import { runStep } from './run-step.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 
-/** Directories in the scratch directory, for the environment that is not in use. */
+/** These are the directories in the scratch directory for whichever environment is not in use. */
 const OWN = 'own-environment';
 const OF_WORKERS = 'workers-environment';
 
@@ -17,14 +22,20 @@ export function dropOwnEnvironment({ scratch }: WorkCopy): void {
   rmSync(join(scratch, OWN), { recursive: true, force: true });
 }
 
-/** Also repairs the work copy after an interrupted build. */
+/**
+ * Puts the workers' environment back in its place. That also repairs the work copy after an interrupted
+ * build.
+ */
 export function restoreWorkersEnvironment({ scratch, directory }: WorkCopy): void {
   if (!existsSync(join(scratch, OF_WORKERS))) return;
   rmSync(join(directory, '.venv'), { recursive: true, force: true });
   renameSync(join(scratch, OF_WORKERS), join(directory, '.venv'));
 }
 
-/** @param fallback this machine's version of Python, if it lacks the workers' */
+/**
+ * Runs some work with an environment that this machine can load.
+ * @param fallback this machine's version of Python, if it lacks the workers'
+ */
 export async function withOwnPackages(
   { install, build }: Steps,
   copy: WorkCopy,
@@ -55,7 +66,10 @@ export async function withOwnPackages(
   }
 }
 
-/** @returns false if it fails: a package may exist only for the workers, and the steps may not need it */
+/**
+ * Installs the second environment, and returns whether that has worked. A failure is only a warning, because
+ * a package may exist only for the workers, and the steps may not need it.
+ */
 async function installForThisMachine(
   steps: readonly Step[],
   version: string,

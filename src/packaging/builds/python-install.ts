@@ -1,9 +1,12 @@
 /**
- * Has a Python project's own tool install its packages. The tools need the target's interpreter. Where this machine cannot run it, the tool
- * exports its lock file with the indexes, hashes and markers, and uv installs that for the target.
+ * Runs the build steps that install a Python project's packages, with its own tool: pip, uv, Poetry or Pipenv
+ * (python-managers.ts). The target is the workers' platform and version of Python, and the tools need its
+ * interpreter. Where this machine cannot run that, the tool exports its lock file with the indexes, hashes
+ * and markers, and uv installs the export for the target.
  *
- * The exports of Poetry and Pipenv list the indexes for all packages together, so only the hashes keep out a public package with a private
- * one's name. Poetry also exports if pip's settings name a mirror, since it has no such setting.
+ * The exports of Poetry and Pipenv list the indexes for all packages together, so only the hashes keep out a
+ * public package with a private one's name. Poetry also exports if pip's settings name a mirror, since it has
+ * no such setting.
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -98,7 +101,11 @@ class Installer implements Installation {
     this.#hasLocals = hasLocals;
   }
 
-  /** @param site gets the packages; absolute, or from the work copy's directory */
+  /**
+   * Creates an installer, after looking for the target's interpreter on this machine.
+   * @param site the directory that gets the packages, as an absolute path or one from the work copy's
+   * directory
+   */
   static async of(
     target: PythonTarget,
     copy: WorkCopy,
@@ -113,7 +120,9 @@ class Installer implements Installation {
     return new Installer(target, copy, hasLocals, site, target.platform === OWN_PLATFORM ? facts : []);
   }
 
-  /** With pip where it can install for the workers, and else with uv, which can for any platform. */
+  /**
+   * Installs with pip where that can install for the workers, and else with uv, which can for any platform.
+   */
   pip(words: readonly string[]): Promise<void> {
     if (this.python === undefined || !this.#hasPip) return this.uvPip(words);
     const command = [this.python, '-m', 'pip', 'install', '--no-compile', '--target', this.#site, ...words];
@@ -130,7 +139,8 @@ class Installer implements Installation {
         : ['--python', this.python];
     const file = words.includes('-r') ? words[words.indexOf('-r') + 1] : undefined;
     const lines = file === undefined ? [] : includedFiles(resolve(cwd, file)).flatMap(linesOf);
-    // An index in a file outranks pip's settings, but not uv's variables.
+    // If a file names an index, pip's settings are not passed on. That index outranks them, but would not
+    // outrank uv's variables.
     const hasIndex = lines.some((line) => /^(?:-i|--index-url|--no-index)\b/.test(line));
     const env = hasIndex ? {} : await pipSettingsForUv(this.copy);
     const target = ['--target', resolve(this.copy.directory, this.#site)];
@@ -160,7 +170,10 @@ class Installer implements Installation {
     }
   }
 
-  /** uv builds a local package again only if its manifest changes: https://docs.astral.sh/uv/concepts/cache/#dynamic-metadata */
+  /**
+   * The flag that makes uv build local packages again. Otherwise it does so only if their manifest changes
+   * (https://docs.astral.sh/uv/concepts/cache/#dynamic-metadata).
+   */
   get refresh(): readonly string[] {
     return this.#hasLocals ? ['--refresh'] : [];
   }

@@ -1,8 +1,10 @@
 /**
- * Checks installed Python packages against a project's pins and the workers' platform.
+ * Checks the Python packages that are already installed, in the project's environment or on this machine,
+ * against the project's pins and the workers' platform. If they do not fit, python-steps.ts plans an
+ * installation instead of deploying the project as it is.
  *
- * An environment whose interpreter the workers may lack is installed again. For a remote cluster, only an interpreter in /usr/bin counts as
- * present.
+ * An environment whose interpreter the workers may lack is installed again too. For a remote cluster, only an
+ * interpreter in /usr/bin counts as present.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
@@ -17,15 +19,22 @@ import { needsInstallation, normalizedName, ownPackageOf } from './python-projec
 import type { Requirements } from './python-requirements.ts';
 import { isInRange } from './python-versions.ts';
 
-/** Parts of the tags of wheels: https://packaging.python.org/en/latest/specifications/platform-compatibility-tags/ */
+/**
+ * These patterns match parts of the tags of wheels
+ * (https://packaging.python.org/en/latest/specifications/platform-compatibility-tags/).
+ */
 const TAG_SYSTEMS: Readonly<Record<string, RegExp>> = { linux: /^(?:many)?linux/, darwin: /^macosx/ };
 const TAG_PROCESSORS: Readonly<Record<string, RegExp>> = {
   amd64: /(?:x86_64|universal2)$/,
   arm64: /(?:aarch64|arm64|universal2)$/,
 };
-/** Another host has only its distribution's Python in the same place. */
+/**
+ * Matches the place of a Linux distribution's own Python, which is the only one that another host has in the
+ * same place.
+ */
 const OF_DISTRIBUTION = /^(?:\/usr)?\/bin\//;
 
+/** An installed Python package. */
 export interface Distribution {
   readonly name: string;
   readonly version: string;
@@ -33,7 +42,10 @@ export interface Distribution {
   readonly path: string;
 }
 
-/** @param environment its path from the project's directory. @returns why it does not count; undefined if it does */
+/**
+ * Returns the reason why the project's environment cannot be deployed, or undefined if it can.
+ * @param environment its path from the project's directory
+ */
 export async function environmentMismatch(
   project: Project,
   environment: string,
@@ -63,7 +75,10 @@ export async function environmentMismatch(
   );
 }
 
-/** `uv run` would install the project again after such a change. An environment without it counts if the project can do without. */
+/**
+ * Returns a reason if the environment's copy of the project's own package is outdated, as `uv run` would find
+ * too. An environment without that package counts if the project can do without.
+ */
 function ownPackageMismatch(
   project: Project,
   environment: string,
@@ -84,7 +99,10 @@ function ownPackageMismatch(
   return `${environment} has ${name} ${present.version}, and pyproject.toml has version ${version}`;
 }
 
-/** @param home the directory of the interpreter that made the environment at `root` */
+/**
+ * Whether the workers have the interpreter of an environment.
+ * @param home the directory of the interpreter that made the environment at `root`
+ */
 function haveInterpreter({ isRemote, isJailed, workers }: Surroundings, root: string, home: string): boolean {
   const link = join(root, 'bin/python');
   const program = existsSync(link) ? realpathSync(link) : link;
@@ -96,7 +114,10 @@ function haveInterpreter({ isRemote, isJailed, workers }: Surroundings, root: st
   return isJailed !== true || paths.every((path) => visible.some((place) => path.startsWith(`${place}/`)));
 }
 
-/** The same for the packages of this machine's `python3`, which the workers must have too. */
+/**
+ * Returns the reason why the packages of this machine's `python3` do not count, or undefined if they do. The
+ * workers must then have them too.
+ */
 export async function hostMismatch(
   project: Project,
   requirements: Requirements,
@@ -111,7 +132,11 @@ export async function hostMismatch(
   return pinMismatch('this machine', installed, requirements);
 }
 
-/** The first of each name, as Python finds them: https://packaging.python.org/en/latest/specifications/recording-installed-packages/ */
+/**
+ * Returns the packages in these directories
+ * (https://packaging.python.org/en/latest/specifications/recording-installed-packages/). Of several with one
+ * name, the first counts, as in Python.
+ */
 export function distributionsIn(sites: readonly string[]): readonly Distribution[] {
   const found = new Map<string, Distribution>();
   for (const site of sites)
@@ -124,7 +149,7 @@ export function distributionsIn(sites: readonly string[]): readonly Distribution
   return [...found.values()];
 }
 
-/** The first distribution whose wheel has machine code for another platform only. */
+/** Returns the first package whose wheel has machine code for another platform only. */
 export function foreignDistribution(
   installed: readonly Distribution[],
   platform: string,
@@ -141,7 +166,10 @@ export function foreignDistribution(
   });
 }
 
-/** A package may have several pins, each with its marker. */
+/**
+ * Returns a reason if an installed version fits none of its pins. A package may have several, each with its
+ * marker.
+ */
 function pinMismatch(
   owner: string,
   installed: readonly Distribution[],
@@ -159,7 +187,7 @@ function pinMismatch(
 }
 
 function hostSites(): readonly string[] {
-  // In the project, a version manager would follow .python-version.
+  // Python does not run in the project, where a version manager would follow .python-version.
   const { stdout } = spawnSync('python3', ['-c', scriptSource('interpreter.py')], {
     cwd: '/',
     encoding: 'utf8',

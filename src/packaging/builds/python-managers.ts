@@ -1,4 +1,8 @@
-/** The commands of uv, Poetry and Pipenv that install a project into `.venv`. */
+/**
+ * Has the commands with which uv, Poetry and Pipenv install a project's packages into `.venv`, for
+ * python-install.ts. If this machine can run the workers' Python, a tool usually installs by itself.
+ * Otherwise it exports its lock file, and uv installs that for the workers.
+ */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
@@ -15,7 +19,10 @@ const EXPORTING_POETRY: Tool = {
   packages: [...POETRY.packages, 'poetry-plugin-export'],
 };
 const PIPENV: Tool = { program: 'pipenv', registry: 'pypi', packages: ['pipenv>=2024'], own: '>=2024' };
-/** Poetry caches an index by its name, which another project may have given to another index. */
+/**
+ * Poetry locks without its cache, because it caches an index by its name, which another project may have
+ * given to another index.
+ */
 const POETRY_LOCK = ['poetry', 'lock', '--no-cache'];
 const POETRY_ENV = {
   POETRY_NO_INTERACTION: '1',
@@ -34,7 +41,7 @@ const PIPENV_ENV = {
 export interface Installation {
   readonly copy: WorkCopy;
   readonly target: PythonTarget;
-  /** The path of the target's interpreter. Undefined: this machine cannot run it. */
+  /** The path of the target's interpreter, or undefined if this machine cannot run it. */
   readonly python: string | undefined;
   /** The flags with which uv builds local packages again. */
   readonly refresh: readonly string[];
@@ -58,7 +65,8 @@ export async function installWithUv(installation: Installation, source: string):
     const flags = ['--no-install-project', ...refresh];
     return installation.uv(['sync', ...choice, ...flags, ...interpreter], { env });
   }
-  // This format has the address of each file, and paths from the directory of uv.lock.
+  // The export uses the format pylock.toml, which has the address of each file, and paths from the directory
+  // of uv.lock.
   const root = dirname(join(copy.directory, source));
   const file = join(root, 'pylock.baton.toml');
   await installation.uv(['export', '--quiet', ...choice, '--no-emit-project', '--output-file', file]);
@@ -94,7 +102,10 @@ export async function installWithPoetry(installation: Installation): Promise<voi
   }
 }
 
-/** Poetry installs no outdated lock file. An update in the work copy may add and remove packages, but must keep all versions and hashes. */
+/**
+ * Updates an outdated lock file in the work copy, because Poetry does not install one. The update may add and
+ * remove packages, but must keep all versions and hashes.
+ */
 async function updatePoetryLock(copy: WorkCopy, options: RunOptions): Promise<void> {
   const file = join(copy.directory, 'poetry.lock');
   const before = lockedPackages(file);
@@ -138,7 +149,9 @@ export async function installWithPipenv(installation: Installation, source: stri
   await installExport(installation, await outputOf(copy, ['pipenv', 'requirements', '--hash'], options));
 }
 
-/** Pipenv fails without a Pipfile, or without these keys of its lock file, although they select no package. */
+/**
+ * Adds a Pipfile and the keys of its lock file without which Pipenv fails, although they select no package.
+ */
 function completePipenvFiles(directory: string): void {
   if (!existsSync(join(directory, 'Pipfile'))) writeFileSync(join(directory, 'Pipfile'), '');
   const lock = readData(directory, 'Pipfile.lock') as { readonly _meta?: object };
@@ -146,19 +159,22 @@ function completePipenvFiles(directory: string): void {
   writeFileSync(join(directory, 'Pipfile.lock'), JSON.stringify({ develop: {}, ...lock, _meta: meta }));
 }
 
-/** An export lists its indexes for all packages. uv takes the pinned version from any of them, and the hashes select the locked file. */
+/**
+ * Installs an export, which lists its indexes for all packages. uv takes the pinned version from any of them,
+ * and the hashes select the locked file.
+ */
 async function installExport(installation: Installation, lines: string): Promise<void> {
   const file = join(installation.copy.scratch, 'requirements.txt');
   writeFileSync(file, lines, { mode: 0o600 });
   try {
     await installation.uvPip(['--no-deps', '--index-strategy', 'unsafe-best-match', '-r', file]);
   } finally {
-    // It may have the passwords of indexes.
+    // The file may have the passwords of indexes.
     rmSync(file);
   }
 }
 
-/** The tools need an environment even to lock or export. @returns its path */
+/** Creates an empty environment, which the tools need even to lock or export, and returns its path. */
 async function createEnvironment({ copy, python = 'python3' }: Installation): Promise<string> {
   const path = join(copy.directory, '.venv');
   await copy.run([python, '-m', 'venv', '--without-pip', path]);

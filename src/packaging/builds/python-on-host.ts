@@ -1,4 +1,8 @@
-/** Decides whether a Python project runs with this machine's packages, and so needs no installation. */
+/**
+ * Decides whether a Python project without an environment runs with the packages of this machine's `python3`.
+ * python-steps.ts then plans no installation, unless their versions or their platform do not fit
+ * (python-installed.ts).
+ */
 import { spawnSync } from 'node:child_process';
 import { basename, relative } from 'node:path';
 import { isOnPath } from '../../os/machine.ts';
@@ -11,14 +15,18 @@ import { scriptSource } from '../python/scripts.ts';
 import { namesOf, type Requirements } from './python-requirements.ts';
 import { programsIn } from '../programs/shell-line.ts';
 
-/** A fresh clone lacks a module in its first files, so the others need not be parsed. */
+/**
+ * The files that are parsed at once. A fresh clone lacks a module in its first files, so the others need not
+ * be parsed.
+ */
 const FILES_PER_PROBE = 50;
 
 type Missing = readonly [packages: readonly string[], lacksModule: boolean];
 type Imports = 'imports' | 'requiredImports';
 
 /**
- * A listed package that is missing does not count if neither the code nor the command names it, such as a test runner.
+ * Whether this machine has the packages that the project needs. A listed package that is missing does not
+ * count if neither the code nor the command names it, such as a test runner.
  * @param line the start command, without a server that has a fallback
  * @param counted which imports must be there
  */
@@ -41,7 +49,7 @@ export function runsOnHost(
   const calls = programsIn(line.toLowerCase());
   const words = new Set(calls.flatMap((call) => call.words).flatMap((word) => [word, ...word.split(/\W+/)]));
   const [program = 'python'] = calls[0]?.words ?? [];
-  // A shell script may start any of them.
+  // A shell script or an unknown program may start any of the missing packages.
   const isOpaque =
     [...words].some((word) => word.endsWith('.sh')) ||
     (!program.includes('/') && !program.includes('.') && !program.startsWith('python') && !isOnPath(program));
@@ -54,7 +62,10 @@ function lacksDjangoPackage(directory: string, names: readonly string[]): boolea
   return lookUp(directory, names, [])?.[0].some((name) => name !== 'gunicorn') === true;
 }
 
-/** A file that cannot be parsed counts as a missing import. @returns undefined if this machine has no Python */
+/**
+ * Returns the listed packages that this machine lacks, and whether an import is missing. A file that cannot
+ * be parsed counts as a missing import. The result is undefined if this machine has no Python.
+ */
 function missingOnHost(
   directory: string,
   listed: readonly string[],
@@ -80,14 +91,14 @@ function missingOnHost(
   }
 }
 
-/** @returns undefined if this machine has no Python */
+/** Asks this machine's Python for packages and modules. Returns undefined if there is no Python. */
 function lookUp(
   directory: string,
   packages: readonly string[],
   modules: readonly string[],
 ): Missing | undefined {
   const { status, stdout } = spawnSync('python3', ['-c', scriptSource('missing.py'), directory], {
-    // In the project, a version manager would follow .python-version.
+    // Python does not run in the project, where a version manager would follow .python-version.
     cwd: '/',
     input: JSON.stringify([packages, modules]),
     encoding: 'utf8',
@@ -96,8 +107,9 @@ function lookUp(
 }
 
 /**
- * The project's Python files without its tests, and the names by which its own modules may be imported.
- * @param locals packages that are imported only after their installation
+ * Returns the project's Python files without its tests, and the names by which its own modules may be
+ * imported.
+ * @param locals the packages that are imported only after their installation
  */
 function ownCode(
   directory: string,

@@ -1,6 +1,8 @@
 /**
- * Adds a Python project's own package to its environment, after the dependencies. It has a cache of its own, so that a change of the code
- * leaves their installation alone, and runs the backend only if it may change the result.
+ * Adds a Python project's own package to its environment, after the dependencies, so that its scripts and its
+ * metadata exist. build.ts calls this, and python-editable.ts builds the package. The result has a cache of
+ * its own, so that a change of the code leaves the installation of the dependencies alone. The build backend
+ * runs only if it may change the result.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,12 +20,12 @@ import type { PythonPackagesStep, WorkCopy } from './step.ts';
 
 const RESULT = 'own-package';
 const RECORD = 'record.json';
-/** Static metadata may include these. */
+/** Matches the files that static metadata may include. */
 const DESCRIPTIONS = /^(?:readme|licen[cs]e|copying|notice|authors|pyproject\.toml|setup\.cfg)/i;
 
 interface Recorded {
   readonly ofManifests: string;
-  /** Undefined: the result depends only on the manifests. */
+  /** The digest of the sources, or undefined if the result depends only on the manifests. */
   readonly ofSources: string | undefined;
   readonly failure: string | undefined;
 }
@@ -31,9 +33,9 @@ interface Recorded {
 export interface OwnPackageWork {
   readonly step: PythonPackagesStep;
   readonly copy: WorkCopy;
-  /** Changes when the installation of the dependencies is for other steps or inputs. */
+  /** A digest that changes with the steps and inputs that install the dependencies. */
   readonly installed: string;
-  /** Changes when a source or a variable of the function does. */
+  /** A digest that changes when a source or a variable of the function does. */
   readonly sources: string;
   readonly begin: (work: string) => void;
 }
@@ -42,7 +44,10 @@ export function dropOwnPackage({ scratch }: WorkCopy): void {
   rmSync(join(scratch, RESULT), { recursive: true, force: true });
 }
 
-/** Does nothing unless the step names the project. */
+/**
+ * Builds the package unless it is cached, and adds it to the environment. It is added only if the step names
+ * the project.
+ */
 export async function installOwnPackage({
   step,
   copy,
@@ -97,7 +102,10 @@ function recordIn(result: string): Recorded | undefined {
   }
 }
 
-/** Also the names of the packages, by which a backend finds the modules. */
+/**
+ * Returns the content of the files that describe the package, and the directories of its Python packages, by
+ * whose names a backend finds the modules.
+ */
 function descriptionsIn(directory: string): readonly string[] {
   const files = entriesOf(directory).filter((entry) => entry.isFile() && DESCRIPTIONS.test(entry.name));
   const packages = ownFiles(directory).files.filter((file) => basename(file) === '__init__.py');
@@ -111,7 +119,7 @@ function repositoryOf(directory: string): string | undefined {
   return ancestorsOf(directory).find((at) => statOf(join(at, '.git')) !== undefined);
 }
 
-/** Changes with the commit and its nearest tag. */
+/** Returns a text that changes with the commit and its nearest tag. */
 function historyOf(repository: string): string {
   const words = ['describe', '--tags', '--long', '--always'];
   return String(spawnSync('git', words, { cwd: repository }).stdout);

@@ -1,4 +1,9 @@
-/** Reads how a Python project describes its own package: https://packaging.python.org/en/latest/specifications/pyproject-toml/ */
+/**
+ * Reads how a Python project describes its own package
+ * (https://packaging.python.org/en/latest/specifications/pyproject-toml/), and decides whether the project
+ * needs that package installed. Most applications run from their directory, but some use the scripts or the
+ * metadata that only an installation creates. python-steps.ts plans accordingly.
+ */
 import { basename, join, relative } from 'node:path';
 import { isMap } from '../../lib/objects.ts';
 import { factOf } from '../files/file-facts.ts';
@@ -15,20 +20,20 @@ import { commandText } from './step.ts';
 const READS_METADATA =
   /\bimportlib[._]metadata\b|\bfrom importlib import [^\n]*\bmetadata\b|\bpkg_resources\b/;
 const QUERY = /(?:version|metadata|distribution)\(\s*['"]?([\w.-]+)/g;
-/** Some applications have a setup.py that prepares their database. */
+/** Matches a real setup script. Some applications have a setup.py that prepares their database instead. */
 const IS_SETUP_SCRIPT = /^\s*(?:from|import) (?:setuptools|distutils)\b/m;
 
 export interface OwnPackage {
-  /** Undefined: only its build backend knows it. The same holds for the version. */
+  /** The package's name, or undefined if only its build backend knows it. The same holds for the version. */
   readonly name: string | undefined;
   readonly version: string | undefined;
-  /** Name → `module:function`. */
+  /** The package's scripts, from their names to `module:function`. */
   readonly scripts: Readonly<Record<string, string>>;
-  /** Its metadata may come from any source, and not only from pyproject.toml. */
+  /** Whether its metadata may come from any source, and not only from pyproject.toml. */
   readonly isDynamic: boolean;
 }
 
-/** @returns undefined unless the project's tool would install the project itself */
+/** Returns the project's own package, or undefined unless its tool would install the project itself. */
 export function ownPackageOf(directory: string): OwnPackage | undefined {
   const file = manifestIn(directory);
   const declared = (key: string): unknown =>
@@ -52,7 +57,10 @@ export function ownPackageOf(directory: string): OwnPackage | undefined {
   return { name, version, scripts: Object.fromEntries(scripts), isDynamic };
 }
 
-/** Without a build system, uv installs no project. Poetry does, and so does pip when it is asked to. */
+/**
+ * Whether the project's tool installs the project itself. Without a build system, uv does not. Poetry does,
+ * and so does pip when it is asked to.
+ */
 function isInstalledByTool(directory: string, file: unknown): boolean {
   const choice = valueAt(file, 'tool', 'uv', 'package') ?? valueAt(file, 'tool', 'poetry', 'package-mode');
   if (typeof choice === 'boolean') return choice;
@@ -98,12 +106,14 @@ function readersOfMetadata(directory: string): readonly string[] {
     .filter((file) => factOf('metadata', file, () => READS_METADATA.test(codeOf(file))));
 }
 
-/** https://packaging.python.org/en/latest/specifications/name-normalization/ */
+/**
+ * Normalizes a package's name (https://packaging.python.org/en/latest/specifications/name-normalization/).
+ */
 export function normalizedName(name: string): string {
   return name.toLowerCase().replaceAll(/[-_.]+/g, '-');
 }
 
-/** An installation reports a file that does not parse. */
+/** Reads pyproject.toml, and ignores an invalid one, because an installation reports that. */
 function manifestIn(directory: string): unknown {
   try {
     return readData(directory, 'pyproject.toml');

@@ -1,4 +1,8 @@
-/** The packages that a Python project asks for, and the tool that installs them. */
+/**
+ * Reads the packages that a Python project asks for, and chooses the tool that installs them: pip, uv, Poetry
+ * or Pipenv. The result serves only baton's decisions, such as whether an environment is up to date. For the
+ * installation, the tool reads its own files.
+ */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { parse } from 'smol-toml';
@@ -12,13 +16,13 @@ export const PYTHON_LOCKS: readonly string[] = ['uv.lock', 'poetry.lock', 'Pipfi
 
 export type PythonManager = 'pip' | 'uv' | 'poetry' | 'pipenv';
 
-/** For decisions only. The project's tool reads its own files. */
+/** One package that a project asks for. */
 export interface Requirement {
-  /** In lower case. Empty for a path or a URL without a name. */
+  /** The package's name in lower case. It is empty for a path or a URL without a name. */
   readonly name: string;
-  /** Such as `>=1.2,<2`. Empty: any version. */
+  /** The allowed versions, such as `>=1.2,<2`. If it is empty, any version is allowed. */
   readonly range: string;
-  /** It has a marker, so it may not apply to the workers. */
+  /** Whether it has a marker, so that it may not apply to the workers. */
   readonly isConditional: boolean;
   /** A local package's path, as it is written. */
   readonly path?: string | undefined;
@@ -31,16 +35,19 @@ export interface Requirements {
   readonly listed: readonly Requirement[];
   /** The versions of the lock file, or of the files of constraints. */
   readonly pinned: readonly Requirement[];
-  /** Absolute paths of the packages that are installed from local files. */
+  /** The absolute paths of the packages that are installed from local files. */
   readonly locals: readonly string[];
 }
 
 export interface LockedPackage extends Requirement {
-  /** Those of its files. Only Poetry's are read. */
+  /** The hashes of its files. Only Poetry's are read. */
   readonly hashes: readonly unknown[];
 }
 
-/** @returns undefined if the project lists no packages. @throws BatonError `invalid-argument` if a file does not parse */
+/**
+ * Returns a project's requirements from the first file that has some, or undefined if it lists no packages.
+ * @throws BatonError `invalid-argument` if a file does not parse
+ */
 export function requirementsOf(directory: string): Requirements | undefined {
   const has = (name: string): boolean => existsSync(join(directory, name));
   const project = readData(directory, 'pyproject.toml');
@@ -75,7 +82,10 @@ export function requirementsOf(directory: string): Requirements | undefined {
   return requirements(directory, isOfUv ? 'uv' : 'pip', 'pyproject.toml', own, sources);
 }
 
-/** @param source a path from the directory. @returns undefined if the file is missing or empty */
+/**
+ * Reads a file such as requirements.txt, and returns undefined if it is missing or empty.
+ * @param source its path from the directory
+ */
 export function requirementsFile(directory: string, source: string): Requirements | undefined {
   const first = join(directory, source);
   const inFiles = (files: readonly string[]): readonly Requirement[] =>
@@ -104,12 +114,15 @@ function requirements(
   return { manager, source, listed, pinned, locals };
 }
 
-/** The list in the table `project`: https://packaging.python.org/en/latest/specifications/pyproject-toml/ */
+/**
+ * Returns the dependencies in the table `project` of pyproject.toml
+ * (https://packaging.python.org/en/latest/specifications/pyproject-toml/).
+ */
 export function standardDependencies(directory: string): readonly string[] {
   return listAt(readData(directory, 'pyproject.toml'), 'project', 'dependencies').map(String);
 }
 
-/** The project's own lock file, or that of the workspace that has it as a member. */
+/** Returns the project's own uv.lock, or that of the workspace that has it as a member. */
 function uvLockOf(directory: string): string | undefined {
   const [own, ...above] = ancestorsOf(directory).map((place) => join(place, 'uv.lock'));
   if (own !== undefined && existsSync(own)) return own;
@@ -118,7 +131,7 @@ function uvLockOf(directory: string): string | undefined {
   return above.filter(existsSync).find((lock) => lockedPackages(lock).some((one) => isOwn(lock, one)));
 }
 
-/** The packages in uv.lock or poetry.lock. */
+/** Returns the packages in uv.lock or poetry.lock. */
 export function lockedPackages(file: string): readonly LockedPackage[] {
   return listAt(readData(dirname(file), basename(file)), 'package').map((one) => {
     const source = tableAt(one, 'source');
@@ -134,7 +147,7 @@ export function lockedPackages(file: string): readonly LockedPackage[] {
   });
 }
 
-/** A line as in requirements.txt: https://pip.pypa.io/en/stable/reference/requirement-specifiers/ */
+/** Parses a line as in requirements.txt (https://pip.pypa.io/en/stable/reference/requirement-specifiers/). */
 function requirementIn(line: string): Requirement {
   const [, name = '', range = ''] =
     /^([a-z\d][\w.-]*)(?![\w.+:/-])\s*(?:\[.*?\])?\s*\(?((?:[<>=!~]=*\s*[\w.*+!]+[\s,]*)*)/i.exec(line) ?? [];
@@ -142,7 +155,7 @@ function requirementIn(line: string): Requirement {
   return { name: name.toLowerCase(), range: range.trim(), isConditional: line.includes(';'), path };
 }
 
-/** An entry in a table of Poetry, Pipenv or uv. Poetry takes a list for several conditions. */
+/** Parses an entry in a table of Poetry, Pipenv or uv. Poetry takes a list for several conditions. */
 function entryOf([name, entry]: readonly [string, unknown]): Requirement {
   const conditions = ['markers', 'platform', 'python', 'sys_platform'];
   return {
@@ -153,12 +166,12 @@ function entryOf([name, entry]: readonly [string, unknown]): Requirement {
   };
 }
 
-/** The names of distributions, in lower case. */
+/** Returns the names of the listed packages, in lower case. */
 export function namesOf({ listed }: Requirements): readonly string[] {
   return listed.map(({ name }) => name).filter(Boolean);
 }
 
-/** A file of requirements, and those that it includes with -r and -c. */
+/** Returns a file of requirements, and those that it includes with -r and -c. */
 export function includedFiles(
   first: string,
   option: RegExp = /^(?:-[rc]|--requirement|--constraint)[ =]*(\S+)/,

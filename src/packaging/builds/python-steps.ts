@@ -1,4 +1,8 @@
-/** Plans the installation of a Python project's packages for the workers' interpreter. */
+/**
+ * Plans the installation of a Python project's packages for the workers' interpreter. The rows of the table
+ * of kinds (table.ts) call this, directly or through needed-steps.ts. The steps may also add a server such as
+ * gunicorn, and collect Django's static files. python-install.ts carries out the installation.
+ */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { OWN_PLATFORM, thisMachine } from '../../os/machine.ts';
@@ -24,19 +28,20 @@ import { NO_STEPS, withReason, type PythonTarget, type Step, type Steps } from '
 const HINT =
   'fix the cause in its output below; if an old package does not compile, name an older Python in .python-version; if the workers have these packages, add --no-build';
 const COMMANDS = { uv: 'uv sync', poetry: 'poetry install', pipenv: 'pipenv sync' };
-/** Packages in one note. */
+/** The most packages that one note names. */
 const NAMED = 5;
 const CONFIGURATION = ['uv.toml', 'poetry.toml'];
 
 export interface PythonNeeds {
-  /** Packages that start the application; they are added unless the project lists them. */
+  /** The packages that start the application. They are added unless the project lists them. */
   readonly servers?: readonly string[];
   /** The command that starts it without a build. */
   readonly line?: string;
 }
 
 /**
- * No steps if the project lists no packages, or if its own environment or this machine has them, in the pinned versions and for the workers.
+ * Returns the steps of a Python project. It needs no dependencies installed if it lists none, or if its own
+ * environment or this machine has them, in the pinned versions and for the workers.
  * @throws BatonError `invalid-argument` if the workers have no fitting Python
  */
 export async function pythonSteps(
@@ -95,13 +100,17 @@ export async function pythonSteps(
   });
 }
 
-/** For a project that has no dependencies to install, and no environment. This one has only its own package, and sees those of the machine. */
+/**
+ * Returns the steps for a project that has no dependencies to install, but may need its own package. The new
+ * environment has only that, and sees the packages of the machine.
+ */
 async function ownPackageSteps(project: Project): Promise<Steps> {
   const { directory } = project;
   const own = project.mayBuild ? ownPackageOf(directory) : undefined;
   if (own === undefined || (pythonEnvironment(directory) !== undefined && !project.isBuildAsked))
     return NO_STEPS;
-  // The work copy would lack the Node packages of a project in both languages.
+  // A project in both languages is built only if it must be, because the work copy would lack its Node
+  // packages.
   const isWanted = project.has('package.json')
     ? needsInstallation(project, own)
     : project.isBuildAsked || gainsByInstallation(directory, own);
@@ -123,7 +132,10 @@ async function ownPackageSteps(project: Project): Promise<Steps> {
   return { ...NO_STEPS, install: [step], withheld: [join(directory, '.python-version')] };
 }
 
-/** The packages for a build command, such as a site generator. They run on this machine, and not on the workers. */
+/**
+ * Returns the steps that install the packages for a build command, such as a site generator. Those run on
+ * this machine, and not on the workers.
+ */
 export async function pythonToolSteps(project: Project): Promise<Steps> {
   const { directory } = project;
   const requirements = requirementsOf(directory) ?? requirementsFile(directory, 'docs/requirements.txt');
@@ -195,7 +207,8 @@ function installation(
       ...unused.map((name) => `${source} is used, and ${name} is not`),
       ...unpinnedNotes(requirements),
     ],
-    // pyenv would select that version, here and on a worker, and fail if it is missing.
+    // This file is not copied, because pyenv would select its version, here and on a worker, and fail if that
+    // is missing.
     withheld: [root, directory].map((at) => join(at, '.python-version')),
   };
 }

@@ -1,11 +1,15 @@
 /**
- * Compares versions of Python packages: https://packaging.python.org/en/latest/specifications/version-specifiers/
- * The result only decides whether the tool of a project installs again, so pre-releases need no order.
+ * Compares the versions of Python packages with their pins, for python-installed.ts
+ * (https://packaging.python.org/en/latest/specifications/version-specifiers/). The result only decides
+ * whether the project's tool installs again, so pre-releases need no order.
  */
 
 const CLAUSE = /(===?|!=|~=|[<>]=?|[~^])?\s*v?(\d+(?:\.\d+)*)(\.\*)?([\w.+!-]*)/g;
 
-/** @param range also with Poetry's operators: https://python-poetry.org/docs/dependency-specification/ */
+/**
+ * Whether a version is in a range, which may also use Poetry's operators
+ * (https://python-poetry.org/docs/dependency-specification/).
+ */
 export function isInRange(version: string, range: string): boolean {
   return range
     .split(/\|+/)

@@ -1,4 +1,8 @@
-/** Runs one command of a build. It ends when baton does. */
+/**
+ * Runs one command of a build on this machine, for build.ts. The last line of its output is shown as
+ * progress, and the end of the output becomes part of the error if it fails. The command and its children end
+ * when baton does.
+ */
 import { spawn } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 import { BatonError } from '../../lib/errors.ts';
@@ -8,7 +12,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const KEPT_CHARS = 16_384;
 const SHOWN_LINES = 30;
 const DISK_FULL = /no space left on device|disk quota exceeded/i;
-/** npm only warns of a file that it could not unpack. */
+/** Matches npm's warning of a file that it could not unpack for lack of space. npm does not fail then. */
 const INCOMPLETE = /TAR_ENTRY_ERROR (?:ENOSPC|EDQUOT)/;
 
 export interface CommandPlace {
@@ -17,25 +21,28 @@ export interface CommandPlace {
   readonly shown?: string | undefined;
   readonly hint: string | undefined;
   readonly onOutput: ((text: string) => void) | undefined;
-  /** Called with the last line of the output so far. */
+  /** A listener for the last line of the output so far. */
   readonly onLine: (line: string) => void;
   /** Removes secrets from the output. */
   readonly mask?: (text: string) => string;
 }
 
-/** @throws BatonError `invalid-argument` with the command and the end of its output; `io` if a disk is full */
+/**
+ * Runs a command to its end.
+ * @throws BatonError `invalid-argument` with the command and the end of its output; `io` if a disk is full
+ */
 export async function runCommand(
   command: readonly string[],
   { cwd, env, shown = commandText(command), hint, onOutput, onLine, mask = (text) => text }: CommandPlace,
 ): Promise<void> {
   const [program = '', ...args] = command;
-  // In a process group of its own, so that its children can be ended with it.
+  // The command gets a process group of its own, so that its children can be ended with it.
   const child = spawn(program, args, { cwd, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   const kill = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
     } catch {
-      // All of them have exited.
+      // All processes of the group have exited.
     }
   };
   const onSignal = (signal: NodeJS.Signals): void => {
@@ -44,7 +51,8 @@ export async function runCommand(
   };
   for (const signal of SIGNALS) process.once(signal, onSignal);
   process.once('exit', kill);
-  // A process that it left running would hold the pipes open.
+  // The group is ended when the command exits, because a process that it left running would keep the pipes
+  // open.
   child.once('exit', kill);
   let output = '';
   let isIncomplete = false;

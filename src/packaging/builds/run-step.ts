@@ -1,4 +1,7 @@
-/** Carries out one step of a plan. */
+/**
+ * Carries out one step of a build in its work copy. Steps are plain data (step.ts), so that a plan can show
+ * them without running anything. This file maps each type of step to the code that runs it.
+ */
 import { join } from 'node:path';
 import { unreachable } from '../../lib/assert.ts';
 import { collectStatic } from './django.ts';
@@ -9,7 +12,10 @@ import { installAndAsk } from './production-packages.ts';
 import { installPythonPackages, installPythonServers } from './python-install.ts';
 import type { Step, WorkCopy } from './step.ts';
 
-/** @throws BatonError `invalid-argument` with the command that failed */
+/**
+ * Runs a step.
+ * @throws BatonError `invalid-argument` with the command that failed
+ */
 export function runStep(step: Step, copy: WorkCopy): Promise<void> {
   switch (step.action) {
     case 'command': {

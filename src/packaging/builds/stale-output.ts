@@ -1,8 +1,10 @@
 /**
- * Finds output of an earlier build that is older than the sources, or lacks the function's variables. It compares modification times, as make does.
+ * Finds output of the user's own earlier build that is older than the sources, or lacks the function's
+ * variables. Such a project is built again instead of being deployed as it is (needed-steps.ts,
+ * own-build.ts). Age is judged by modification times, as make does.
  *
- * Output is dist, build, out, _site, .next, .output, a compiled Go, Java or Rust program, and generated code that Git ignores or the build
- * script names.
+ * Output is dist, build, out, _site, .next, .output, a compiled Go, Java or Rust program, and generated code
+ * that Git ignores or the build script names.
  */
 import { basename, dirname, join, relative } from 'node:path';
 import { GitIgnore } from '../files/git-ignore.ts';
@@ -15,29 +17,34 @@ import { mentionedIn } from './mentions.ts';
 import { withDependencies } from './native-packages.ts';
 import { buildScripts, USUAL_OUTPUTS } from './node-steps.ts';
 
-/** Frameworks write to hidden directories. These files show the time of their last build. */
+/** The files that show the time of the last build, for frameworks that write to hidden directories. */
 const HIDDEN_OUTPUTS = ['.next/BUILD_ID', '.output/server/index.mjs'];
 const GENERATED = /\.(?:[cm]?js|css|html)$/;
 const NO_SOURCE =
   /^(?:\.|baton\.ya?ml$|Procfile$|Dockerfile$|README|CHANGELOG|LICENSE)|(?:^|\/)(?:tests?|__tests__|e2e|coverage)\/|\.(?:test|spec)\.\w+$|\.(?:log|db|sqlite3?|tsbuildinfo)$/;
-/** These are also shipped with a finished build. */
+/**
+ * Matches the files that are also shipped with a finished build, and so do not show that there are sources.
+ */
 const BESIDE_OUTPUT = /^(?:[^/]*\.(?:json|lockb?|ya?ml)|server\.[cm]?js|(?:public|static)\/.*)$/;
-/** Bundlers read these hidden files, which Git often ignores. */
+/** Matches the hidden files that bundlers read, and that Git often ignores. */
 const SETTINGS =
   /^\.(?:env(?:\.(?!example|sample|template|test|development).+)?|(?:babel|swc|postcss|browserslist|parcel)rc.*)$/;
-/** Frameworks put the variables with these prefixes into their output. */
+/** Matches the variables that frameworks put into their output. */
 const PUBLIC_VARIABLE = /^(?:VITE|REACT_APP|VUE_APP|GATSBY|NEXT_PUBLIC|EXPO_PUBLIC)_/;
-/** Without one of these, a name such as PUBLIC_KEY or PUBLIC_URL is a server's own variable. */
+/**
+ * Matches the frameworks that use the prefix PUBLIC_. Without one, a name such as PUBLIC_KEY or PUBLIC_URL is
+ * a server's own variable.
+ */
 const READS_BARE_PUBLIC = /^(?:astro$|react-scripts$|@sveltejs\/kit$|@rsbuild\/)|\bqwik\b/;
 const TEXT = /\.(?:[cm]?[jt]sx?|html?|vue|svelte|astro|ejs|njk|sh)$/;
 const CONFIGURATION = /\.config\.|\/(?:Makefile|gulpfile\.\w+|webpack\.[^/]+)$/;
 const READ_BYTES = 65_536;
 
 /**
- * The packages of the workspace that the project depends on count too.
- * @param entries absolute paths of the modules that are started
- * @param withSettings hidden files such as .env count as sources
- * @returns the reason for a build; undefined if no output is stale, or there are no sources to build it from
+ * Returns the reason for a build of a Node project, or undefined if no output is stale, or there are no
+ * sources to build it from. The packages of the workspace that the project depends on count too.
+ * @param entries the absolute paths of the modules that are started
+ * @param withSettings whether hidden files such as .env count as sources
  */
 export function staleOutput(
   directory: string,
@@ -64,9 +71,9 @@ export function hasOutput(directory: string, entries: readonly string[]): boolea
 }
 
 /**
- * Output in the directory was built without the function's variables.
+ * Returns the reason for a build if that may read one of the function's variables, because the output in the
+ * directory was built without them.
  * @param ofFunction returns their names, and is called only if the output could depend on them
- * @returns the reason for a build, if that may read one
  */
 export async function missedVariable(
   directory: string,
@@ -107,7 +114,7 @@ function isPublic(directory: string, variable: string): boolean {
   return Object.keys({ ...dependencies, ...devDependencies }).some((name) => READS_BARE_PUBLIC.test(name));
 }
 
-/** TypeScript's compiler alone reads none. */
+/** Whether a project's build may read variables. TypeScript's compiler alone reads none. */
 function readsVariables(directory: string): boolean {
   return (
     buildScripts(directory).length > 0 &&
@@ -115,7 +122,7 @@ function readsVariables(directory: string): boolean {
   );
 }
 
-/** The lines of the build's scripts, and the files that they run. */
+/** Returns the lines of the build's scripts, and the files that they run. */
 function buildCode(directory: string): {
   readonly lines: readonly string[];
   readonly run: readonly string[];
@@ -128,7 +135,10 @@ function buildCode(directory: string): {
   return { lines, run };
 }
 
-/** @param program its path from the directory of a Go module. @returns the reason for a build */
+/**
+ * Returns the reason for a build if a Go program is older than its sources.
+ * @param program its path from the directory of the Go module
+ */
 export function staleGoProgram(directory: string, program: string): string | undefined {
   const file = join(directory, program);
   if (statOf(file)?.isFile() !== true || headOf(file).startsWith('#!')) return undefined;
@@ -138,9 +148,10 @@ export function staleGoProgram(directory: string, program: string): string | und
 }
 
 /**
- * For Maven, Gradle and Cargo, which keep sources in directories named src.
- * @param manifest such as pom.xml. @param outputs absolute paths
- * @returns the reason for a build; undefined if the output is up to date, or there are no sources to build it from
+ * Returns the reason for a build with Maven, Gradle or Cargo, which keep sources in directories named src. It
+ * is undefined if the output is up to date, or there are no sources to build it from.
+ * @param manifest a file such as pom.xml
+ * @param outputs the absolute paths of the built files
  */
 export function staleCompiled(
   directory: string,
@@ -157,7 +168,10 @@ export function staleCompiled(
 }
 
 interface PackageFiles {
-  /** Groups of files. A build need not rewrite all files of a group. */
+  /**
+   * The output, in groups of files. Only the newest of a group counts, because a build need not rewrite all
+   * of them.
+   */
   readonly outputs: readonly (readonly string[])[];
   readonly sources: readonly string[];
   readonly isBuildable: boolean;

@@ -1,50 +1,60 @@
-/** The steps of a build, and the work copy in which they run. */
+/**
+ * Defines the steps of a build, and the work copy in which they run. The plan of a project (kind.ts) has
+ * `Steps`: some that install packages, which can be reused, and some that build. A step is plain data, and
+ * run-step.ts carries it out. The work copy is a copy of the project's sources in the build cache (build.ts).
+ */
 import { isBatonError } from '../../lib/errors.ts';
 import { shellWord } from '../files/source.ts';
 import type { Requirements } from './python-requirements.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
-/** A program that ./tools.ts provides. */
+/** A program that a build needs, such as a package manager. tools.ts provides it. */
 export interface Tool {
   readonly program: string;
   readonly registry: 'npm' | 'pypi';
-  /** As the registry's client takes them, such as `pnpm@10` or `uv>=0.9`. */
+  /** The packages to install, as the registry's client takes them, such as `pnpm@10` or `uv>=0.9`. */
   readonly packages: readonly string[];
-  /** The program on this machine's PATH is used if its version is in this range of npm's. Default: never. */
+  /**
+   * A range in npm's syntax. The program on this machine's PATH is used if its version is in it, and without
+   * a range never.
+   */
   readonly own?: string;
 }
 
 export interface RunOptions {
-  /** Names the command in an error. Default: its words. */
+  /** The command's name in an error. The default is its words. */
   readonly shown?: string | undefined;
-  /** Default: the function's directory in the work copy. */
+  /** The working directory. The default is the function's directory in the work copy. */
   readonly cwd?: string;
   readonly env?: Variables;
   /** A directory that comes first on its PATH. */
   readonly programs?: string;
-  /** For the error if the command fails. */
+  /** The hint of the error if the command fails. */
   readonly hint?: string | undefined;
-  /** Gets the standard output, which is then not shown as progress or in an error. */
+  /** A listener for the standard output, which is then not shown as progress or in an error. */
   readonly onOutput?: ((text: string) => void) | undefined;
 }
 
-/** The paths are absolute, and in the build cache. */
+/** The work copy of a build. Its paths are absolute, and in the build cache. */
 export interface WorkCopy {
   /** The copy of the function's directory. */
   readonly directory: string;
   /** The copy of `Steps.root`. */
   readonly root: string;
-  /** For files that are not packaged. It stays between builds. */
+  /** A directory for files that are not packaged. It stays between builds. */
   readonly scratch: string;
   /** Prints a fact that the user should know. */
   notify(line: string): void;
-  /** @throws BatonError `invalid-argument` with the command and the end of its output */
+  /**
+   * Runs a command.
+   * @throws BatonError `invalid-argument` with the command and the end of its output
+   */
   run(command: readonly string[], options?: RunOptions): Promise<void>;
 }
 
 interface Shown {
-  /** As the plan shows it. */
+  /** The step's text in the plan. */
   readonly shown: string;
 }
 
@@ -54,9 +64,9 @@ export type ProductionQuery = { readonly list: readonly string[] } | { readonly 
 export interface CommandStep extends Shown, Pick<RunOptions, 'env' | 'hint'> {
   readonly action: 'command';
   readonly command: readonly string[];
-  /** Its working directory, as a path from `Steps.root`. Default: the function's directory. */
+  /** The working directory, as a path from `Steps.root`. The default is the function's directory. */
   readonly place?: string;
-  /** Set if it installs Node packages. */
+  /** This is set if the command installs Node packages (production-packages.ts). */
   readonly production?: ProductionQuery;
 }
 
@@ -74,16 +84,16 @@ export interface PythonTarget {
 
 export interface PythonPackagesStep extends Shown, Pick<Requirements, 'source'> {
   readonly action: 'python-packages';
-  /** Undefined: the environment gets no dependencies. */
+  /** The tool that installs the dependencies, or undefined if the environment gets none. */
   readonly manager: Requirements['manager'] | undefined;
   /** The absolute path of the project, if its own package is installed too (./python-own-package.ts). */
   readonly project?: string | undefined;
   readonly target: PythonTarget;
-  /** Some packages are built from local files. */
+  /** Whether some packages are built from local files. */
   readonly hasLocals: boolean;
-  /** The target is the workers' `python3`. */
+  /** Whether the target is the workers' `python3`. */
   readonly isUsual: boolean;
-  /** The environment does not see the packages of the machine. */
+  /** Whether the environment does not see the packages of the machine. */
   readonly isIsolated: boolean;
 }
 
@@ -95,7 +105,7 @@ export interface PythonServersStep extends Shown {
 
 export interface CollectStaticStep extends Shown {
   readonly action: 'collect-static';
-  /** Their names. */
+  /** The names of the secrets that the build does not get. */
   readonly secrets: readonly string[];
 }
 
@@ -114,7 +124,7 @@ export interface ImageStep extends Shown {
   readonly command: readonly string[];
 }
 
-/** Plain data, which ./run-step.ts carries out. */
+/** One step of a build. */
 export type Step =
   | CommandStep
   | ForeignPackagesStep
@@ -125,26 +135,35 @@ export type Step =
   | ImageStep;
 
 export interface Steps {
-  /** They run again only if they or the inputs have changed. */
+  /**
+   * The steps that install packages. They run again only if the last installation cannot be reused
+   * (installation.ts).
+   */
   readonly install: readonly Step[];
-  /** Absolute paths of manifests and lock files. They need not exist. */
+  /**
+   * The absolute paths of the files that the installation depends on, such as manifests and lock files. They
+   * need not exist.
+   */
   readonly inputs: readonly string[];
-  /** The installation's scripts that may read any source. They run instead of an installation that is kept. */
+  /** The installation's scripts that may read any source. They run again if the installation is reused. */
   readonly hooks?: readonly Step[];
-  /** Absolute paths of the packages that have such scripts. */
+  /** The absolute paths of the packages that have such scripts. */
   readonly hooked?: readonly string[];
   readonly build: readonly Step[];
-  /** The commands, and the scripts that they run, get this package manager by its name. */
+  /** The package manager that the commands, and the scripts that they run, get by its name. */
   readonly manager?: Tool | undefined;
   /** The directory that is copied, if it is above the function's: the root of a workspace. */
   readonly root?: string;
-  /** Absolute paths of further sources, outside that directory. */
+  /** The absolute paths of further sources, outside that directory. */
   readonly outside?: readonly string[];
-  /** Absolute paths of files that are not copied. */
+  /** The absolute paths of files that are not copied. */
   readonly withheld?: readonly string[];
-  /** Paths from the function's directory that stay between builds. They hold caches that do not depend on earlier output. */
+  /**
+   * The paths from the function's directory that stay between builds. They are caches that do not depend on
+   * earlier output.
+   */
   readonly caches?: readonly string[];
-  /** Facts for the plan. */
+  /** The notes that the plan shows. */
   readonly notes?: readonly string[];
 }
 
@@ -154,7 +173,7 @@ export function hasSteps({ install, build }: Steps): boolean {
   return install.length + build.length > 0;
 }
 
-/** False for a Python environment without dependencies. */
+/** Whether a step installs Python dependencies. It is false for an environment without any. */
 export function installsPythonPackages(step: Step): boolean {
   return step.action === 'python-packages' && step.manager !== undefined;
 }
@@ -179,14 +198,17 @@ export function joinedSteps(all: readonly Steps[]): Steps {
   };
 }
 
-/** @param reason why the project's own installation or output does not count; undefined: it has none */
+/**
+ * Adds to the steps' notes why the project's own installation or output is not used.
+ * @param reason undefined if the project has none
+ */
 export function withReason(reason: string | undefined, steps: Steps): Steps {
   return reason === undefined
     ? steps
     : { ...steps, notes: [reason, ...(steps.notes ?? []), '--no-build takes the directory as it is'] };
 }
 
-/** Runs a command. @returns its standard output */
+/** Runs a command, and returns its standard output. */
 export async function outputOf(
   copy: WorkCopy,
   command: readonly string[],
@@ -210,7 +232,10 @@ export function commandStep(
   return { action: 'command', shown: commandText(command), command, ...options };
 }
 
-/** @throws BatonError `io` if a disk is full */
+/**
+ * Whether a command succeeds.
+ * @throws BatonError `io` if a disk is full
+ */
 export function succeeds(command: Promise<void>): Promise<boolean> {
   return command.then(
     () => true,

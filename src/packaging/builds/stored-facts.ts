@@ -1,4 +1,8 @@
-/** Stores the facts about a project's files and parts in the build cache. A deployment works without them, so no error here stops it. */
+/**
+ * Loads and saves the facts about a project's files (file-facts.ts) and about the parts of its artifact
+ * (parts.ts), which speed up its next deployment. They are one file in the build cache. A deployment works
+ * without them, so no error here stops it.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -13,7 +17,8 @@ import { cacheDirectory, CacheEntry, entryPath } from './cache.ts';
 const FACTS = 'facts';
 
 /**
- * An artifact of one part leaves nothing in the cache.
+ * Runs `pack` with the project's stored facts, and saves the new ones. An artifact that is a single archive
+ * leaves nothing in the cache.
  * @param project an absolute path
  */
 export async function withStoredFacts(
@@ -22,7 +27,8 @@ export async function withStoredFacts(
   pack: () => Promise<Packaged>,
 ): Promise<Packaged> {
   if (destination === undefined) return pack();
-  // Another baton may read files differently, and another zlib may give a part another digest.
+  // The facts count only for these versions, because another baton may read files differently, and another
+  // zlib may give a part another digest.
   const version = `${destination.batonVersion} ${process.versions.zlib}`;
   const facts = new Facts(ignoresCaches() ? [] : load(project, version));
   const packaged = await facts.during(pack);
@@ -48,7 +54,7 @@ function load(project: string, version: string): FactList {
 
 function store(project: string, version: string, facts: FactList | undefined): void {
   try {
-    // This also marks the entry as used.
+    // Opening the entry also marks it as used.
     const { path } = new CacheEntry(project, FACTS);
     if (facts === undefined) return;
     const json = JSON.stringify(facts);

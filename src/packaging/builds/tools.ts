@@ -1,4 +1,8 @@
-/** Provides the programs that install a project's packages. A missing one is installed into the build cache, outside any project. */
+/**
+ * Provides the programs that install a project's packages, such as pnpm, uv and Poetry. This machine's own
+ * program is used if its version fits. Otherwise the program is installed from npm or PyPI into the build
+ * cache, outside any project.
+ */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import semver from 'semver';
@@ -12,7 +16,7 @@ import { commandText, outputOf, type Tool, type WorkCopy } from './step.ts';
 export const UV: Tool = { program: 'uv', registry: 'pypi', packages: ['uv>=0.9'], own: '>=0.9' };
 
 /**
- * @returns the absolute path of the program, which has printed its version
+ * Returns the absolute path of a tool's program, after checking that it prints its version.
  * @throws BatonError `invalid-argument` if it cannot be installed, or does not run
  */
 export async function toolPath(tool: Tool, copy: WorkCopy): Promise<string> {
@@ -40,7 +44,7 @@ export async function toolPath(tool: Tool, copy: WorkCopy): Promise<string> {
   });
 }
 
-/** The same work copy, in which commands and their scripts find the tool by its name. */
+/** Returns the same work copy, in which commands and their scripts find the tool by its name. */
 export async function withTool(tool: Tool, copy: WorkCopy): Promise<WorkCopy> {
   const path = await toolPath(tool, copy);
   // The directory of this machine's own program is on the PATH already.
@@ -62,7 +66,10 @@ async function ownProgram({ program, own }: Tool, copy: WorkCopy): Promise<strin
   return semver.satisfies((await versionOf(path, copy)) ?? '', own) ? path : undefined;
 }
 
-/** An empty file also exits with 0, so only a printed version shows that a program runs. */
+/**
+ * Returns the version that a program prints. Only that shows that it runs, because an empty file also exits
+ * with 0.
+ */
 async function versionOf(path: string, copy: WorkCopy): Promise<string | undefined> {
   try {
     return /\d+\.\d+\.\d+/.exec(await outputOf(copy, [path, '--version'], { cwd: '/' }))?.[0];
@@ -72,7 +79,10 @@ async function versionOf(path: string, copy: WorkCopy): Promise<string | undefin
   }
 }
 
-/** Bun and pnpm put their program in place with an install script, which npm 12 runs only if `allowScripts` names the package. */
+/**
+ * Installs a tool with npm. Bun and pnpm put their program in place with an install script, which npm 12 runs
+ * only if `allowScripts` names the package.
+ */
 async function installFromNpm({ packages }: Tool, home: string, copy: WorkCopy): Promise<void> {
   const allowScripts = Object.fromEntries(packages.map((one) => [one.replace(/(?<=.)@.*/, ''), true]));
   writeFileSync(join(home, 'package.json'), JSON.stringify({ private: true, allowScripts }));
@@ -81,13 +91,19 @@ async function installFromNpm({ packages }: Tool, home: string, copy: WorkCopy):
   await copy.run(['npm', 'install', '--prefix', home, ...flags, ...packages], { cwd: home });
 }
 
-/** The lines of the project's .npmrc that replace the public registry. Such a project does not share its tools with the others. */
+/**
+ * Returns the lines of the project's .npmrc that replace the public registry. Such a project does not share
+ * its tools with the others.
+ */
 function registrySettings({ root }: WorkCopy): string {
   const lines = linesOf(join(root, '.npmrc')).filter((line) => /^(?:registry\s*=|\/\/|_auth)/.test(line));
   return lines.some((line) => line.startsWith('registry')) ? lines.join('\n') : '';
 }
 
-/** uv is one file, which pip fetches. The other tools get a virtual environment each. */
+/**
+ * Installs a tool from PyPI. uv is one file, which pip fetches. The other tools get a virtual environment
+ * each.
+ */
 async function installFromPypi({ program, packages }: Tool, home: string, copy: WorkCopy): Promise<void> {
   if (program === UV.program)
     return copy.run(['python3', '-m', 'pip', 'install', '--target', home, ...packages], {

@@ -1,4 +1,8 @@
-/** Finds the names to which a file of variables or of configuration gives a value. */
+/**
+ * Finds the names to which a file of variables or of configuration gives a value. private-rules.ts compares
+ * them with the names of the function's secrets, because a file that sets a secret stays out of the artifact.
+ * One set of patterns covers .env, JSON, YAML, TOML and the like, without parsing them.
+ */
 import type { Stats } from 'node:fs';
 import { basename } from 'node:path';
 import { factOf } from './file-facts.ts';
@@ -6,56 +10,70 @@ import { hasSecretName, isCodeOrPage, isTemplate, isVariableFile } from './secre
 import { headTextOf } from './source.ts';
 
 const VALUES_BYTES = 1_048_576;
-/** A longer file is data. */
+/** The bytes that are read of a file of configuration. A longer file is data. */
 const CONFIGURATION_BYTES = 131_072;
 const CONFIGURATION =
   /(?:\.(?:json[c5]?|ya?ml|toml|ini|conf|cfg|properties|sh|service)|\/(?:Docker|Container|Make)file|\/\.\w+rc)$/;
-/** Lock files have no settings, and translations have names such as PASSWORD for their labels. */
+/**
+ * Matches the files that are skipped. Lock files have no settings, and translations have names such as
+ * PASSWORD for their labels.
+ */
 const NO_CONFIGURATION =
   /(?:-lock|shrinkwrap)\.\w+$|\/(?:_?locales?|i18n|l10n|lang(?:uage)?s?|translations?|messages)\/(?:[^/]+\/)?[^/]+$/;
-/** Variables in another format, as gcloud and SAM take them. */
+/** Matches files of variables in another format, as gcloud and SAM take them. */
 const VARIABLE_DATA = /(?:^|\.)env\.(?:json|ya?ml|toml)$/;
-/** `NAME=value` or `"NAME": value`, also as an item of a list. The value ends with its line, and is not consumed. */
+/**
+ * Matches `NAME=value` or `"NAME": value`, also as an item of a list. The value ends with its line, and is
+ * not consumed.
+ */
 const ASSIGNMENT =
   /(?:^|[,[]|(?<!\$)\{)[ \t]*(?:(?:export|ENV|-)[ \t]+|Environment=)?["']?(\w+)["']?[ \t]*[=:][ \t]*(?=(.{0,300}))/gm;
-/** As Kubernetes, ECS and Render list variables. */
+/** Matches a variable in the form in which Kubernetes, ECS and Render list them. */
 const NAME_AND_VALUE = /\b(?:name|key)"?:[ \t]*["']?(\w+)["']?,?\s+"?value"?:[ \t]*(.{0,300})/g;
 const EMPTY = /^["']?(?:\$\{?\w+\}?)?["']?,?[ \t]*(?:[ \t]#.*)?$/;
-/** A reference, a template's expression, a nested structure, or no text. */
+/** Matches a value that is a reference, a template's expression, a nested structure, or no text. */
 const NOT_LITERAL =
   /^(?:$|[{[!*`]|\$[A-Za-z_(]|%\(|(?:op|vault|ssm|arn|env|secret):|ENC\[|\/run\/secrets\/|(?:null|true|false|~|string)$)|\$\{|\{\{|[:/@]\$[A-Z_]/;
 const PLACEHOLDER =
   /^(?:<.*>|.*\.\.\.|\*+|todo|tbd)$|xxx|change.?(?:me|this)|replace.?(?:me|this|with)|placeholder|(?:^|[\W_])your[\W_]|[\W_]here$/i;
-/** These are placeholders only in a file such as .env.example. */
+/** Matches the values that are placeholders only in a file such as .env.example. */
 const EXAMPLE =
   /^(?:none|secret|password|example|dummy)$|\/\/(?:user(?:name)?:pass(?:word)?@|(?:localhost|127\.0\.0\.1)(?::\d+)?(?:\/|$))/i;
 
-/** The names in a file of variables, except those without a value. */
+/** Returns the names in a file of variables, except those without a value. */
 export function variablesIn(file: string, stat: Stats): readonly string[] {
   return namesIn(file, Math.min(stat.size, VALUES_BYTES), (_, rest) => !EMPTY.test(rest));
 }
 
-/** Any value counts in a file that is meant for them. Elsewhere, a reference, a label or a placeholder does not. */
+/**
+ * Returns the names to which a file gives a value. Any value counts in a file that is meant for values.
+ * Elsewhere, a reference, a label or a placeholder does not.
+ * @param place where the project has the file, which differs from `file` behind a link or in a work copy
+ */
 export function namesSetIn(file: string, stat: Stats, place: string): readonly string[] {
   const isExample = isTemplate(place);
   const isOfValues = isMeantForValues(file, stat, place);
   if (isOfValues && !isExample && !place.endsWith('.sh')) return variablesIn(file, stat);
   const plain = place.replace(/\.(?:example|sample|template|dist)$/, '');
   if (!isOfValues && (!CONFIGURATION.test(plain) || NO_CONFIGURATION.test(place))) return [];
-  // A key such as "name" or "token" has its own meaning in most formats.
+  // In other files, only a name in capitals or with an underscore counts, because a key such as "name" or
+  // "token" has its own meaning in most formats.
   const counts = (name: string, rest: string): boolean =>
     (isOfValues || /^[A-Z][A-Z\d]+$|[^_]_/.test(name)) && isValue(name, rest, isExample);
   const read = (): readonly string[] => namesIn(file, Math.min(stat.size, CONFIGURATION_BYTES), counts);
   return factOf(`names set as ${basename(place)}`, file, read, stat);
 }
 
-/** Whether it has the name of a file of secrets, such as secrets.json, or is a file of variables. */
+/** Whether a file has the name of a file of secrets, such as secrets.json, or is a file of variables. */
 export function isMeantForValues(file: string, stat: Stats, place: string): boolean {
   if (isCodeOrPage(place)) return false;
   return isVariableFile(file, stat, place) || hasSecretName(place) || VARIABLE_DATA.test(basename(place));
 }
 
-/** @param counts gets a name, and the line after its = or : */
+/**
+ * Returns the assigned names that pass a test.
+ * @param counts gets a name, and the rest of the line after its = or :
+ */
 function namesIn(
   file: string,
   bytes: number,

@@ -1,7 +1,11 @@
 /**
- * Chooses among files that a function may need, although nobody asked to deploy them, and names those that are left out.
+ * Chooses among the files that a function may need although nobody asked to deploy them, such as those that
+ * its code names. It adds them to the artifact's tree (tree.ts), and creates notices about those that it
+ * leaves out. Modules (package-module.ts) and programs (package-program.ts) use it.
  *
- * A directory that the code reads as `join(__dirname, 'dist')` may exceed the size limit for such files.
+ * The `add` methods differ in how certain the use of a file is. The less certain it is, the more is left out:
+ * first secrets, then large files and those that Git ignores. A directory that the code reads as
+ * `join(__dirname, 'dist')` may exceed the size limit for such files.
  */
 import { accessSync, constants, lstatSync, readdirSync, statSync, type Stats } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -21,10 +25,10 @@ import { mayHoldSecrets } from './secrets.ts';
 import type { Filter, Tree } from '../artifact/tree.ts';
 
 const MAX_NAMED = 8;
-/** No function reads them, so they are not named. */
+/** Matches the files that no function reads, and that notices therefore do not name. */
 const ROUTINE =
   /^(?:\.gitignore|\.gitattributes|\.gitkeep|\.batonignore|\.DS_Store|baton\.ya?ml|node_modules|__pycache__)$/;
-/** Files that npm and its peers write or read, and documentation. */
+/** Matches the files that npm and its peers write or read, and documentation. */
 const FOR_PEOPLE_AND_TOOLS =
   /^(?:package(?:-lock)?\.json|.*\.lockb?|pnpm-.*\.yaml|tsconfig.*\.json|README.*|LICENSE.*)$/;
 const LARGE = `over ${limits.unnamedBytes / 1_048_576} MiB`;
@@ -34,14 +38,14 @@ export class FileChoice {
   readonly #own: Rules;
   readonly #git: GitIgnore;
   readonly #settingFiles: readonly string[];
-  /** By the path of their file. */
+  /** The rules of other directories' ignore files, by the path of the file. */
   readonly #rules = new Map<string, Rules>();
-  /** Paths that are packaged although Git ignores them, and their names in a notice. */
+  /** The paths that are packaged although Git ignores them, each with its name in a notice. */
   readonly #untracked = new Map<string, string>();
-  /** The reason for each path. */
+  /** The paths that are left out, each with the reason. */
   readonly #leftOut = new Map<string, { readonly reason: string; readonly isDirectory: boolean }>();
 
-  /** @param settingFiles files that the function's settings were read from, without links */
+  /** @param settingFiles the files that the function's settings were read from, with links resolved */
   constructor(tree: Tree, settingFiles: readonly string[]) {
     this.#settingFiles = settingFiles;
     this.#tree = tree;
@@ -49,7 +53,7 @@ export class FileChoice {
     this.#git = new GitIgnore(tree.home);
   }
 
-  /** Adds what the lines with "!" in .batonignore name. */
+  /** Adds the paths that the lines with "!" in .batonignore name, and returns them. */
   addIncluded(): readonly string[] {
     const paths = this.#own.included();
     for (const path of paths) this.addNamed(path);
@@ -65,7 +69,10 @@ export class FileChoice {
     );
   }
 
-  /** Adds a path that was found in the code's text. What Git ignores may be a build, but also local data. */
+  /**
+   * Adds a path that was found in the code's text. A path that Git ignores may be the output of a build, but
+   * also local data, so it is left out if it is only a guess, or large.
+   */
   addFound(path: string, isGuess: boolean): void {
     this.#add(path, (place, stat, source) =>
       this.#admits(place, stat, source, () => {
@@ -78,7 +85,7 @@ export class FileChoice {
     );
   }
 
-  /** The same for a path that is no part of the function's project, unless it is large. */
+  /** Adds a path outside the function's directory as `addFound` does, unless it is large. */
   addFoundOutside(path: string, isGuess: boolean): void {
     if (isLarge(path)) this.#leaveOut(path, statSync(path), LARGE);
     else this.addFound(path, isGuess);
@@ -86,7 +93,7 @@ export class FileChoice {
 
   /**
    * Adds a directory that the code reads for certain, whatever its size.
-   * @param literal files that the code names, which are packaged whatever they hold
+   * @param literal the files that the code names, which are packaged regardless of their content
    */
   addRead(directory: string, literal: readonly string[]): void {
     const isWanted: Filter = (place, stat) => this.#own.of(place, stat.isDirectory()) !== 'ignored';
@@ -101,7 +108,10 @@ export class FileChoice {
     for (const file of literal) this.#add(file, isWanted);
   }
 
-  /** Adds the content of a directory, also without hidden, generated and large entries. */
+  /**
+   * Adds the content of a directory of which the code may read any file, without secrets, and without hidden,
+   * generated, ignored and large entries.
+   */
   addUnnamed(directory: string): void {
     this.#add(directory, (place, stat, source) =>
       this.#admits(place, stat, source, () => {
@@ -162,6 +172,10 @@ export class FileChoice {
     if (!isWithinLeftOut(path, this.#tree.home)) this.#tree.add(path, { filter, isLenient: true });
   }
 
+  /**
+   * Whether a file is packaged. The function's .batonignore decides first. `objection` is asked last, and
+   * returns a reason to leave the file out.
+   */
   #admits(place: string, stat: Stats, source: string, objection: () => string | undefined): boolean {
     const own = this.#own.of(place, stat.isDirectory());
     if (own !== undefined) return own === 'included';
@@ -197,7 +211,10 @@ export class FileChoice {
     return `${relative(this.#tree.home, path)}${isDirectory ? '/' : ''}`;
   }
 
-  /** Whether Git ignores it, and neither it nor a directory above it was taken before. Installed packages are no local data. */
+  /**
+   * Whether Git ignores a path, and neither it nor a directory above it was taken before. Installed packages
+   * do not count, because they are no local data.
+   */
   #isNewlyUntracked(place: string, stat: Stats): boolean {
     if (/\/(?:node_modules|__pycache__)(?:\/|$)/.test(place)) return false;
     const isTaken = (at: string): boolean => this.#untracked.has(at) || this.#own.of(at, true) === 'included';
@@ -213,6 +230,7 @@ export class FileChoice {
   }
 }
 
+/** Joins names for a message. Beyond the first few, it gives only their number. */
 export function listed(names: readonly string[]): string {
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
   return `${names.slice(0, MAX_NAMED).join(', ')}${more}`;
@@ -227,7 +245,10 @@ export function isReadable(path: string): boolean {
   }
 }
 
-/** Each entry counts as a block of a disk at least, which also bounds the number of files. */
+/**
+ * Whether a file or directory exceeds the limit for files that nobody asked for. Each entry counts as at
+ * least one block of a disk, which also bounds the number of files.
+ */
 function isLarge(path: string): boolean {
   const queue = [path];
   let bytes = 0;

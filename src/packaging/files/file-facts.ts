@@ -1,24 +1,31 @@
 /**
- * Keeps the results of reading a file, such as its hash, for the next deployment.
+ * Caches facts about files for the next deployment. A fact is a result of reading a file, such as its hash.
+ * Packaging computes one through `factOf`, and stored-facts.ts loads and saves the cache.
  *
- * - A result counts only while the file has the same inode, size, modification time and change time. No program can set the change time.
- * - Two writes within one tick of the kernel's clock get the same times, so the result of a file that has just changed is not kept.
- * - Nothing is kept on file systems with coarse times, such as FAT and SSHFS, which have no real change time.
+ * - A fact counts only while the file has the same inode, size, modification time and change time. No program
+ *   can set the change time.
+ * - Two writes within one tick of the kernel's clock get the same times, so the facts of a file that has just
+ *   changed are not cached.
+ * - Nothing is cached on file systems with coarse times, such as FAT and SSHFS, which have no real change
+ *   time.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createHash } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { statOf } from './source.ts';
 
-/** Several ticks of any kernel's clock. */
+/** The age from which a file's times are reliable. It is several ticks of any kernel's clock. */
 export const SETTLED_MS = 50;
 const COARSE_MS = 10;
-/** The functions of one directory share their facts, so some that this deployment has not used stay. */
+/**
+ * The bytes of facts that stay although this deployment has not used them, because the functions of one
+ * directory share their facts.
+ */
 const SPARE_BYTES = 1_048_576;
 
 export type FileVersion = Pick<Stats, 'ino' | 'size' | 'mtimeMs' | 'ctimeMs'>;
 
-/** Values are JSON. */
+/** The facts as they are stored. Their values are JSON. */
 export type FactList = readonly (readonly [key: string, value: unknown])[];
 
 const current = new AsyncLocalStorage<Facts>();
@@ -32,7 +39,7 @@ export class Facts {
     this.#earlier = new Map(earlier);
   }
 
-  /** Undefined outside {@link during}. */
+  /** The facts of the running work. They are undefined outside {@link during}. */
   static get current(): Facts | undefined {
     return current.getStore();
   }
@@ -52,7 +59,7 @@ export class Facts {
     this.#hasNew = true;
   }
 
-  /** The most recently used first. @returns undefined if none is new */
+  /** Returns the facts to store, the most recently used first, or undefined if none is new. */
   toKeep(): FactList | undefined {
     if (!this.#hasNew) return undefined;
     const kept = [...this.#used];
@@ -73,9 +80,10 @@ export function versionText({ ino, size, mtimeMs, ctimeMs }: FileVersion): strin
 }
 
 /**
- * @param question names `read`, and all its inputs except the file
+ * Returns a fact about a file from the cache, or else from `read`.
+ * @param question a text that identifies `read`, and all its inputs except the file
  * @param read returns JSON other than null
- * @param version of the file, at any time before this call
+ * @param version the version of the file at any time before this call
  */
 export function factOf<T>(question: string, file: string, read: () => T, version?: FileVersion): T {
   const facts = Facts.current;
@@ -84,7 +92,7 @@ export function factOf<T>(question: string, file: string, read: () => T, version
   return knownOrRead(facts, `${question} ${versionText(stat)} ${file}`, [stat], read);
 }
 
-/** As {@link factOf}, for a result that depends on several files and on their list. */
+/** Returns a fact as {@link factOf} does, for one that depends on several files and on their list. */
 export function factOfAll<T>(question: string, files: () => readonly string[], read: () => T): T {
   const facts = Facts.current;
   if (facts === undefined) return read();
@@ -97,7 +105,7 @@ export function factOfAll<T>(question: string, files: () => readonly string[], r
   return knownOrRead(facts, hash.digest('base64url'), versions, read);
 }
 
-/** Whether any later change will move its change time. */
+/** Whether any later change of a file will move its change time. */
 export function hasReliableTime({ ctimeMs }: FileVersion): boolean {
   return Date.now() - ctimeMs > SETTLED_MS && ctimeMs % COARSE_MS !== 0;
 }

@@ -1,4 +1,8 @@
-/** The `.gitignore` files of a project, for modules and for sites. */
+/**
+ * Applies a project's `.gitignore` files, from its root down to a path. It does not run Git, so it also works
+ * without a repository. Packaging takes an ignored file for local data or the output of a build.
+ * git-status.ts adds the facts that only Git has.
+ */
 import { dirname } from 'node:path';
 import { ancestorsOf, contains, ignoreRules, type Rules } from './left-out.ts';
 import { projectRoot } from './project-root.ts';
@@ -6,7 +10,7 @@ import { projectRoot } from './project-root.ts';
 export class GitIgnore {
   readonly #home: string;
   readonly #root: string;
-  /** By directory. */
+  /** The rules of each directory's file, by directory. */
   readonly #rules = new Map<string, Rules>();
 
   /** @param home the deployed directory */
@@ -15,10 +19,11 @@ export class GitIgnore {
     this.#root = projectRoot(home);
   }
 
-  /** The nearest file with a matching rule decides. The path need not exist. */
+  /** Whether the rules ignore a path, which need not exist. The nearest file with a matching rule decides. */
   ignores(path: string, isDirectory: boolean): boolean {
     for (const rules of this.#above(path)) {
-      // Rules that ignore the deployed directory itself, such as dist/, say nothing about its files.
+      // A file whose rules ignore the deployed directory itself, such as dist/, does not apply to the files
+      // in it.
       if (rules.of(this.#home, true) === 'ignored') break;
       const verdict = rules.of(path, isDirectory);
       if (verdict !== undefined) return verdict === 'ignored';

@@ -1,4 +1,7 @@
-/** Finds out whether Git tracks or ignores a file. Git is asked at most once for each list and repository. */
+/**
+ * Finds out whether Git tracks or ignores a file, for private-rules.ts. Git is run at most once for each of
+ * the two lists and each repository.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -17,27 +20,32 @@ export class GitStatus {
   readonly #lists = new Map<string, ReadonlySet<string>>();
   #rules: GitIgnore | undefined;
 
-  /** @param home the deployed directory, without links */
+  /** @param home the deployed directory, with links resolved */
   constructor(home: string) {
     this.#home = home;
   }
 
-  /** False without a repository, or if Git cannot read it. */
+  /** Whether Git tracks a file. It is false without a repository, or if Git cannot read that. */
   tracks(file: string): boolean {
     return this.#list('tracked', file).has(file);
   }
 
-  /** `.gitignore` counts without a repository too. Git adds the user's own rules, such as `.git/info/exclude`. */
+  /**
+   * Whether Git ignores a file. `.gitignore` counts without a repository too. Git adds the user's own rules,
+   * such as `.git/info/exclude`.
+   */
   ignores(file: string): boolean {
     if (this.tracks(file)) return false;
     if ((this.#rules ??= new GitIgnore(this.#home)).ignores(file, false)) return true;
     const ignored = this.#list('ignored', file);
-    // If the deployed directory itself is ignored, as dist/ is, that says nothing about its files.
+    // If the deployed directory itself is ignored, as dist/ is, that shows nothing about its files.
     if (ancestorsOf(this.#home).some((at) => ignored.has(at))) return false;
     return ancestorsOf(file).some((at) => !contains(at, this.#home) && ignored.has(at));
   }
 
-  /** Absolute paths, from the nearest repository, which may be a submodule. */
+  /**
+   * Returns a list of absolute paths from the repository that is nearest to a file, which may be a submodule.
+   */
   #list(name: keyof typeof LISTS, file: string): ReadonlySet<string> {
     const root = ancestorsOf(dirname(file)).find((at) => existsSync(join(at, '.git')));
     if (root === undefined) return new Set();
@@ -48,9 +56,10 @@ export class GitStatus {
 }
 
 function listFiles(root: string, flags: readonly string[]): ReadonlySet<string> {
-  // In a hook, Git's variables name the hook's repository, by paths from another directory.
+  // Git's variables are dropped, because in a hook they name the hook's repository, by paths from another
+  // directory.
   const { GIT_DIR: _directory, GIT_WORK_TREE: _tree, GIT_INDEX_FILE: _index, ...env } = process.env;
-  // A repository's configuration can name a program for fsmonitor.
+  // fsmonitor is turned off, because a repository's configuration can name a program for it.
   const { status, stdout } = spawnSync('git', ['-c', 'core.fsmonitor=', 'ls-files', '-z', ...flags], {
     cwd: root,
     env,

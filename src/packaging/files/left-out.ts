@@ -1,7 +1,8 @@
 /**
- * The files that are not packaged: `.git`, a local cluster's directory with its data and secrets, and those that `.batonignore` names.
- *
- * A directory outside the function's, such as another member of a workspace, may have its own .batonignore.
+ * Identifies the files that are not packaged: `.git`, a local cluster's directory with its data and secrets,
+ * and those that `.batonignore` names. A directory outside the function's, such as another member of a
+ * workspace, may have its own .batonignore. This file also has the helpers for paths that all of packaging
+ * uses.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
@@ -12,13 +13,22 @@ import { readSourceText, readTextFile } from '../../config/text.ts';
 export const IGNORE_FILE = '.batonignore';
 
 export interface Rules {
-  /** Undefined: no rule matches the absolute path. `included`: a line with "!" names it. */
+  /**
+   * Returns the verdict on an absolute path. It is `included` if a line with "!" names the path, and
+   * undefined if no rule matches.
+   */
   readonly of: (path: string, isDirectory: boolean) => 'ignored' | 'included' | undefined;
-  /** The existing paths that lines with "!" name: literally, or by a pattern for the directory's own entries. */
+  /**
+   * Returns the existing paths that lines with "!" name: literally, or by a pattern for the directory's own
+   * entries.
+   */
   readonly included: () => readonly string[];
 }
 
-/** The rules are those of .gitignore: https://git-scm.com/docs/gitignore#_pattern_format */
+/**
+ * Reads a directory's ignore file, which has the format of .gitignore
+ * (https://git-scm.com/docs/gitignore#_pattern_format).
+ */
 export function ignoreRules(directory: string, name: string): Rules {
   const file = join(directory, name);
   if (!existsSync(file)) return { of: () => undefined, included: () => [] };
@@ -49,7 +59,10 @@ export function isWithinLeftOut(path: string, root: string): boolean {
   return false;
 }
 
-/** A file of this name counts as a cluster's if it has tokens or cannot be read. */
+/**
+ * Whether a directory is a local cluster's. A file with the name of a cluster's file counts if it has tokens,
+ * or cannot be read.
+ */
 export function holdsCluster(directory: string): boolean {
   const file = join(directory, CLUSTER_FILE);
   if (!existsSync(file)) return false;
@@ -61,17 +74,20 @@ export function holdsCluster(directory: string): boolean {
   }
 }
 
-/** Both paths are absolute. A directory contains itself. */
+/** Whether a directory contains a path, or is that path. Both are absolute. */
 export function contains(directory: string, path: string): boolean {
   return path === directory || path.startsWith(directory.endsWith(sep) ? directory : directory + sep);
 }
 
-/** As `relative` of node:path for normalized paths, but many times faster for one inside the directory. */
+/**
+ * Returns the same as `relative` of node:path for normalized paths, but is many times faster for one inside
+ * the directory.
+ */
 export function pathFrom(directory: string, path: string): string {
   return path.startsWith(directory + sep) ? path.slice(directory.length + 1) : relative(directory, path);
 }
 
-/** The directory itself, then each one above it. */
+/** Returns the directory itself, and then each one above it. */
 export function ancestorsOf(directory: string): readonly string[] {
   return dirname(directory) === directory ? [directory] : [directory, ...ancestorsOf(dirname(directory))];
 }

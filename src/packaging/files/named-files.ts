@@ -1,4 +1,8 @@
-/** Follows the paths and imports in a function's code to the files that exist. */
+/**
+ * Follows the paths and imports in a function's code (references.ts) to the files that exist, and then those
+ * of the code in these files. Packaging thus finds the files that a bundle reads, and those that a program or
+ * a build needs from outside its directory. Paths outside the project are only reported.
+ */
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { contains } from './left-out.ts';
@@ -17,24 +21,27 @@ export interface NamingRules {
   readonly alternatives?: readonly string[];
   /** Whether the code in the files that are found may run, and need further files. */
   readonly isLoaded: boolean;
-  /** The whole of `home` is packaged anyway. */
+  /** Whether only paths outside `home` are collected, because the whole of it is packaged anyway. */
   readonly isOutsideOnly?: boolean;
 }
 
 export class NamedFiles {
-  /** Absolute paths of files and directories. */
+  /** The absolute paths of the found files and directories. */
   readonly paths: Set<string> = new Set();
-  /** Place in the working directory → the path that was found from an alternative. */
+  /**
+   * The paths that were found from an alternative directory, by the place that they need in the working
+   * directory.
+   */
   readonly aliases: Map<string, string> = new Map();
-  /** By directory: the packages that code outside a bundle imports there. */
+  /** The packages that code outside a bundle imports, by the directory of that code. */
   readonly imports: Map<string, Set<string>> = new Map();
   /** The string literals of the scanned files. */
   readonly texts: Set<string> = new Set();
-  /** Paths that exist, but outside the project. */
+  /** The paths that exist, but outside the project. */
   readonly foreign: Set<string> = new Set();
   readonly #certain = new Set<string>();
   #isOutsideNeeded = false;
-  /** Directories in Python's `sys.path`, and the names of the modules that are imported. */
+  /** The directories in Python's `sys.path`, and the names of the modules that are imported. */
   readonly #python = { searched: new Set<string>(), names: new Set<string>() };
   readonly #rules: NamingRules;
   readonly #root: string;
@@ -58,13 +65,13 @@ export class NamedFiles {
     for (let file = this.#queue.pop(); file !== undefined; file = this.#queue.pop()) this.#scan(file, false);
   }
 
-  /** For a path in a command. */
+  /** Adds a path that a command names. */
   addPath(path: string): void {
     this.#need(path, this.#rules.home, this.#rules.home);
     this.scan([]);
   }
 
-  /** Whether only a word that may mean something else names it. */
+  /** Whether a path is named only by a word that may mean something else. */
   isGuess(path: string): boolean {
     return !this.#certain.has(path);
   }
@@ -111,7 +118,8 @@ export class NamedFiles {
     for (const base of new Set(isFromModule ? [reader] : [...bases, ...alternatives])) {
       const path = this.#locate(parts, base, reader);
       first ??= path;
-      // The text does not tell the base. A second match counts only among the function's own files.
+      // The text does not show the base, so each is tried. A second match counts only among the function's
+      // own files.
       if (path === undefined || (path !== first && !contains(home, path))) continue;
       if (!this.#take(path, reader, isGuess) || isFromModule) continue;
       if (!alternatives.includes(base) || !contains(base, path)) continue;
@@ -135,7 +143,7 @@ export class NamedFiles {
       if (this.#rules.isOutsideOnly === true) return;
       for (const path of [`${name}.py`, name]) this.#need(path, this.#rules.home, this.#rules.home);
     } else if (name.startsWith('.')) {
-      // TypeScript names a module by its output.
+      // TypeScript imports a module by the name of its output.
       const path = join(directory, name);
       const found = [path, path.replace(/\.js$/, ''), `${path}.json`]
         .map(findModule)
@@ -155,7 +163,10 @@ export class NamedFiles {
       this.#isOutsideNeeded ||= contains(home, reader) && !contains(home, path);
   }
 
-  /** The longest beginning of the path that exists. @param reader the directory of the code that names it */
+  /**
+   * Returns the longest beginning of a path that exists, unless that contains the function or the reader.
+   * @param reader the directory of the code that names the path
+   */
   #locate(parts: readonly string[], base: string, reader: string): string | undefined {
     const path = parts
       .map((_part, i) => join(base, ...parts.slice(0, i + 1)).replace(/(?<=.)\/$/, ''))
@@ -165,7 +176,7 @@ export class NamedFiles {
       : path;
   }
 
-  /** @returns whether it is among the paths now */
+  /** Adds a path if it may be packaged, and returns whether it is among the paths now. */
   #take(path: string, reader: string, isGuess: boolean): boolean {
     const { home, isLoaded, isOutsideOnly } = this.#rules;
     if (isOutsideOnly === true && contains(home, path)) return false;
@@ -182,7 +193,7 @@ export class NamedFiles {
   }
 }
 
-/** The modules in a directory that may run in a sandbox. */
+/** Returns the modules in a directory that may run in a sandbox. */
 export function codeIn(directory: string): readonly string[] {
   return ownFiles(directory).files.filter(
     (file) => (isScript(file) || isPython(file)) && !isForDevelopment(relative(directory, file)),

@@ -1,25 +1,34 @@
-/** Lists the files that a project's authors write, without installed dependencies, which are many. */
+/**
+ * Lists a project's own files: those that its authors write, without installed dependencies, which are many.
+ * Detection and the checks of packaging search these files.
+ */
 import { existsSync, readdirSync, realpathSync, statSync, type Dirent } from 'node:fs';
 import { basename, join } from 'node:path';
 import { limits } from '../../lib/limits.ts';
 import { contains, IGNORE_FILE, ignoreRules, isLeftOut } from './left-out.ts';
 
 export interface OwnFiles {
-  /** Absolute paths. Those of links to other places are the targets'. */
+  /** The absolute paths of the files. A link is given as its target. */
   readonly files: readonly string[];
-  /** The listed directory is the first. */
+  /** The directories that were entered, of which the listed one is the first. */
   readonly directories: readonly string[];
-  /** Directories that were not entered, because a tool fills them. */
+  /** The directories that were not entered, because a tool fills them. */
   readonly dependencies: readonly string[];
 }
 
-/** Packages of Node, a Python environment, or a cache (https://bford.info/cachedir/). */
+/**
+ * Whether a directory has the packages of Node, a Python environment, or a cache
+ * (https://bford.info/cachedir/).
+ */
 export function isDependencies(directory: string): boolean {
   if (['node_modules', '__pycache__'].includes(basename(directory))) return true;
   return ['pyvenv.cfg', 'CACHEDIR.TAG'].some((name) => existsSync(join(directory, name)));
 }
 
-/** Without the paths in .batonignore. @param hidden the names of the only hidden directories that are entered */
+/**
+ * Lists the own files below a directory, without the paths in .batonignore.
+ * @param hidden the names of the only hidden directories that are entered
+ */
 export function ownFiles(root: string, hidden: readonly string[] = []): OwnFiles {
   const rules = ignoreRules(root, IGNORE_FILE);
   const files: string[] = [];
@@ -40,7 +49,7 @@ export function ownFiles(root: string, hidden: readonly string[] = []): OwnFiles
   return { files, directories: [...directories], dependencies };
 }
 
-/** Empty if the directory is missing or unreadable. */
+/** Returns the entries of a directory, or none if it is missing or unreadable. */
 export function entriesOf(directory: string): readonly Dirent[] {
   try {
     return readdirSync(directory, { withFileTypes: true });

@@ -1,4 +1,8 @@
-/** The notice that names the private files of a deployment, and the error for one that its program needs. */
+/**
+ * Creates the messages of private-files.ts: the notice that names the private files which a deployment leaves
+ * out, and the errors for one that the program needs. Each gives the line for .batonignore that includes or
+ * excludes the file.
+ */
 import { basename, dirname, join, relative } from 'node:path';
 import type { BatonError } from '../../lib/errors.ts';
 import { listed } from './file-choice.ts';
@@ -6,7 +10,7 @@ import { contains, IGNORE_FILE } from './left-out.ts';
 import type { ProjectFile, Reason } from './private-rules.ts';
 import { invalidPath, shellWord } from './source.ts';
 
-/** A private directory with more files is named as a whole. */
+/** A private directory with more files than this is named as a whole. */
 const MAX_FILES_OF_DIRECTORY = 3;
 const REASONS: Readonly<Record<Reason, string>> = {
   'project file': 'the project file',
@@ -17,9 +21,10 @@ const REASONS: Readonly<Record<Reason, string>> = {
   secret: 'may hold secrets',
 };
 
+/** A private file that is left out of the artifact. */
 export interface LeftFile extends ProjectFile {
   readonly reason: Reason;
-  /** Set if it is private as a part of this directory. */
+  /** The directory as a part of which the file is private, if there is one. */
   readonly directory: string | undefined;
   readonly mayInclude: boolean;
   readonly isOfVariables: boolean;
@@ -49,8 +54,9 @@ export function privateNotice(home: string, files: readonly LeftFile[]): string 
 }
 
 /**
- * @param evidence that the program reads the file
- * @param secrets those of the function that the file sets
+ * Creates the error for a private file that the program needs.
+ * @param evidence the evidence that the program reads the file
+ * @param secrets the function's secrets that the file sets
  */
 export function refusalFor(
   home: string,
@@ -61,7 +67,8 @@ export function refusalFor(
   const { path, reason, mayInclude, isOfVariables } = left;
   const { file, line } = ruleFor(home, path);
   const given = shellWord(relative('.', path));
-  // Secrets, another function's values and production's must not become this function's variables.
+  // The file is proposed for `--env-file` only in one case, because secrets, another function's values and
+  // production's must not become this function's variables.
   const toSet =
     reason === 'secret' && !isPreview
       ? `to deploy its variables instead, pass --env-file ${given}, or name it as envFile in baton.yaml`
@@ -79,7 +86,10 @@ export function refusalFor(
   );
 }
 
-/** @param secrets those of the function that the file sets */
+/**
+ * Creates the error for a file that sets a secret, and that a bundle imports.
+ * @param secrets the function's secrets that the file sets
+ */
 export function bundledRefusal(home: string, left: LeftFile, secrets: readonly string[]): BatonError {
   const { file, line } = ruleFor(home, left.path);
   const toInclude = `; to deploy it as it is, add the line "!${line}" to ${file}`;
@@ -93,11 +103,12 @@ function toRemove(secrets: readonly string[]): string {
   return `remove ${listed(secrets)} from the file, and read ${secrets.length === 1 ? 'it' : 'them'} from the environment`;
 }
 
-/** The .batonignore that decides about the path, and the line that matches only it. */
+/** Returns the .batonignore that decides about a path, and the line that matches only that path. */
 function ruleFor(home: string, path: string): { readonly file: string; readonly line: string } {
   const isInside = contains(home, path);
   const name = isInside ? relative(home, path) : basename(path);
-  // In the root of a monorepo, the bare name would mean a file that has no effect.
+  // The file is named from the working directory, because in the root of a monorepo, the bare name would mean
+  // a file that has no effect.
   const from = contains(process.cwd(), home) ? process.cwd() : home;
   return {
     file: relative(from, join(isInside ? home : dirname(path), IGNORE_FILE)),

@@ -1,4 +1,8 @@
-/** The directories above a function that belong to its project. */
+/**
+ * Finds the directories above a function that belong to its project: the nearest package, the root of the
+ * repository, and the root of a workspace of npm, pnpm, Yarn or Bun. Packaging looks there for installed
+ * packages and lock files, and the root bounds the paths that it follows from the code.
+ */
 import { existsSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
@@ -9,18 +13,24 @@ import { manifestOf } from '../node/installed-packages.ts';
 import { ancestorsOf, contains } from './left-out.ts';
 import { ownFiles } from './own-files.ts';
 
-/** The directory and those above it. A person's home is no project, even with a stray package.json or a repository of dotfiles. */
+/**
+ * Returns the directory and those above it, without the user's home directory and its parents. That is no
+ * project, even with a stray package.json or a repository of dotfiles.
+ */
 function belowUserHome(directory: string): readonly string[] {
   const home = existsSync(homedir()) ? realpathSync(homedir()) : '/';
   return ancestorsOf(directory).filter((at) => !contains(at, home));
 }
 
-/** The nearest directory with a package.json, this one included. */
+/** Returns the nearest directory with a package.json, this one included. */
 export function packageDirectory(directory: string): string | undefined {
   return belowUserHome(directory).find((at) => existsSync(join(at, 'package.json')));
 }
 
-/** Paths in the code count only within this directory: a repository, a workspace, or else the parent. */
+/**
+ * Returns the root of the project: a repository or a workspace, or else a package above, or else the parent
+ * directory. Paths in the code count only within it.
+ */
 export function projectRoot(directory: string): string {
   const marked = belowUserHome(directory).find(
     (at) => existsSync(join(at, '.git')) || workspacePatterns(at) !== undefined,
@@ -28,7 +38,7 @@ export function projectRoot(directory: string): string {
   return marked ?? packageDirectory(dirname(directory)) ?? belowUserHome(dirname(directory))[0] ?? directory;
 }
 
-/** @returns the root of the npm, pnpm, Yarn or Bun workspace that has this directory as a member */
+/** Returns the root of the workspace that has this directory as a member, if there is one. */
 export function workspaceOf(directory: string): string | undefined {
   if (!existsSync(join(directory, 'package.json'))) return undefined;
   return ancestorsOf(dirname(directory)).find((root) => {
@@ -42,13 +52,16 @@ export function workspaceOf(directory: string): string | undefined {
   });
 }
 
-/** Empty unless the directory is the root of a workspace. */
+/** Returns the members of a workspace, and none unless the directory is its root. */
 export function membersOf(root: string): readonly string[] {
   if (workspacePatterns(root) === undefined) return [];
   return ownFiles(root).directories.filter((at) => workspaceOf(at) === root);
 }
 
-/** https://docs.npmjs.com/cli/using-npm/workspaces, https://pnpm.io/pnpm-workspace_yaml */
+/**
+ * Returns the patterns of a workspace's members (https://docs.npmjs.com/cli/using-npm/workspaces,
+ * https://pnpm.io/pnpm-workspace_yaml).
+ */
 function workspacePatterns(directory: string): readonly string[] | undefined {
   const { workspaces = pnpmWorkspace(directory) } = manifestOf(directory);
   const patterns = Array.isArray(workspaces)

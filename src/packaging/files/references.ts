@@ -1,4 +1,8 @@
-/** Finds the paths and imports in JavaScript and Python code. It reads text, so it finds more than the code uses. */
+/**
+ * Finds the paths and imports in JavaScript and Python code, from which packaging guesses the files and
+ * packages that a function needs. It searches the text, and does not parse it, so it finds more than the code
+ * uses. named-files.ts looks the results up on the disk.
+ */
 import { statSync } from 'node:fs';
 import { extname } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
@@ -6,44 +10,56 @@ import { withOwnPlaces } from '../python/python-places.ts';
 import { factOf } from './file-facts.ts';
 import { codeOf, headOf } from './source.ts';
 
-/** A larger file is generated, and has its dependencies inside. */
+/** A file of more bytes is not searched. It is taken to be generated, with its dependencies inside. */
 export const MAX_SCANNED_BYTES = 2_097_152;
 const IMPORT = /(?:\bfrom|\bimport|\b(?:require|import)\()\s*(['"])([^'"\n]{1,200})\1/g;
 const RESOLVE = /\b(?:require|import\.meta)\.resolve\(\s*(['"])([^'"\n]{1,200})\1/g;
 const PYTHON_IMPORT = /^[ \t]*(?:from[ \t]+(\w+)|import[ \t]+([\w., ]+))/gm;
 const LITERAL = /(['"`])([^'"`\n]{0,200})\1/g;
-/** Between the parts of one path: arguments of join(), or pathlib's operator. */
+/**
+ * Matches the text between two parts of one path, which are arguments of join(), or operands of pathlib's
+ * operator.
+ */
 const JOINED = /^\s*[,/]\s*$/;
-/** Near one of these, a single word may be a file's name. */
+/** Matches the words near which a literal of a single word may be a file's name. */
 const ABOUT_FILES = /static|serve|join|resolve|dir|path|root|view|template|folder|read|open|file|load|cwd/i;
-/** The word is an argument or the value of one of these, as in `static('dist')` or `root: 'dist'`. */
+/**
+ * Matches the code before a literal that is an argument or the value of such a word, as in `static('dist')`
+ * or `root: 'dist'`.
+ */
 const FOR_FILES = new RegExp(
   String.raw`(?:${ABOUT_FILES.source})\w*(?:\((?:[^(){}]|\([^()]*\))*|['"]?\s*[:=/][^;,(){}\n]*|['"],\s*)$`,
   'i',
 );
-/** Matches around a literal, which is replaced by a zero byte. */
+/**
+ * Matches the code around a literal that starts at the module's directory. The literal is replaced by a zero
+ * byte.
+ */
 const FROM_MODULE = /(?:__dirname|import\.meta\.dirname)\s*[,+]\s*\0|\0\s*,\s*import\.meta\.url/;
 const CONTEXT_CHARS = 80;
-/** A longer run of literals is a list. Each beginning of a path is looked up, so the bound keeps the time linear. */
+/**
+ * The most literals in one path, since a longer run of them is a list. Each beginning of a path is looked up,
+ * so the bound keeps the time linear.
+ */
 const MAX_PARTS = 16;
 
 export interface NamedPath {
-  /** `join(here, '..', 'public')` has two. */
+  /** The literals that form the path. `join(here, '..', 'public')` has two. */
   readonly parts: readonly string[];
-  /** It starts at the module's own directory for certain. */
+  /** Whether the path certainly starts at the module's own directory. */
   readonly isFromModule: boolean;
-  /** It is a single word that only stands near code about files. */
+  /** Whether it is a single word that only stands near code about files. */
   readonly isGuess: boolean;
 }
 
 export interface References {
-  /** Relative paths. */
+  /** The relative paths that the code names. */
   readonly paths: readonly NamedPath[];
-  /** Directories above the module that it may add to Python's `sys.path`. */
+  /** The directories above the module that it may add to Python's `sys.path`. */
   readonly searched?: readonly NamedPath[];
-  /** As written; for Python, the names of top-level modules. */
+  /** The imports as they are written. For Python, they are the names of top-level modules. */
   readonly imports: readonly string[];
-  /** Arguments of `require.resolve`, which a bundler does not follow. */
+  /** The arguments of `require.resolve`, which a bundler does not follow. */
   readonly resolved: readonly string[];
   /** All string literals. */
   readonly texts: readonly string[];
@@ -57,19 +73,28 @@ export function isScript(file: string): boolean {
   return /\.[cm]?[jt]sx?$/.test(file) && !/\.d\.[cm]?ts$/.test(file);
 }
 
-/** A script without an extension, such as the bin/www of Express. @param file exists and is readable */
+/**
+ * Whether a file is a script for Node without an extension, such as the bin/www of Express. The file must
+ * exist and be readable.
+ */
 export function isNodeProgram(file: string): boolean {
   return extname(file) === '' && /^#!.*\bnode\b/.test(headOf(file));
 }
 
-/** Tests and the configuration of tools do not run in a sandbox. @param path relative to the project */
+/**
+ * Whether a file is a test or the configuration of a tool, which do not run in a sandbox.
+ * @param path the path relative to the project
+ */
 export function isForDevelopment(path: string): boolean {
   return /(?:^|\/)(?:tests?|__tests__|e2e|coverage)\/|\.(?:test|spec|stories)\.\w+$|(?:^|\/)(?:test_[^/]*\.py|(?:eslint|prettier|vite|vitest|jest|webpack|rollup|tsup|playwright)\.config\.\w+)$/.test(
     path,
   );
 }
 
-/** @param isCode by default, its extension decides */
+/**
+ * Returns the references in a file, and none if it is no code, or too large.
+ * @param isCode whether it is code; by default, its extension decides
+ */
 export function referencesIn(file: string, isCode: boolean = isScript(file) || isPython(file)): References {
   const stat = isCode ? statSync(file, { throwIfNoEntry: false }) : undefined;
   if (stat === undefined || stat.size > MAX_SCANNED_BYTES)
@@ -135,19 +160,22 @@ function pathsIn(code: string): readonly NamedPath[] {
       isFromModule,
       isGuess: isWord && !isFromModule && !FOR_FILES.test(before),
     };
-    // `['../a', '../b']` is a list.
+    // A later literal that starts with ../ begins a new path, because `['../a', '../b']` is a list.
     if (joined === undefined || (path.startsWith('../') && joined.parts.some((part) => /\w/.test(part))))
       paths.push((joined = named));
     else {
       if (joined.parts.length < MAX_PARTS) joined.parts.push(path);
-      // It may be another argument, or another element of a list.
+      // The literal also counts alone, because it may be another argument, or another element of a list.
       if (!joined.isFromModule) paths.push(named);
     }
   }
   return paths;
 }
 
-/** `${here}/data/${name}.json` → `./data/`. Empty for an absolute path or a route. */
+/**
+ * Returns the fixed beginning of a literal, such as `./data/` for `${here}/data/${name}.json`. It is empty
+ * for an absolute path or a route.
+ */
 function fixedPart(text: string, before: string): string {
   const isAppended = text.startsWith('/') && /[\w)]\s*[+,]\s*$/.test(before);
   const path = isAppended ? `.${text}` : text.replace(/^\$?\{[^}]*\}\//, './');

@@ -1,4 +1,8 @@
-/** Recognizes files that may hold secrets, by name and by their first bytes. */
+/**
+ * Recognizes files that may hold secrets, by their names and their first bytes. Packaging leaves such files
+ * out unless the user includes them. `mayHoldSecrets` is for files that nobody asked to deploy, such as those
+ * beside a module or in a site. `isSecretOfProgram` is for a program's directory, and lets more files pass.
+ */
 import type { Stats } from 'node:fs';
 import { basename, extname } from 'node:path';
 import { factOf } from './file-facts.ts';
@@ -14,27 +18,30 @@ const NAMES = [
   /^\.?(?:secrets?|credentials?)$/,
   /(?:^|[._-])(?:secrets?|credentials?|service[_-]?account(?:key)?|api[_-]?keys?)(?:[._-].*)?\.(?:json|ya?ml|toml|ini|txt|csv)$/,
   /^(?:token|password)s?\.txt$|^token\.json$|\.token$|^s?ftp-config\.json$/,
-  // It has the values of variables.
+  // baton's project file has the values of variables.
   /^baton\.ya?ml$/,
 ];
 const CONTENT = /-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\\n|\r?\n)|^baton backup \d/;
-/** A token of the API, of a host or for joining. */
+/** Matches a token of the API, of a host or for joining. */
 export const CLUSTER_TOKEN: RegExp = /baton_(?:join_|host_)?[\da-f]{64}/;
 const CALLER_KEY = /baton_key_[\da-f]{64}/;
 const PUBLIC_PEM = /-----BEGIN (?:CERTIFICATE|(?:RSA )?PUBLIC KEY)-----/;
 const VARIABLE = /^(?:export )?[A-Z_][A-Z\d_]*=/;
 
-/** A directory with one of these is a module or a package. */
+/** Matches the files that make a directory a module or a package. */
 const CODE_MARK = /^(?:__init__\.py|index\.[cm]?[jt]sx?|package\.json|pyproject\.toml)$/;
 const CODE = /\.(?:pyc?|so|[cm]?[jt]sx?)$|^package\.json$/;
 
-/** A program needs these to run and to render its pages, whatever their names are. */
+/** Matches the files that a program needs to run and to render its pages, whatever their names are. */
 const CODE_OR_PAGE =
   /\.(?:py[ci]?|so|node|wasm|[cm]?[jt]sx?|map|go|rb|php|vue|svelte|astro|html?|ejs|pug|jade|hbs|handlebars|mustache|liquid|twig|erb|njk|j2|jinja2?|tmpl|gohtml|mdx?|css)$/i;
 const VARIABLE_FILE = /^\.env|\.env$|^env\.(?:local|dev|prod)|^\.dev\.vars|^\.flaskenv$/;
 const SCRIPT_OF_SECRETS = /(?:env|secret|credential|key|token).*\.sh$/i;
 const TEMPLATE = /[._-](?:example|sample|template|dist)(?:\.|$)/i;
-/** The settings of package managers are secret only with a credential that is no reference to a variable. */
+/**
+ * Matches the settings of package managers, which are secret only with a credential that is no reference to a
+ * variable.
+ */
 const MANAGER_FILE = /^\.(?:npmrc|yarnrc.*)$/;
 const CREDENTIAL = /(?:auth|token|ident|password)"?\s*[=: ]\s*["']?[^\s"'$]|:\/\/[^\s/$]+@/i;
 const MAX_VARIABLES_BYTES = 1_048_576;
@@ -43,13 +50,14 @@ export function isCodeOrPage(path: string): boolean {
   return CODE_OR_PAGE.test(path);
 }
 
-/** As .env.example. */
+/** Whether a file is a template, such as .env.example. */
 export function isTemplate(path: string): boolean {
   return TEMPLATE.test(basename(path));
 }
 
 /**
- * A program's directory is packaged as a whole, so templates and harmless settings stay in it.
+ * Whether a file in a program's directory is a secret. That directory is packaged as a whole, so templates
+ * and harmless settings stay in it.
  * @param place where the program has the file, which differs from `file` behind a link
  */
 export function isSecretOfProgram(file: string, stat: Stats, place: string): boolean {
@@ -59,7 +67,7 @@ export function isSecretOfProgram(file: string, stat: Stats, place: string): boo
   return hasSecretName(place) || mayHoldSecrets(file, stat, []) || isNamedScript;
 }
 
-/** Whether it has the name of a file of variables, or only lines such as `NAME=value`. */
+/** Whether a file has the name of a file of variables, or only lines such as `NAME=value`. */
 export function isVariableFile(file: string, stat: Stats, place: string): boolean {
   if (isCodeOrPage(place)) return false;
   if ([place, file].some((path) => VARIABLE_FILE.test(basename(path)))) return true;
@@ -82,7 +90,11 @@ function isCodeDirectory(path: string): boolean {
   return !basename(path).startsWith('.') && entriesOf(path).some(({ name }) => CODE_MARK.test(name));
 }
 
-/** @param parents the directories above it that count. Of a package with a name such as `credentials`, only the code is no secret. */
+/**
+ * Whether a file or directory may hold secrets. In a package with a name such as `credentials`, only the code
+ * is no secret.
+ * @param parents the directories above it whose names count
+ */
 export function mayHoldSecrets(path: string, stat: Stats, parents: readonly string[]): boolean {
   const name = basename(path).toLowerCase();
   const isCode = stat.isDirectory() || CODE.test(name);
@@ -95,7 +107,7 @@ function hasSecretContent(path: string, name: string, isCode: boolean): boolean 
   const head = headTextOf(path, HEAD_BYTES);
   if (CONTENT.test(head) || (extname(name) === '.pem' && !PUBLIC_PEM.test(head))) return true;
   if (!isCode && (CLUSTER_TOKEN.test(head) || CALLER_KEY.test(head))) return true;
-  // A file for --env-file may have any name.
+  // The content decides too, because a file for --env-file may have any name.
   return !/\.(?:py|[cm]?js|sh|properties)$/.test(name) && hasOnlyVariables(head);
 }
 

@@ -1,4 +1,7 @@
-/** The file or directory that a user named, and the text of modules. */
+/**
+ * Has the small helpers that all of packaging uses. They locate the file or directory that a user has named,
+ * create the error about it, read the text of source files, and quote words for the shell.
+ */
 import { closeSync, openSync, readSync, statSync, type Stats } from 'node:fs';
 import { resolve } from 'node:path';
 import { decodeLeniently, readSourceText } from '../../config/text.ts';
@@ -6,16 +9,20 @@ import { BatonError } from '../../lib/errors.ts';
 import { shellQuoted } from '../../lib/text.ts';
 
 export interface Source {
-  /** Absolute; the last part may be a link. */
+  /** The absolute path, whose last part may be a link. */
   readonly path: string;
   readonly stat: Stats;
 }
 
+/** Creates the error for a path that cannot be deployed. */
 export function invalidPath(message: string, hint: string): BatonError {
   return new BatonError('invalid-argument', message, { fields: { path: 'path' }, hint });
 }
 
-/** @throws BatonError `invalid-argument` if there is neither a file nor a directory */
+/**
+ * Locates the path that a user has named.
+ * @throws BatonError `invalid-argument` if there is neither a file nor a directory
+ */
 export function locate(shown: string): Source {
   const path = resolve(shown);
   const stat = statOf(path);
@@ -29,7 +36,7 @@ export function locate(shown: string): Source {
   return { path, stat };
 }
 
-/** Undefined for any error, since any text may be tried as a path. */
+/** Returns a path's status, or undefined after any error, since any text may be tried as a path. */
 export function statOf(path: string): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false });
@@ -38,23 +45,27 @@ export function statOf(path: string): Stats | undefined {
   }
 }
 
-/** Without lines that are comments, whose examples would be taken for code. Empty for a file in one of Yarn's zip archives. */
+/**
+ * Returns a module's text without the lines that are comments, whose examples would be taken for code. It is
+ * empty for a file in one of Yarn's zip archives.
+ */
 export function codeOf(file: string): string {
   if (statOf(file) === undefined) return '';
   return readSourceText(file).replaceAll(/^[ \t]*(?:\*|\/\/|\/\*).*$/gm, '');
 }
 
-/** The beginning of a file that may be text, in the encodings that editors save. */
+/** Returns the beginning of a file that may be text, in any of the encodings that editors save. */
 export function headTextOf(file: string, bytes: number): string {
   return decodeLeniently(Buffer.from(headOf(file, bytes), 'latin1'));
 }
 
-/** Without empty lines and the comments after #. Empty for a missing file. */
+/** Returns a file's lines, without empty ones and the comments after #. A missing file has none. */
 export function linesOf(file: string): readonly string[] {
   const text = statOf(file)?.isFile() === true ? readSourceText(file) : '';
   return text.split('\n').flatMap((line) => line.replace(/(?:^|\s)#.*/s, '').trim() || []);
 }
 
+/** Returns the first bytes of a file, as one character each. */
 export function headOf(file: string, bytes = 256): string {
   const buffer = Buffer.alloc(bytes);
   const handle = openSync(file, 'r');
@@ -65,7 +76,7 @@ export function headOf(file: string, bytes = 256): string {
   }
 }
 
-/** The text as one word of a shell command. */
+/** Returns the text as one word of a shell command, with quotes if it needs them. */
 export function shellWord(text: string): string {
   return /^[\w@./-]+$/.test(text) ? text : shellQuoted(text);
 }

@@ -1,4 +1,8 @@
-/** Guesses that a project keeps data in files, for the time before a sandbox has written any. src/cli/warnings/state-warning.ts warns of them. */
+/**
+ * Finds signs that a project keeps data in files, such as a SQLite database, a directory of uploads or a
+ * Dockerfile's VOLUME. Without a volume, such data is lost with its sandbox. The signs come from the project,
+ * because no sandbox has written anything yet. src/cli/warnings/state-warning.ts warns of them.
+ */
 import { dirname, isAbsolute, join, normalize, relative } from 'node:path';
 import { manifestOf } from '../node/installed-packages.ts';
 import { factOf } from './file-facts.ts';
@@ -9,10 +13,10 @@ import type { Surroundings } from '../kinds/project.ts';
 
 export interface SignOfState {
   readonly text: string;
-  /** As a volume is mounted. Undefined: the sign does not show it. */
+  /** The path at which a volume would be mounted, or undefined if the sign does not show it. */
   readonly path?: string | undefined;
   readonly isFile?: boolean;
-  /** An image or a Dockerfile declares the path, so it is no guess. */
+  /** Whether an image or a Dockerfile declares the path, so that it is no guess. */
   readonly isDeclared?: boolean;
   /** The `KEY=VALUE` pairs with which a Dockerfile points the program to this path. */
   readonly variables?: readonly string[];
@@ -20,7 +24,7 @@ export interface SignOfState {
 
 const MAX_READ_FILES = 300;
 const READ_BYTES = 65_536;
-/** Packages and modules of Node and Python. */
+/** The packages and modules of Node and Python that store data in files. */
 const STORES = new Set([
   ...['sqlite3', 'sqlite', 'better-sqlite3', 'node:sqlite', 'lowdb', 'nedb', 'level', 'session-file-store'],
   ...['json-server', 'aiosqlite', 'shelve', 'tinydb'],
@@ -38,7 +42,9 @@ export const isOfSqlite = ({ text, isFile }: SignOfState): boolean =>
   isFile === true || text.includes('sqlite');
 
 /**
- * A variable that names a database replaces the project's SQLite. The value of a secret is not known, but a file needs no secret.
+ * Returns the signs of state in a function's code. Those of SQLite are dropped if a variable names a
+ * database, which then replaces it. The value of a secret is not known, but the path of a file needs no
+ * secret.
  * @param path a function's directory, or its only file
  */
 export async function signsOfState(
@@ -54,7 +60,10 @@ export async function signsOfState(
   return signs.filter((sign) => !isElsewhere || !isOfSqlite(sign));
 }
 
-/** @param value undefined: the variable is a secret */
+/**
+ * Whether a variable names a database.
+ * @param value undefined if the variable is a secret
+ */
 export function namesDatabase(name: string, value: string | undefined): boolean {
   if (value === undefined) return DATABASE_VARIABLE.test(name);
   return (
@@ -62,7 +71,7 @@ export function namesDatabase(name: string, value: string | undefined): boolean 
   );
 }
 
-/** @param text a path or a URL. @returns nothing if it names no SQLite file */
+/** Returns the sign for a path or a URL that names a SQLite file, and none for any other text. */
 function databaseAt(text: string): SignOfState[] {
   const [, file] = DATABASE_PATH.exec(text) ?? [];
   if (file === undefined) return [];
@@ -70,7 +79,10 @@ function databaseAt(text: string): SignOfState[] {
   return [{ text: `SQLite in ${path}`, path, isFile: true }];
 }
 
-/** A host's name may end in .db too. */
+/**
+ * Returns the sign for a variable's value that names a SQLite file. A bare name does not count, because a
+ * host's name may end in .db too.
+ */
 export const databaseInVariable = (value: string): SignOfState[] =>
   /sqlite|^file:|\//.test(value) ? databaseAt(value) : [];
 

@@ -1,5 +1,6 @@
 /**
- * Files that a function's variables name for the start of its process: certificates, and modules that Node loads first.
+ * Finds the files that a function's variables name for the start of its process: certificates, and modules
+ * that Node loads first. They are packaged although the code does not name them (package-function.ts).
  *
  * The imports of a preloaded module are packaged only as part of a program's directory.
  */
@@ -12,9 +13,12 @@ const PATH_VARIABLES = new Set([
   'REQUESTS_CA_BUNDLE',
   'OPENSSL_CONF',
 ]);
-/** Without a dot or a slash at its beginning it is a package: https://nodejs.org/api/cli.html#-r---require-module */
+/**
+ * Matches a preloaded file in NODE_OPTIONS. Without a dot or a slash at its beginning, the name is a
+ * package's (https://nodejs.org/api/cli.html#-r---require-module).
+ */
 const PRELOAD = /(?:^|\s)(?:-r|--require|--import)[\s=]+(?:"([./][^"]*)"|([./]\S*))/g;
-/** A jail has these: from its host, or as the function's own files. */
+/** Matches the paths that a jail has anyway: from its host, or as the function's own files. */
 const IN_JAILS = /^\/(?:app|dev|usr|etc\/(?:ssl|pki))\//;
 
 export interface VariableFile {
@@ -22,7 +26,10 @@ export interface VariableFile {
   readonly path: string;
 }
 
-/** @param env the `env` of a function's document, which may not be checked yet */
+/**
+ * Returns the paths that variables name.
+ * @param env the `env` of a function's document, which may not be validated yet
+ */
 export function variableFiles(env: unknown): readonly VariableFile[] {
   return Object.entries(env ?? {}).flatMap(([variable, value]) => {
     if (typeof value !== 'string' || value === '') return [];
@@ -35,7 +42,6 @@ export function variableFiles(env: unknown): readonly VariableFile[] {
   });
 }
 
-/** @param env as for `variableFiles` */
 export function variableValues(env: unknown): readonly string[] {
   return Object.values(env ?? {}).map(String);
 }
@@ -47,9 +53,9 @@ export function namesApp(text: string): boolean {
 
 export interface FoundFiles {
   readonly directory: string;
-  /** Relative to the directory, and to the artifact. */
+  /** The paths of the files, which are relative both to the directory and to the artifact. */
   readonly paths: readonly string[];
-  /** About those that are not in the directory. */
+  /** The notices about the named files that are not in the directory. */
   readonly notices: readonly string[];
 }
 

@@ -1,4 +1,8 @@
-/** Finds the packages and the configuration that an installed package may load, although its manifest does not say so. */
+/**
+ * Finds the packages and the configuration that an installed package may load, although its manifest does not
+ * declare them. kept-packages.ts uses this, so that such a package is not left out as a development
+ * dependency. The package's modules are searched as text.
+ */
 import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -8,18 +12,27 @@ import { manifestOf } from './installed-packages.ts';
 import { exportOf, findModule } from './manifest.ts';
 
 const PACKAGE_NAME = /^(?:.*node_modules\/)?((?:@[\w.-]+\/)?\w[\w.-]*)(?:\/|$)/;
-/** Many packages are published with their tests, their examples and the configuration of their tools. */
+/**
+ * Matches the names that are skipped, because many packages are published with their tests, their examples
+ * and the configuration of their tools.
+ */
 const NOT_LOADED =
   /^(?:\..*|node_modules|tests?|__tests__|spec|examples?|bench(?:marks?)?|docs?|coverage)$|(?:^|\.)(?:test|spec|bench|conf|gulpfile|gruntfile)\.\w+$|^(?:eslint|prettier|vite|vitest|jest|webpack|rollup|tsup|babel)\.config\./i;
 const IMPORT = /(?:from|import|(?:equire|import|\.resolve)\()\s*['"`]([@\w][\w./-]*)(?:['"`]|(?<=[-/])\$\{)/g;
-/** As `'pino-' + name` or `@scope/${name}`. */
+/** Matches the beginning of a computed name, as in `'pino-' + name` or `@scope/${name}`. */
 const PREFIX = /^(?:@[\w.-]+\/)?(?:[\w.-]+-)?$/;
-/** Loaders of plugins look for them in the project's manifest. */
+/** Matches a loader of plugins that looks for them in the project's manifest. */
 const READS_MANIFEST = /\.devDependencies\b|['"]devDependencies['"]\s*[\],]/;
 const COMMENT = /^\s*(?:\*|\/\/|\/\*)/;
-/** As 'app.config', '.swcrc', 'ormconfig.json' or 'knexfile.js'. */
+/**
+ * Matches the name of a file of configuration, such as 'app.config', '.swcrc', 'ormconfig.json' or
+ * 'knexfile.js'.
+ */
 const CONFIGURATION = /['"`/]([\w-]+\.config|\.[\w-]+rc|[a-z]+config|[a-z]+file(?=\.[cm]?[jt]s))['"`.]/g;
-/** A statement without indentation is outside any function, condition or `try`. */
+/**
+ * Matches an import that certainly runs. A statement without indentation is outside any function, condition
+ * or `try`.
+ */
 const CERTAIN_IMPORT =
   /^(?:(?:(?:const|let|var) [^=;(]+|[\w.]+ ?)= ?)?require\(['"]([^'"]+)|^(?:import|export|\})(?:[^'"(;\n]* from)? ['"]([^'"]+)/gm;
 
@@ -27,17 +40,18 @@ export interface Loads {
   readonly packages: readonly string[];
   /** The beginnings of names that it computes. An empty one stands for any development dependency. */
   readonly prefixes: readonly string[];
-  /** Names of files, without an extension. */
+  /** The names of the files of configuration that it mentions, without their extensions. */
   readonly configuration: readonly string[];
 }
 
-/** The package of an import, or of a path in node_modules. */
+/** Returns the package of an import, or of a path in node_modules. */
 export function packageNameIn(text: string): string | undefined {
   return PACKAGE_NAME.exec(text)?.[1];
 }
 
 /**
- * By all its modules, and under any condition. The result lasts until the package is installed again.
+ * Returns all that any module of a package may load, under any condition. The result is cached until the
+ * package is installed again.
  * @param patches the files of patch-package, which edits modules in place
  */
 export function possibleLoads(directory: string, patches: readonly string[]): Loads {
@@ -62,7 +76,7 @@ export function possibleLoads(directory: string, patches: readonly string[]): Lo
   return factOfAll('possible loads', () => [directory, `${directory}/package.json`, ...patches], read);
 }
 
-/** The packages without which its main module cannot be loaded. */
+/** Returns the packages without which a package's main module cannot be loaded. */
 export function certainImports(directory: string): readonly string[] {
   const manifest = manifestOf(directory);
   const main = join(directory, typeof manifest.main === 'string' ? manifest.main : 'index');
@@ -90,7 +104,7 @@ function modulesOf(directory: string): readonly string[] {
   });
 }
 
-/** The archive reports a file that cannot be read. */
+/** Reads a file, and ignores an unreadable one, because the archive reports that. */
 function textOf(file: string): string {
   try {
     return readFileSync(file, 'utf8');
@@ -99,7 +113,10 @@ function textOf(file: string): string {
   }
 }
 
-/** Minified code has very long lines, so only the nearest characters are searched. */
+/**
+ * Whether a position is in a line of a comment. Minified code has very long lines, so only the nearest
+ * characters are searched.
+ */
 function isInComment(code: string, index: number): boolean {
   const before = code.slice(Math.max(0, index - 160), index);
   const start = before.lastIndexOf('\n');
