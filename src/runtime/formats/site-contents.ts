@@ -13,7 +13,7 @@ import type { SiteFile } from '../../lib/formats.ts';
 export type Encoding = 'br' | 'gzip';
 
 /** `end` is the position of the last byte, as in HTTP. */
-export interface Span {
+interface Span {
   readonly start: number;
   readonly end: number;
 }
