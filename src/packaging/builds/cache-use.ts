@@ -1,9 +1,11 @@
 /**
- * Carries the flags `--build` and `--no-cache` of one command to all users of the build cache.
+ * Carries the flags `--build` and `--no-cache` of one command to all users of the build cache (cache.ts).
+ * commands/deploy.ts sets them for the whole command, as asynchronous context.
  *
- * `--no-cache` fetches tools and interpreters again, reads and compiles every file again, and gives npm, Yarn, Bun, pip, uv, Poetry, Pipenv
- * and Go empty caches. Turborepo, Nx and image builders ignore theirs. pnpm keeps its store and Go its modules, since both verify them by
- * checksums. The project's own node_modules and output are no cache, so only `--build` ignores them.
+ * `--no-cache` fetches tools and interpreters again, reads and compiles every file again, and gives npm,
+ * Yarn, Bun, pip, uv, Poetry, Pipenv and Go empty caches. Turborepo, Nx and image builders ignore theirs.
+ * pnpm keeps its store and Go its modules, since both verify them by checksums. The project's own
+ * node_modules and output are no cache, so only `--build` ignores them.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';

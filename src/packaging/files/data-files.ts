@@ -1,25 +1,33 @@
-/** Finds the files of settings, such as JSON or YAML, that a program reads. A name in one counts like a name in the code. */
+/**
+ * Finds the data files that a program reads, which are its files of settings, such as JSON or YAML. A name in
+ * one of them counts like a name in the code. readers.ts searches them for the names of private files, and
+ * development-packages.ts for those of packages. A stage is an environment such as development or production.
+ */
 import { basename, dirname, extname, join } from 'node:path';
 import { isReadable } from './file-choice.ts';
 import { referencesIn } from './references.ts';
 import { codeOf, linesOf, statOf } from './source.ts';
 
 const DATA = /\.(?:json[c5]?|ya?ml|toml|ini|conf|cfg|properties)$/;
-/** They name all packages and the files of all scripts. */
+/** Matches manifests, which do not count, because they name all packages and the files of all scripts. */
 const MANIFEST = /\/(?:package|tsconfig[^/]*|[^/]*-lock|npm-shrinkwrap|pyproject)\.\w+$/;
 const FOR_ANOTHER_STAGE = /(?:^|[._-])(?:dev|development|test|testing|ci|staging|example|sample)[._-]/;
 const FOR_BROWSERS = /^(?:public|static|assets|client)$/;
-/** A longer file has no settings. */
+/** A file of more bytes is taken to have no settings. */
 const MAX_BYTES = 131_072;
 const PLACEHOLDER = String.raw`(?:\$?\{[^}\n]*\}|%s|['"]\s*\+[^+\n]+\+\s*['"])`;
 
-/** Its path in the project, and the file that has its content. */
+/** A file's path in the project, and the file that has its content, which may be in a work copy. */
 export interface OwnFile {
   readonly path: string;
   readonly content: string;
 }
 
-/** @param words of the commands, which run in `directories` */
+/**
+ * Returns those of the files that are data files, and that the code or a command names, directly or by their
+ * directory.
+ * @param words the words of the commands, which run in `directories`
+ */
 export function dataFilesOf<File extends OwnFile>(
   files: readonly File[],
   code: readonly OwnFile[],
@@ -57,7 +65,7 @@ export function mayChoose(code: OwnFile, path: string, directories: readonly str
   );
 }
 
-/** The keys and values of a data file, which need no quotes in most formats. */
+/** Returns the keys and values of a data file, which need no quotes in most formats. */
 export function wordsOf(file: string): readonly string[] {
   return linesOf(file).flatMap((line) => line.split(/[\s"'`,=[\]{}]+|:(?:\s|$)/));
 }
@@ -66,7 +74,10 @@ function isForAnotherStage(path: string): boolean {
   return FOR_ANOTHER_STAGE.test(basename(path));
 }
 
-/** As `config.${stage}.json` for config.production.json. */
+/**
+ * Whether the code builds the name of a file for production, as `config.${stage}.json` gives
+ * config.production.json.
+ */
 function composes({ content }: OwnFile, path: string): boolean {
   const [, before, extension] = /^([\w.-]*?)prod(?:uction)?(\.\w+)$/.exec(basename(path)) ?? [];
   if (before === undefined) return false;
@@ -74,12 +85,15 @@ function composes({ content }: OwnFile, path: string): boolean {
   return new RegExp(`['"\`/]${name}`).test(codeOf(content));
 }
 
-/** A relative path may start at the module or at the working directory. */
+/**
+ * Returns the absolute paths that a module names. A relative path may start at the module or at the working
+ * directory.
+ */
 function pathsIn({ path, content }: OwnFile, directories: readonly string[]): readonly string[] {
   const { paths, imports } = referencesIn(content, true);
   const own = [
     ...paths.filter(({ isGuess }) => !isGuess).map(({ parts }) => join(...parts)),
-    // The import of a directory loads its index.
+    // The import of a directory does not name it, because it loads only its index.
     ...imports.filter((name) => name.startsWith('.') && (name.endsWith('/') || !isDirectory(path, name))),
   ];
   return [dirname(path), ...directories].flatMap((at) =>

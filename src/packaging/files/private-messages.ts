@@ -67,8 +67,8 @@ export function refusalFor(
   const { path, reason, mayInclude, isOfVariables } = left;
   const { file, line } = ruleFor(home, path);
   const given = shellWord(relative('.', path));
-  // The file is proposed for `--env-file` only in one case, because secrets, another function's values and
-  // production's must not become this function's variables.
+  // The file is proposed for `--env-file` only if it merely looks like a secret, and outside a preview.
+  // Values of secrets, of another function and of production must not become this function's variables.
   const toSet =
     reason === 'secret' && !isPreview
       ? `to deploy its variables instead, pass --env-file ${given}, or name it as envFile in baton.yaml`
