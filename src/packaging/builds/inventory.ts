@@ -3,9 +3,9 @@
  * and the sources. installation.ts takes this inventory after it has installed, and restores it when it
  * reuses the installation. Hooks are the project's own install scripts.
  *
- * - BI1: All other files are removed, so no tool finds the record of an earlier build without its output.
- * - BI2: If a listed file has changed, the installation is not used again.
- * - BI3: The output of the hooks is not listed. It depends on the sources, so the hooks run again.
+ *   BI1  All other files are removed, so no tool finds the record of an earlier build without its output.
+ *   BI2  If a listed file has changed, the installation is not used again.
+ *   BI3  The output of the hooks is not listed. It depends on the sources, so the hooks run again.
  */
 import { lstatSync, readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
 import { basename } from 'node:path';
