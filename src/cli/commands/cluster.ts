@@ -30,6 +30,8 @@ A local cluster consists of real processes on loopback. A process that exits sta
 
 The cluster's directory has cluster.json with the addresses and credentials, and a folder with the configuration, log and state of each process. You can add a queue.yaml with the settings of the queue, leader.maxBacklog and the sources of triggers. The API needs the token in cluster.json, which only you can read. Commands find it there, and the dashboard's address contains it.
 
+With one NATS server, the queue syncs the disk four times for each call, one after another. If a sync takes 2 ms, it completes about 90 calls a second, and with three servers about 960.
+
 To resize a cluster, pass --replicas, --data-planes or --workers again; --nats cannot be changed. The processes that stay keep running. A change of --isolation, --host-ports or --host-networks is saved, and restarts the workers.
 
 A smaller cluster loses its dead replicas first, and then the newest processes, with their directories and logs. A majority of the replicas must be alive, and the remaining workers need room for the sandboxes. If a resize fails or is interrupted, the next baton up finishes it. To cancel it instead, pass the previous size.
