@@ -16,6 +16,8 @@ export class SimCallStore {
   lossPct = 0;
   /** Called for each write that takes effect. */
   onWrite: (write: RecordWrite, seq: number, sentMs: number) => void = () => undefined;
+  /** The requests to remove or purge records so far. */
+  removals = 0;
   /** Called for each read that is sent. */
   onRead: (filter: string, process: SimProcess) => void = () => undefined;
   /** Reads do not find later records, although followers receive them: the server that answers reads lags. */
@@ -87,8 +89,14 @@ export class SimCallStore {
           return (record?.seq ?? 0) > this.appliedSeq ? undefined : record;
         });
       },
-      remove: (seq) => this.#request(process, () => this.#memory.remove(seq)),
-      purge: (filter, untilSeq) => this.#request(process, () => this.#memory.purge(filter, untilSeq)),
+      remove: (seq) => {
+        this.removals++;
+        return this.#request(process, () => this.#memory.remove(seq));
+      },
+      purge: (filter, untilSeq) => {
+        this.removals++;
+        return this.#request(process, () => this.#memory.purge(filter, untilSeq));
+      },
       write: (write) => {
         if (this.isBusy)
           return sleep(process.clock, TIMEOUT_MS).then(() =>

@@ -10,7 +10,7 @@ import type {
   PurgeScope,
   QueueView,
 } from '../../api/server/calls-backend.ts';
-import { STORE_FULL, type StoredCall } from '../../calls/records.ts';
+import { isFull, STORE_FULL, type StoredCall } from '../../calls/records.ts';
 import { refusalOf, roomOf } from '../../core/calls/shares.ts';
 import { isExpired, isTooLarge, retried } from '../../core/calls/transitions.ts';
 import { asyncPolicy, uidOfCall, type CallHead, type CallId } from '../../core/model/call.ts';
@@ -26,6 +26,7 @@ import { cancelAll, purge, type Clearing } from './clearing.ts';
 import { LeaderCalls } from './leader-calls.ts';
 import { listCalls } from './listing.ts';
 import { inParallel } from '../../lib/pool.ts';
+import { FEW_RECORDS } from './retention.ts';
 
 /**
  * How long an operation waits for the leader's index, and for the cancellations after a deletion. It is
@@ -124,10 +125,12 @@ export class CallOperations implements CallsBackend {
       });
     this.#demandRoom(fn, await this.#calls.current(WAIT_MS), 0);
     const head = await this.#retry(id);
-    if (typeof head !== 'string') return head;
-    throw new BatonError('conflict', `call ${id} is not a dead letter: its state is ${head}`, {
-      hint: 'list dead letters with baton calls --failed',
-    });
+    if (typeof head === 'string')
+      throw new BatonError('conflict', `call ${id} is not a dead letter: its state is ${head}`, {
+        hint: 'list dead letters with baton calls --failed',
+      });
+    await this.#calls.records.removeLeftovers(head, this.#patience());
+    return head;
   }
 
   async retryFailed(fn: FunctionRecord, given: number): Promise<{ retried: number; until: number }> {
@@ -136,22 +139,55 @@ export class CallOperations implements CallsBackend {
     // Calls that fail again during the retry are left alone.
     const until = given > 0 ? given : index.follower.seq;
     const batch: CallHead[] = [];
+    let tooLarge = 0;
     await calls.records.scan(callFilter('failed', fn.uid), 0, (record) => {
       if (record.seq > until) return 'stop';
       const head = decodeCallHead(record);
-      return !isTooLarge(head) && batch.push(head) > RETRY_BATCH ? 'stop' : undefined;
+      if (isTooLarge(head)) tooLarge++;
+      else batch.push(head);
+      return batch.length > RETRY_BATCH ? 'stop' : undefined;
     });
     if (batch.length === 0) return { retried: 0, until: 0 };
-    const most = Math.min(RETRY_BATCH, await this.#fitting(fn, index, batch));
-    const endMs = this.#clock.now() + WAIT_MS;
-    let [count, seen] = [0, 0];
-    await inParallel(batch.slice(0, most), RETRIES_AT_ONCE, async ({ id, seq }) => {
-      if (this.#clock.now() > endMs) return;
-      if (typeof (await this.#retry(id)) === 'string') await calls.records.store.remove(seq);
-      else count++;
-      seen++;
-    });
+    const fitting = batch.slice(0, Math.min(RETRY_BATCH, await this.#fitting(fn, index, batch)));
+    const { count, seen } = await this.#retryBatch(fn, fitting, tooLarge === 0);
     return { retried: count, until: seen < batch.length ? until : 0 };
+  }
+
+  /**
+   * Retries dead letters until the time is over. Removing a dead letter costs the store as much as writing
+   * its new record, so one purge removes them all, if the store has room for both records meanwhile. One
+   * that stays after a failure is removed at its call's end, or by the next batch.
+   * @param areOldest whether the function has no other dead letter up to the last of these
+   */
+  async #retryBatch(
+    fn: FunctionRecord,
+    heads: readonly CallHead[],
+    areOldest: boolean,
+  ): Promise<{ count: number; seen: number }> {
+    const { records } = this.#calls;
+    const info = await records.info(this.#patience());
+    const bytes = heads.reduce((sum, { storedBytes = 0 }) => sum + storedBytes, info.bytes);
+    const purges = areOldest && heads.length > FEW_RECORDS && !isFull({ ...info, bytes });
+    const endMs = this.#clock.now() + WAIT_MS;
+    const left = new Set(heads);
+    let count = 0;
+    try {
+      await inParallel(heads, RETRIES_AT_ONCE, async (head) => {
+        if (this.#clock.now() > endMs) return;
+        if (typeof (await this.#retry(head.id)) !== 'string') count++;
+        if (!purges) await records.retrying(() => records.store.remove(head.seq), this.#patience());
+        left.delete(head);
+      });
+    } finally {
+      const [first] = left;
+      const lastSeq = heads.findLast(({ seq }) => seq < (first?.seq ?? Infinity))?.seq;
+      if (purges && lastSeq !== undefined)
+        await records.retrying(
+          () => records.store.purge(callFilter('failed', fn.uid), lastSeq),
+          this.#patience(),
+        );
+    }
+    return { count, seen: heads.length - left.size };
   }
 
   async setPaused(uid: FunctionUid, isPaused: boolean): Promise<void> {
@@ -204,7 +240,8 @@ export class CallOperations implements CallsBackend {
   }
 
   /**
-   * Makes a dead letter open again. It returns the new record, or the state of a call that is no dead letter.
+   * Makes a dead letter open again, and leaves the removal of its old record to the caller. It returns the
+   * new record, or the state of a call that is no dead letter.
    */
   async #retry(id: CallId): Promise<CallHead | string> {
     const { records, index } = this.#calls;
@@ -227,7 +264,6 @@ export class CallOperations implements CallsBackend {
     );
     if (written.kind === 'full') throw new BatonError('no-capacity', STORE_FULL);
     if (written.kind === 'conflict') return written.current?.head.state ?? 'expired';
-    await records.removeLeftovers(written.head, isPatient);
     return written.head;
   }
 

@@ -22,7 +22,7 @@ import { inParallel } from '../../lib/pool.ts';
 /** The most that one purge removes. NATS takes no write during a purge, so a large one has several steps. */
 export const PURGE_STEP: Use = { calls: 10_000, bytes: 67_108_864 };
 /** A purge searches all blocks in its range. For this few records, single removals cost less. */
-const FEW_RECORDS = 16;
+export const FEW_RECORDS = 16;
 const SWEEP_MS = 100;
 const RETRY_MS = 1_000;
 const EVICTIONS_AT_ONCE = 4;

@@ -169,3 +169,21 @@ scenario('dead letters are retried in a full stream, in batches that fit the sha
     ({ until } = await cluster.api('retryFailedCalls', { name: 'flood', until }));
   await cluster.until('all results', async () => (await usageOf(cluster, 'flood'))?.results === 18);
 });
+
+scenario('a batch of retried dead letters is removed by one request to the store', async (cluster) => {
+  const deadLetters = async (name: string): Promise<number> =>
+    (await cluster.api('listCalls', { function: name, failed: true, limit: 0, before: 0 })).rows.length;
+  await run(cluster, 'other', { plan: [{ status: 400 }] });
+  for (let at = 0; at < 25; at++) await run(cluster, 'flood', { plan: [{ status: 400 }, {}] });
+  await cluster.api('pauseCalls', { name: 'flood', paused: true });
+  await cluster.sleep(1_000);
+  cluster.store.removals = 0;
+  expect(await cluster.api('retryFailedCalls', { name: 'flood', until: 0 })).toEqual({
+    retried: 25,
+    until: 0,
+  });
+  expect(cluster.store.removals).toBe(1);
+  expect([await deadLetters('flood'), await deadLetters('other')]).toEqual([0, 1]);
+  await cluster.api('pauseCalls', { name: 'flood', paused: false });
+  await cluster.until('all results', async () => (await usageOf(cluster, 'flood'))?.results === 25);
+});
