@@ -48,14 +48,15 @@ export interface Context {
  * The default export of a function's module: an object with a `fetch` method, or a plain function. It returns a `Response`, a string,
  * bytes, a stream, or an object to send as JSON, or a promise of one of these.
  *
+ * @typeParam Variables the type of `env`, such as an interface with the names of the function's variables
  * @example
  * export default { fetch: (request, env, ctx) => new Response('hello') } satisfies Handler;
  */
-export type Handler =
-  | ((request: Request, env: Env, context: Context) => unknown)
+export type Handler<Variables = Env> =
+  | ((request: Request, env: Variables, context: Context) => unknown)
   | {
-      fetch(request: Request, env: Env, context: Context): unknown;
-      scheduled?(controller: ScheduledController, env: Env, context: Context): unknown;
+      fetch(request: Request, env: Variables, context: Context): unknown;
+      scheduled?(controller: ScheduledController, env: Variables, context: Context): unknown;
     };
 
 /** The first argument of `scheduled`, which handles the ticks of schedules that have no `path`. */

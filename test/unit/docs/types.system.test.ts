@@ -59,3 +59,15 @@ it('what the context has not is an error', () => {
     "Property 'waitFor' does not exist",
   );
 });
+
+it('a handler takes the type of its variables', () => {
+  const module = `import { type Handler } from 'baton';
+interface Variables { GREETING: string }
+export default { fetch: (_request, env) => env.GREETING + env.OTHER } satisfies Handler<Variables>;`;
+  expect(complaints(module, '--skipLibCheck').trim()).toMatch(/^[^\n]*'OTHER' does not exist[^\n]*$/);
+});
+
+it('Node can import the package, as an inline import of a type makes it do', () => {
+  const flags = ['--input-type=module', '-e', "import {} from 'baton'"];
+  expect(() => execFileSync(process.execPath, flags, { cwd: project })).not.toThrow();
+});
