@@ -38,6 +38,12 @@ export function addProcessCommands(
       'function name, or the function to select from baton.yaml (default: the base name of the path)',
     )
     .option('--port <n>', 'port of the data plane (default: any free port)', wholeNumber('--port'))
+    .option('--inspect', 'give each Node function a port for a debugger, and lift the timeouts of requests')
+    .option(
+      '--inspect-port <n>',
+      'as --inspect, with this port for the first function (default: 9229, or the next free one)',
+      wholeNumber('--inspect-port'),
+    )
     .option(
       '--trusted-proxy <address>',
       'trust X-Forwarded headers from this IP address or range; repeatable',
@@ -53,17 +59,9 @@ export function addProcessCommands(
     .addHelpText(
       'after',
       `
-A .env file next to baton.yaml or the code is loaded automatically. It also has the values of the listed secrets, or the path for a secret file. A function with the key secrets gets none that only other functions list.
+It reads .env and .env.local beside baton.yaml or the code, and no other file of the key envFile. They also have the values of the listed secrets. The key dev of baton.yaml names a framework's own development server. Other commands reach baton dev with --dev.
 
-baton dev needs no NATS server, uses no jails, runs no images, and ignores traffic, tag and selector. It prints a key for each function that needs one. Only another function can call an internal one.
-
-A server runs in its own directory. It restarts when its code, its templates, its packages or
-another file that existed at its last start changes. Logs, SQLite databases, ignored data, hidden
-directories and paths in .batonignore cause no restart. If the new process fails at a lock or an
-address, baton stops the old one and tries once more; after that, nothing serves until your edit.
-
-Background processes restart at each change, within two seconds. Asynchronous calls are kept in
-memory, and each run reads a stream with a temporary consumer.
+baton dev needs no NATS server, uses no jails, runs no images, and ignores traffic, tag and selector. The manual has the details: docs/functions/local.md.
 
 Examples:
   baton dev examples/hello.ts
@@ -71,9 +69,11 @@ Examples:
 `,
     )
     .action(async (_path: string, _argv: string[], flags: DevFlags, command: Command) => {
-      const { port = 0 } = flags;
+      const { port = 0, inspectPort = 1 } = flags;
       if (port > 65_535)
         throw usage('--port', `${port} is not a port`, 'use a port up to 65535, or omit the flag');
+      if (inspectPort < 1 || inspectPort > 65_535)
+        throw usage('--inspect-port', `${inspectPort} is not a port`, 'use a port from 1 to 65535');
       const tools = await loadTools();
       const [{ runDev }, { startDevCluster }] = await Promise.all([tools.dev(), tools.devCluster()]);
       await runDev(command, flags, terminal, startDevCluster);

@@ -32,6 +32,7 @@ import {
   localTokenFor,
   selectTarget,
   variable,
+  withDevFlag,
   type ContextTarget,
   type Target,
   type TargetFlags,
@@ -91,7 +92,7 @@ export class Context {
       target.kind === 'context' ? target.saved.name !== context : this.flags.server === undefined;
     if (context === undefined || !isIgnored) return (this.#selected = target);
     const ofDirectory = this.flags.dir === undefined ? 'BATON_DIR' : '--dir';
-    const source = target.kind === 'servers' ? target.source : ofDirectory;
+    const source = 'servers' in target ? target.source : ofDirectory;
     const fix = source === '--dir' ? 'omit --dir' : `run unset ${source}`;
     throw usage('--context', `${source} selects a cluster too`, `${fix}, or omit --context`);
   }
@@ -121,6 +122,7 @@ export class Context {
   get token(): string | undefined {
     const target = this.#target;
     const given = this.givenToken;
+    if (target.kind === 'dev') return this.flags.token ?? target.token;
     if (target.kind === 'context')
       return given ?? target.saved.token ?? localTokenFor(this.flags, target.saved.servers);
     if (target.kind === 'servers') return given ?? localTokenFor(this.flags, target.servers);
@@ -130,7 +132,7 @@ export class Context {
   }
 
   progress = (line: string): void => {
-    if (!this.warnings.hold(line)) this.terminal.err(`${line}\n`);
+    if (!this.warnings.hold(line)) this.terminal.err(`${this.flags.dev ? withDevFlag(line) : line}\n`);
   };
 
   progressOnce(line: string): void {
@@ -140,7 +142,7 @@ export class Context {
 
   /** For commands that start and stop processes on this machine. They use the directory, whatever the default context is. */
   demandLocal(): void {
-    for (const flag of ['server', 'context'] as const)
+    for (const flag of ['server', 'context', 'dev'] as const)
       if (this.flags[flag] !== undefined)
         throw usage(
           `--${flag}`,
@@ -161,7 +163,7 @@ export class Context {
     if (existsSync(file)) return this.#loadLocal();
     const shown = this.directory === DEFAULT_DIRECTORY ? './.baton or above' : this.directory;
     throw new BatonError('not-found', `no cluster in ${shown}`, {
-      hint: 'start one with baton up, log in with baton login, or select one with --dir, --context or --server',
+      hint: 'start one with baton up, log in with baton login, or select one with --dir, --context or --server; --dev selects a running baton dev',
     });
   }
 
@@ -177,6 +179,11 @@ export class Context {
     return this.#target.kind === 'context' && this.#target.isOfHost;
   }
 
+  /** The selected cluster is that of `baton dev`. */
+  get isDev(): boolean {
+    return this.#target.kind === 'dev';
+  }
+
   /** A local cluster has its own certificates, whatever the variable says. */
   get #certs(): string | undefined {
     return this.flags.certs ?? (this.#target.kind === 'local' ? undefined : variable('BATON_CERTS'));
@@ -185,6 +192,7 @@ export class Context {
   /** Undefined: the cluster has no TLS. */
   identity(): ClientTls | undefined {
     const [target, certs] = [this.#target, this.#certs];
+    if (target.kind === 'dev') return undefined;
     // An empty value, as from an unset variable in a script, must not send a context's token without TLS.
     if (target.kind === 'context') return tlsOf(certs ? { certs } : target.saved);
     if (certs !== undefined) return certs === '' ? undefined : tlsOf({ certs });
@@ -201,7 +209,7 @@ export class Context {
         'works on a local cluster only',
         'pass the address of the replica to --server instead',
       );
-    return target.kind === 'servers' ? target.servers : (target as ContextTarget).saved.servers;
+    return 'servers' in target ? target.servers : (target as ContextTarget).saved.servers;
   }
 
   /** For a command that chooses the serving code. Its first request to the cluster then asks for its place in the order of commands. */

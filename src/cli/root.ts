@@ -2,6 +2,7 @@
 import { CommanderError, type Command } from 'commander';
 import { isBatonError } from '../lib/errors.ts';
 import { ExitStatus } from './terminal/exit-status.ts';
+import { withDevFlag } from './connection/target.ts';
 import { configureHelp, resolveHelp } from './help.ts';
 import { refuseFlagsInCommand } from './arguments/run-words.ts';
 import { renderError, type Terminal } from './terminal/terminal.ts';
@@ -47,6 +48,7 @@ export function configured<Program extends Command>(
       'gRPC address of a replica, for a remote cluster; repeatable (default: BATON_SERVER)',
       (server: string, earlier?: string[]) => [...(earlier ?? []), server],
     )
+    .option('--dev', 'the cluster of the baton dev that runs in this project')
     .option('--token <token>', 'API token (default: BATON_TOKEN)')
     .option(
       '--certs <dir>',
@@ -90,7 +92,8 @@ export async function execute(
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     if (error instanceof ExitStatus) return error.status;
-    terminal.err(renderError(error));
+    const text = renderError(error);
+    terminal.err(program.opts()['dev'] === true ? withDevFlag(text) : text);
     const path = isBatonError(error, 'invalid-argument') ? error.fields['path'] : undefined;
     return typeof path === 'string' && /^(-|[A-Z]+$)/.test(path) ? 2 : 1;
   }

@@ -4,8 +4,19 @@ import type { Sources } from '../config/sources.ts';
 import type { Logger } from '../ports/system.ts';
 import type { GrantedVolume } from '../ports/sandbox-driver.ts';
 
+export interface DevSandboxes {
+  /** The functions that run the command of their key `dev`. */
+  readonly devServers: Set<string>;
+  /** Starts the function's background processes again, and leaves its server running. */
+  restartProcesses(name: string): void;
+  runsIn(directory: string): boolean;
+}
+
 export interface DevCluster {
   readonly client: ApiClient;
+  /** The gRPC address of its API. */
+  readonly server: string;
+  readonly token: string;
   readonly url: string;
   /** With the API's token. */
   readonly dashboardUrl: string;
@@ -13,6 +24,7 @@ export interface DevCluster {
   readonly inPlace: Map<string, string>;
   /** By function: the volumes of code that runs from a copy. */
   readonly volumes: Map<string, readonly GrantedVolume[]>;
+  readonly sandboxes: DevSandboxes;
   stop(): Promise<void>;
 }
 
@@ -22,7 +34,11 @@ export interface DevClusterOptions {
   readonly port: number;
   readonly trustedProxies: readonly string[];
   readonly sources?: Sources;
+  /** Replaces the timeout of every function. */
+  readonly requestTimeoutMs: number | undefined;
   readonly logger: Logger;
+  /** Gets the output of sandboxes, after the function's name. */
+  readonly onLine: (line: string) => void;
   readonly onFatal: (error: Error) => void;
 }
 

@@ -1,4 +1,4 @@
-/** `baton key` cannot reach the cluster of `baton dev`, so each function with `access: key` gets one key for the session. */
+/** The cluster of `baton dev` starts empty, so each function with `access: key` gets one key for the session. */
 import type { ApiClient } from '../api/client/client.ts';
 import { newKeySecret } from '../api/resources/key-secret.ts';
 import type { Terminal } from '../cli/terminal/terminal.ts';

@@ -1,11 +1,12 @@
-/** What `baton dev` prints about running functions: their output, and how processes ended that were not told to. */
+/** The lines of `baton dev`: notes and errors, each once, and the unexpected exits of processes. */
 import { systemClock } from '../adapters/system/clock.ts';
-import type { ApiClient, PutOptions } from '../api/client/client.ts';
-import { readToEnd } from '../api/client/run-streams.ts';
-import type { Terminal } from '../cli/terminal/terminal.ts';
+import type { ApiClient } from '../api/client/client.ts';
+import { renderError, type Terminal } from '../cli/terminal/terminal.ts';
 import { sleep } from '../lib/waiting.ts';
+import { PORT_HINT } from './dev-command.ts';
 
-const LOG_EVERY_MS = 150;
+const EVENTS_EVERY_MS = 150;
+const IN_WORK_COPY = /(?:file:\/\/)?\/[^\s()'"]*\/[\w-]+-[0-9a-f]{16}\/copy\/[^/\n]+\//g;
 /** By kind of event (docs/reference/events.md). */
 const ENDS: Readonly<Record<string, string>> = {
   'sandbox-gone': 'process exited unexpectedly',
@@ -17,50 +18,88 @@ const ENDS: Readonly<Record<string, string>> = {
   'message-refused': 'message refused',
 };
 
-export function followLogs(client: ApiClient, name: string, terminal: Terminal, signal: AbortSignal): void {
-  void repeat(signal, async () => {
-    const request = { function: name, sandbox: '', cursors: [], limit: 0, containsAny: [] };
-    for await (const page of client.followLogs(request, signal))
-      for (const { text, sandbox } of page.rows) terminal.err(`${labelOf(name, sandbox)} | ${text}\n`);
-  });
+/** Prints the lines that are true now, and were not before. */
+export class Notes {
+  readonly #terminal: Terminal;
+  #printed: ReadonlySet<string> = new Set();
+
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal;
+  }
+
+  print(lines: readonly string[]): void {
+    for (const line of new Set(lines)) if (!this.#printed.has(line)) this.#terminal.err(`${line}\n`);
+    this.#printed = new Set(lines);
+  }
 }
 
-/** The logs lack the release command of a function that does not exist yet. */
-export async function followFirstRelease(
+interface Printing {
+  readonly terminal: Terminal;
+  readonly signal: AbortSignal;
+}
+
+interface Circumstances {
+  /** An edit has not helped, so the same error is printed again. */
+  readonly isEdited?: boolean | undefined;
+  /** The output of the start was printed as it came. */
+  readonly isOfStart?: boolean;
+  readonly isDevServer?: boolean;
+}
+
+/** The present error of a function, or of the project. */
+export class Problem {
+  readonly #printing: Printing;
+  #text: string | undefined;
+
+  constructor(printing: Printing) {
+    this.#printing = printing;
+  }
+
+  get exists(): boolean {
+    return this.#text !== undefined;
+  }
+
+  print(error: unknown, { isEdited, isOfStart, isDevServer }: Circumstances = {}): void {
+    const { terminal, signal } = this.#printing;
+    let text = withoutWorkCopy(renderError(error));
+    if (isOfStart) text = text.replace(/\n.*/s, '\n');
+    if (isDevServer) text = text.replace(/(?<=, but did not listen on [^;]*; ).*/, () => PORT_HINT);
+    if ((text !== this.#text || isEdited) && !signal.aborted) terminal.err(text);
+    this.#text = text;
+  }
+
+  end(): void {
+    this.#text = undefined;
+  }
+}
+
+/** A work copy has the layout of its project, so the rest of a path in it is the path from the project's root. */
+export function withoutWorkCopy(text: string): string {
+  return text.includes('/copy/') ? text.replaceAll(IN_WORK_COPY, '') : text;
+}
+
+export function followEnds(
   client: ApiClient,
-  document: Readonly<Record<string, unknown>>,
-  options: PutOptions,
   terminal: Terminal,
-): Promise<void> {
-  const { run } = await client.startRelease(document, options);
-  if (run === undefined) return;
-  await readToEnd(client, run, ({ output }) => {
-    for (const { data } of output)
-      terminal.err(`${run.function} release | ${Buffer.from(data).toString().trimEnd()}\n`);
-  });
-}
-
-/** The ID of a sandbox has the name of its process between that of its function and three numbers. */
-function labelOf(name: string, sandbox: string): string {
-  const [, process] = /^-(.+)(?:-\d+){3}$/.exec(sandbox.slice(name.length)) ?? [];
-  return process === undefined ? name : `${name} ${process}`;
-}
-
-export function followEnds(client: ApiClient, terminal: Terminal, signal: AbortSignal): void {
+  signal: AbortSignal,
+  onFailedStart: (name: string) => void,
+): void {
   let cursor = { after: 0, afterTerm: 0 };
   const kinds = Object.keys(ENDS);
   void repeat(signal, async () => {
     const page = await client.call('listEvents', { ...cursor, kinds, function: '', limit: undefined });
     cursor = { after: page.seq, afterTerm: page.term };
-    for (const { function: name, kind, message } of page.rows)
+    for (const { function: name, kind, message } of page.rows) {
       terminal.err(`${name}: ${ENDS[kind] ?? kind}: ${message.split('\n', 1)[0] ?? ''}\n`);
+      if (kind === 'start-failed') onFailedStart(name);
+    }
   });
 }
 
 async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
   while (!signal.aborted) {
-    // The function is not deployed yet, or is being replaced.
+    // The next call gets the events of one that has failed.
     await work().catch(() => undefined);
-    await sleep(systemClock, LOG_EVERY_MS, signal);
+    await sleep(systemClock, EVENTS_EVERY_MS, signal);
   }
 }

@@ -1,4 +1,4 @@
-/** Under `baton dev`, the secrets that a function lists come from its variables, above all from `.env`. */
+/** Under `baton dev`, the secrets that a function lists come from its variables, above all from `.env.local`. */
 import type { ApiClient } from '../api/client/client.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';
 import { keysAtDeployment, listedSecrets } from '../cli/deploy/project/required-secrets.ts';
@@ -9,6 +9,10 @@ type Variables = Readonly<Record<string, string>>;
 export interface DevFunction extends Described {
   /** Those of its listed secrets that have a value. */
   readonly secrets: Variables;
+  /** The `.env.local` to which a hint sends the user. */
+  readonly localFile: string;
+  /** The scripts that the command of its key `dev` runs. */
+  readonly scripts: readonly string[];
 }
 
 /**
@@ -22,15 +26,12 @@ export function withSecrets(
   written: Described,
   document: Described['document'],
   all: ReadonlySet<string>,
-): DevFunction {
+): Described & Pick<DevFunction, 'secrets'> {
   const listed = listedSecrets(document);
   if (listed === undefined) return { ...written, document, secrets: {} };
-  const variables = Object.entries({
-    ...written.fileVariables,
-    ...(document['env'] as Variables | undefined),
-  });
+  const variables = Object.entries((document['env'] ?? {}) as Variables);
   const own = (written.document['env'] ?? {}) as Variables;
-  const isOwn = (key: string): boolean => own[key] !== undefined && own[key] !== written.fileVariables?.[key];
+  const isOwn = (key: string): boolean => own[key] !== undefined;
   const env = variables.filter(([key]) => !listed.includes(key) && (!all.has(key) || isOwn(key)));
   return {
     ...written,
@@ -40,13 +41,20 @@ export function withSecrets(
 }
 
 /** Stages the secrets, so that the next deployment tries them. @throws BatonError `not-found` if a listed one has no value */
-export async function stageSecrets(client: ApiClient, { document, secrets }: DevFunction): Promise<void> {
+export async function stageSecrets(
+  client: ApiClient,
+  { document, secrets, localFile }: DevFunction,
+): Promise<void> {
   const name = String(document.name);
   const missing = listedSecrets(document)?.filter((key) => !Object.hasOwn(secrets, key)) ?? [];
   if (missing.length > 0)
-    throw new BatonError('not-found', `${name} requires ${missing.join(', ')}, which .env does not set`, {
-      hint: `add ${missing.map((key) => `${key}=VALUE`).join(' and ')} to .env`,
-    });
+    throw new BatonError(
+      'not-found',
+      `${name} requires ${missing.join(', ')}, which .env and .env.local do not set`,
+      {
+        hint: `add ${missing.map((key) => `${key}=VALUE`).join(' and ')} to ${localFile}`,
+      },
+    );
   for (const key of await keysAtDeployment(client, name))
     if (!Object.hasOwn(secrets, key)) await client.mutate('deleteSecret', { name, key, stage: true });
   const inputs = Object.entries(secrets).map(([key, text]) => ({

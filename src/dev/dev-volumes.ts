@@ -1,18 +1,24 @@
 /** Under `baton dev`, a volume is the project's own file or directory at its path. */
-import { mkdirSync, statSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { invalidField } from '../api/resources/invalid.ts';
 import { parseFunctionDocument } from '../api/resources/spec.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';
 import { mountOf } from '../core/model/volume.ts';
+import { statOf } from '../packaging/files/source.ts';
 import type { GrantedVolume } from '../ports/sandbox-driver.ts';
+
+/** @param path of a function's code */
+export function directoryOf(path = '.'): string {
+  return statOf(path)?.isDirectory() === true ? path : dirname(path);
+}
 
 /** Creates their directories. @param path of the function's code @throws BatonError `invalid-argument` */
 export function projectVolumes(document: Described['document'], path = '.'): GrantedVolume[] {
   if (document['volumes'] === undefined) return [];
   const { volumes = [] } = parseFunctionDocument({ ...document, artifact: '0'.repeat(64), parts: undefined })
     .spec.sandbox;
-  const project = statSync(path).isDirectory() ? path : dirname(path);
+  const project = directoryOf(path);
   return volumes.map(mountOf).map((mount) => {
     if (mount.path.startsWith('/'))
       throw invalidField(

@@ -1,15 +1,16 @@
-/** Runs programs in their own directories. The artifact of such a revision is only a note with the directory and the state of its files. */
-import { createHash } from 'node:crypto';
-import { rmSync, statSync } from 'node:fs';
+/** Runs programs in their own directories. The artifact of such a revision is only a note with the directory. */
+import { rmSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Digest } from '../lib/ids.ts';
 import { listed } from '../packaging/files/file-choice.ts';
+import { contains } from '../packaging/files/left-out.ts';
 import { entriesOf } from '../packaging/files/own-files.ts';
 import type { Sources } from '../packaging/artifact/plan.ts';
 import { isPython, isScript } from '../packaging/files/references.ts';
-import { codeOf } from '../packaging/files/source.ts';
+import { codeOf, statOf } from '../packaging/files/source.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
+import { TICK_MS } from './folder-watch.ts';
 import { isCode, watchedIn } from './watched-files.ts';
 
 /** A file that changes during this many starts in a row is the program's output. */
@@ -18,8 +19,6 @@ const MAX_STRIKES = 3;
 const MAX_EXAMINED = 16;
 /** After a start, its log lines are printed, perhaps into a file. */
 const AFTER_START_MS = 50;
-/** The clock of file times lags by up to one tick of the kernel. */
-const TICK_MS = 10;
 
 const WRITES = /\b(?:write|append)File|createWriteStream|write_(?:text|bytes)|\bopen\(.*,.*['"][wa]b?\+?['"]/;
 
@@ -54,10 +53,11 @@ export class ProgramFiles {
 
   /**
    * @param isBroken the last start failed, so a new file may be the missing one
+   * @param volumes their files are data
    * @returns whether an edit calls for a new start
    */
-  hasChanged(sources: Sources, isBroken: boolean): boolean {
-    const stamps = stampsOf(sources);
+  hasChanged(sources: Sources, isBroken: boolean, volumes: readonly string[] = []): boolean {
+    const stamps = stampsOf(sources, volumes);
     const isDuringStart = (path: string): boolean => {
       const time = stamps.get(path)?.changedMs ?? 0;
       return time >= this.#start.fromMs && time <= this.#start.toMs;
@@ -91,9 +91,8 @@ export class ProgramFiles {
   }
 
   /** The same until the next change. */
-  note(directory: string): { readonly content: Buffer; readonly digest: string } {
-    const content = Buffer.from(`${directory} runs in place, version ${this.#count}\n`);
-    return { content, digest: createHash('sha256').update(content).digest('hex') };
+  get version(): number {
+    return this.#count;
   }
 
   async whileStarting<T>(start: () => Promise<T>): Promise<T> {
@@ -120,12 +119,13 @@ export class ProgramFiles {
   }
 }
 
-function stampsOf({ files, trees }: Sources): ReadonlyMap<string, Stamp> {
+function stampsOf({ files, trees }: Sources, volumes: readonly string[]): ReadonlyMap<string, Stamp> {
   const watched = trees.map(watchedIn);
   const paths = [...files, ...watched.flatMap((tree) => [...tree.files, ...tree.installed])];
   const stamps = new Map<string, Stamp>();
   for (const path of paths) {
-    const stat = statSync(path, { throwIfNoEntry: false });
+    if (volumes.some((volume) => contains(volume, path))) continue;
+    const stat = statOf(path);
     // ctime also changes with the permissions, and when an older file is moved here.
     if (stat !== undefined) stamps.set(path, { changedMs: stat.ctimeMs, bytes: stat.size });
   }

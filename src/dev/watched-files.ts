@@ -16,12 +16,8 @@ const OWN_OUTPUT = [fstatSync(1), fstatSync(2)];
 
 export interface WatchedFiles {
   readonly files: readonly string[];
-  /** Those that have these files or the installed packages as entries. */
-  readonly directories: readonly string[];
   /** One path for each installed package, or for all in a node_modules. */
   readonly installed: readonly string[];
-  /** Whether a path is in this directory and is data, such as an upload. It need not exist. */
-  readonly isData: (path: string) => boolean;
 }
 
 /** Whether a change is an edit for certain: of code, a template, an executable or the installed packages. */
@@ -37,11 +33,16 @@ export function isOutput(path: string): boolean {
   return OWN_OUTPUT.some((own) => own.dev === dev && own.ino === ino);
 }
 
-export function watchedIn(tree: string): WatchedFiles {
-  const { files, directories, dependencies } = ownFiles(tree);
+/** @returns whether a path is in this directory and is data, such as an upload. It need not exist */
+export function dataTest(tree: string): (path: string) => boolean {
   const git = ignoreRules(tree, '.gitignore');
-  const isData = (file: string): boolean =>
+  return (file) =>
     (OUTPUT_DIRECTORY.test(relative(tree, file)) || git.of(file, false) === 'ignored') && !isCode(file);
+}
+
+export function watchedIn(tree: string): WatchedFiles {
+  const { files, dependencies } = ownFiles(tree);
+  const isData = dataTest(tree);
   const modules = dependencies.filter((directory) => basename(directory) === 'node_modules');
   const sites = dependencies.flatMap(sitePackages);
   const distributions = sites.flatMap((site) =>
@@ -49,8 +50,6 @@ export function watchedIn(tree: string): WatchedFiles {
   );
   return {
     files: files.filter((file) => !isOutput(file) && !isData(file)),
-    isData,
-    directories: [...directories, ...modules, ...sites],
     installed: [...modules, ...distributions],
   };
 }

@@ -27,5 +27,5 @@ it('gives each function its own secrets and the plain variables, and follows .en
 
   write('.env', 'A=new\nPLAIN=plain\n');
   await until('the new value', async () => (await http(api)).body === 'new,,plain');
-  expect(await dev.line('baton: worker requires')).toContain('add B=VALUE to .env');
+  expect(await dev.line('baton: worker requires')).toContain('add B=VALUE to .env.local');
 });

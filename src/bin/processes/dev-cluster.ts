@@ -15,7 +15,6 @@ import { NatsSources } from '../../adapters/jetstream/sources.ts';
 import { FileLogStore } from '../../adapters/log-file/log-file.ts';
 import { MemoryCallStore } from '../../adapters/memory-call-store/memory-call-store.ts';
 import { MemoryBroker } from '../../adapters/memory-bus/broker.ts';
-import { processDriver } from '../../sandbox/process/process-driver.ts';
 import { secretOpener } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { freePort } from '../../adapters/system/free-port.ts';
 import { startTracer } from '../../adapters/otel/start-tracer.ts';
@@ -36,6 +35,7 @@ import { workerDefaults } from '../../worker/config.ts';
 import { Worker } from '../../worker/worker.ts';
 import { callRelayFor } from './call-relay.ts';
 import type { DevCluster, DevClusterOptions } from '../../dev/cluster.ts';
+import { DevDriver } from '../../dev/dev-driver.ts';
 import { ROUTE_ALIAS_SUFFIX } from '../../dev/dev-routes.ts';
 import { cipherWith, serveReplica } from './control-plane.ts';
 import { processFacts } from './facts.ts';
@@ -55,7 +55,8 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   const { replica, grpc, http } = await startReplica(options, broker, peers, callStore);
   const inPlace = new Map<string, string>();
   const volumes: DevCluster['volumes'] = new Map();
-  const worker = devWorker(options, broker, peers, { inPlace, volumes });
+  const driver = devDriver(options);
+  const worker = devWorker(options, broker, peers, { inPlace, volumes, driver });
   await worker.start();
   const dataPlane = await devDataPlane(options, broker, callStore);
   await dataPlane.start();
@@ -65,6 +66,9 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   await until(systemClock, isReady, { everyMs: 10 });
   return {
     client,
+    server: grpc,
+    token: TOKENS.api,
+    sandboxes: driver,
     inPlace,
     volumes,
     dashboardUrl: dashboardUrl(http, TOKENS.api),
@@ -81,7 +85,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
 type Peers = ReturnType<typeof artifactHttp>;
 
 async function startReplica(
-  { directory, sources = {}, logger, onFatal }: DevClusterOptions,
+  { directory, sources = {}, requestTimeoutMs, logger, onFatal }: DevClusterOptions,
   broker: MemoryBroker,
   peers: Peers,
   callStore: CallStore,
@@ -100,7 +104,7 @@ async function startReplica(
   const http = `http://${HOST}:${httpPort}`;
   const members = [{ id, grpc, http }];
   const replica = await serveReplica(
-    { ...controlPlaneDefaults, cluster: CLUSTER, replica: id, members, isTemporary: true },
+    { ...controlPlaneDefaults, cluster: CLUSTER, replica: id, members, isTemporary: true, requestTimeoutMs },
     {
       file: { grpc: { host: HOST, port: grpcPort }, http: { host: HOST, port: httpPort }, tokens: TOKENS },
       logger,
@@ -128,15 +132,31 @@ async function startReplica(
   return { replica, grpc, http };
 }
 
-function devWorker(
-  { directory, port, logger, onFatal }: DevClusterOptions,
-  broker: MemoryBroker,
-  peers: Peers,
-  { inPlace, volumes }: Pick<DevCluster, 'inPlace' | 'volumes'>,
-): Worker {
-  const own = join(directory, 'w1');
+function devDriver({ directory, port, logger, onLine }: DevClusterOptions): DevDriver {
   const home = join(directory, 'home');
   mkdirSync(home);
+  const options = {
+    directory: join(directory, 'w1'),
+    stemCells: 1,
+    ports: { from: 20_000, to: 29_999 },
+    host: undefined,
+    relay: callRelayFor({ cluster: CLUSTER, callerUrl: `http://${HOST}:${port}`, tokens: TOKENS }),
+    mergesOutput: true,
+    home,
+    clock: systemClock,
+    random: systemRandom(),
+    logger,
+  };
+  return new DevDriver(options, onLine);
+}
+
+function devWorker(
+  { directory, logger, onFatal }: DevClusterOptions,
+  broker: MemoryBroker,
+  peers: Peers,
+  { inPlace, volumes, driver }: Pick<DevCluster, 'inPlace' | 'volumes'> & { readonly driver: DevDriver },
+): Worker {
+  const own = join(directory, 'w1');
   return new Worker(
     {
       ...workerDefaults,
@@ -150,18 +170,7 @@ function devWorker(
     {
       clock: systemClock,
       bus: broker.connect('worker-w1'),
-      driver: processDriver({
-        directory: own,
-        stemCells: 1,
-        ports: { from: 20_000, to: 29_999 },
-        host: undefined,
-        relay: callRelayFor({ cluster: CLUSTER, callerUrl: `http://${HOST}:${port}`, tokens: TOKENS }),
-        mergesOutput: true,
-        home,
-        clock: systemClock,
-        random: systemRandom(),
-        logger,
-      }),
+      driver,
       artifacts: withInPlace(
         new ArtifactCache(join(own, 'unpacked'), new FileArtifactStore(join(own, 'artifacts')), peers),
         inPlace,

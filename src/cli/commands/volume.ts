@@ -93,7 +93,7 @@ function siteOf(context: Context): VolumeSite {
     return localSite(context.directory, openCluster(context.directory).workers);
   }
   // A worker host has no context of its own, so its operator may have logged in.
-  const isNamed = (context.flags.server ?? context.flags.context) !== undefined;
+  const isNamed = (context.flags.server ?? context.flags.context ?? context.flags.dev) !== undefined;
   if (!isNamed && existsSync(configFile(paths, 'worker'))) return hostSite(paths);
   context.localCluster();
   throw new BatonError(

@@ -39,7 +39,7 @@ export async function baseUrls(context: Context, { dataPlane, url }: BaseFlags):
     const planes = cluster.dataPlanes.map(({ id, caller }) => ({ id, url: urlOf(cluster, caller) }));
     return { urls: listedUrls(planes, dataPlane, false) };
   }
-  const preset = variable(VARIABLE);
+  const preset = context.isDev ? undefined : variable(VARIABLE);
   if (preset !== undefined && dataPlane === undefined) return { urls: [givenOrigin(VARIABLE, preset)] };
   const { rows, server } = await context.withClient(async (client) => ({
     ...(await client.call('listDataPlanes', {})),

@@ -3,6 +3,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { CLUSTER_FILE, loadLocalCluster } from '../../config/cluster.ts';
 import { hostContextFile, readContexts, userContextsFile, type SavedContext } from '../../config/contexts.ts';
+import { devSessionFor, devSessions } from '../../config/dev-sessions.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { findAbove } from '../files/ancestors.ts';
 import { usage } from '../arguments/flags.ts';
@@ -13,6 +14,7 @@ export interface TargetFlags {
   readonly dir?: string;
   readonly server?: readonly string[];
   readonly context?: string;
+  readonly dev?: boolean;
 }
 
 export interface ContextTarget {
@@ -26,6 +28,13 @@ export type Target =
   | ContextTarget
   /** `source`: the flag or variable that selected it. */
   | { readonly kind: 'servers'; readonly servers: readonly string[]; readonly source: string }
+  /** A running `baton dev`. The variables for other clusters do not apply to it. */
+  | {
+      readonly kind: 'dev';
+      readonly servers: readonly string[];
+      readonly source: string;
+      readonly token: string;
+    }
   /** The directory may hold no cluster. */
   | { readonly kind: 'local'; readonly source: string };
 
@@ -58,6 +67,7 @@ export function localTokenFor(flags: TargetFlags, servers: readonly string[]): s
 }
 
 export function selectTarget(flags: TargetFlags): Target {
+  if (flags.dev === true) return devTarget(flags);
   if (flags.server !== undefined) return serversOf(flags.server, '--server');
   const servers = variable('BATON_SERVER');
   if (servers !== undefined && flags.dir === undefined)
@@ -74,7 +84,16 @@ export function selectTarget(flags: TargetFlags): Target {
   return defaultContext() ?? local;
 }
 
+function devTarget(flags: TargetFlags): Target {
+  const other = (['server', 'dir', 'context'] as const).find((flag) => flags[flag] !== undefined);
+  if (other !== undefined) throw usage('--dev', `--${other} selects a cluster too`, 'omit one of them');
+  const { server, token } = devSessionFor(process.cwd(), devSessions());
+  return { kind: 'dev', servers: [server], source: '--dev', token };
+}
+
 function serversOf(servers: readonly string[], source: string): Target {
+  const session = devSessions().find(({ server }) => servers.join() === server);
+  if (session !== undefined) return { kind: 'dev', servers, source, token: session.token };
   const wrong = servers.find((server) => !/^.+:\d{1,5}$/.test(server));
   if (wrong === undefined) return { kind: 'servers', servers, source };
   throw usage(source, `${JSON.stringify(wrong)} is not HOST:PORT`, 'give the gRPC address of a replica');
@@ -141,4 +160,12 @@ export function contextForTls(flags: TargetFlags, servers: readonly string[]): S
     // A command that names its servers does not depend on the file.
     return undefined;
   }
+}
+
+/** A command that a message suggests would otherwise go to another cluster. */
+export function withDevFlag(text: string): string {
+  return text.replaceAll(
+    /\bbaton (?=(?:calls|describe|events|get|invoke|logs|requests|restart|runs?|status|trigger)\b)/g,
+    'baton --dev ',
+  );
 }

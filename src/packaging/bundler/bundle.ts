@@ -14,6 +14,7 @@ import { BinaryModules, LOADERS, NOT_BUILT } from './assets.ts';
 import { InstalledPackages, packageOf } from '../node/installed-packages.ts';
 import { likeNode } from './like-node.ts';
 import { ModulePlaces, PLACE_MARKS } from './module-places.ts';
+import { ownPackage } from './own-package.ts';
 import { declaresRequire, ownRequire } from './own-require.ts';
 import { TOLD } from './runtime-names.ts';
 import { runtimeNeeds, type Output, type RuntimeNeeds } from './runtime-needs.ts';
@@ -52,6 +53,7 @@ const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
  * @param shown the function's path as the user named it
  * @param findNamed finds the files that the modules name, and the packages that these import
  * @param formatPlugins the plugins that the function's format needs
+ * @param nameOf gives the name of a file in errors
  * @throws BatonError `invalid-argument` if the code does not compile
  */
 export async function bundle<Named extends { readonly packages: readonly string[] }>(
@@ -59,6 +61,7 @@ export async function bundle<Named extends { readonly packages: readonly string[
   entry: string,
   findNamed: (needs: RuntimeNeeds) => Named,
   formatPlugins: readonly Plugin[],
+  nameOf: (file: string) => string = basename,
 ): Promise<Bundle<Named>> {
   // If the entry does not exist, esbuild reports that.
   const root = dirname(existsSync(entry) ? realpathSync(entry) : entry);
@@ -89,7 +92,7 @@ export async function bundle<Named extends { readonly packages: readonly string[
       // Beside copied packages, imports must resolve as in Node, which does not know the bundler's own
       // condition "module" (https://esbuild.github.io/api/#conditions).
       ...(packages.isEmpty ? {} : { conditions: [] }),
-      plugins: [binaries.plugin, ...formatPlugins, ...plugins],
+      plugins: [binaries.plugin, ownPackage, ...formatPlugins, ...plugins],
     });
   try {
     // A pass is first tried without the plugin of like-node.ts, because that is faster, and enough for most
@@ -118,7 +121,9 @@ export async function bundle<Named extends { readonly packages: readonly string[
     const code = new ModulePlaces(output, root);
     return { code, needs: first, named, notices: needs.notices, packages, addons: binaries.addons };
   } catch (error) {
-    throw isBatonError(error) ? error : refusal(shown, entry, error as BuildFailure);
+    throw isBatonError(error)
+      ? error
+      : refusal(shown, entry, error as BuildFailure, (file) => nameOf(resolve(root, file)));
   }
 }
 
@@ -161,6 +166,7 @@ function refusal(
   shown: string,
   entry: string,
   { errors = [], message = '' }: Partial<BuildFailure>,
+  nameOf: (file: string) => string,
 ): BatonError {
   // An error in tsconfig.json is reported first, because it may be why an import is not found.
   const configuration = errors.find(({ location }) => location?.file.endsWith('tsconfig.json'));
@@ -168,7 +174,7 @@ function refusal(
   if (problem === undefined) return bundlerFailure(shown, message);
   const { location, text, detail } = problem;
   const place =
-    location === null ? '' : ` (${basename(location.file)}:${location.line}:${location.column + 1})`;
+    location === null ? '' : ` (${nameOf(location.file)}:${location.line}:${location.column + 1})`;
   if (UNDECODABLE.test(text))
     return invalidPath(`${shown}: not valid UTF-8${place}`, 'save the file as UTF-8');
   const absent = NOT_FOUND.exec(text)?.[1] ?? '';
@@ -181,6 +187,11 @@ function refusal(
     return invalidPath(
       `${shown}: ${text}${place}`,
       `AWS’s runtime includes its SDK, and baton does not; add it to package.json: npm install ${PACKAGE_NAME.exec(absent)?.[0]}`,
+    );
+  if (absent.startsWith('baton/') || text.includes('"baton-types:baton"'))
+    return invalidPath(
+      `${shown}: baton’s package has only types${place}`,
+      "write import type { Handler } from 'baton'",
     );
   const hint =
     detail === NOT_BUILT || absent.endsWith('.node')

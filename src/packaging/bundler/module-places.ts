@@ -5,6 +5,7 @@
  * line defines. All marks have one length, so the source map stays valid.
  */
 import { dirname, relative, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { packageOf } from '../node/installed-packages.ts';
 import { portableCode, portableMap } from './portable-code.ts';
 import type { Output } from './runtime-needs.ts';
@@ -33,7 +34,7 @@ export class ModulePlaces {
    * directory.
    */
   readonly modules: readonly string[];
-  readonly sourceMap: string;
+  readonly #map: string;
   readonly #code: string;
   readonly #inputs: ReadonlySet<string>;
   readonly #directory: string;
@@ -56,8 +57,25 @@ export class ModulePlaces {
       return markOf(modules.indexOf(file) + 1);
     });
     this.modules = modules;
-    this.sourceMap = portableMap(map);
+    this.#map = map;
     this.#directory = directory;
+  }
+
+  /** Absolute paths of the bundled files. */
+  get files(): readonly string[] {
+    return [...this.#inputs].map((input) => resolve(this.#directory, input));
+  }
+
+  /** @param pathOf gives the absolute path that the map has for a file; undefined: it has the same names on any machine */
+  sourceMap(pathOf?: (file: string) => string): string {
+    if (pathOf === undefined) return portableMap(this.#map);
+    const { sources, ...rest } = JSON.parse(this.#map) as { sources: string[] };
+    const directory = pathToFileURL(`${this.#directory}/`);
+    const absolute = (source: string): string => {
+      const url = new URL(source, directory);
+      return url.protocol === 'file:' ? pathOf(fileURLToPath(url)) : source;
+    };
+    return JSON.stringify({ ...rest, sources: sources.map(absolute) });
   }
 
   includes(text: string): boolean {

@@ -25,6 +25,7 @@ export async function withProject(
 ): Promise<Plan> {
   const own = await planProgram(shown, project, [], isInPlace);
   const sources = {
+    ...plan.sources,
     files: [...plan.sources.files, ...own.sources.files],
     trees: [...new Set([...plan.sources.trees, ...own.sources.trees])],
   };

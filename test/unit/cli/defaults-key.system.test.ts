@@ -77,8 +77,7 @@ it.each([['deploy'], ['deploy', '--plan'], ['deploy', '--plan', '--preview', 'pr
 it('baton dev reports the key', async () => {
   const path = write('baton.yaml', 'path: api.py\ndefaults: 0.8\n');
   const plan = new DevPlan(new Command().argument('<path>').parse([path], { from: 'user' }), {});
-  await plan.read();
-  expect(plan.notes).toEqual([DEFAULTS_NOTICE]);
+  expect((await plan.read()).notes).toContain(DEFAULTS_NOTICE);
 });
 
 it('--set accepts any value, and the flag --defaults fails before anything changes', async () => {

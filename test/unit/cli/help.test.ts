@@ -96,8 +96,8 @@ describe('--help', () => {
   });
 
   it.each([
-    ['secret set', ['--dir', '--context', '--server', '--token', '--certs']],
-    ['host list', ['--dir', '--context', '--server', '--token', '--certs']],
+    ['secret set', ['--dir', '--context', '--server', '--dev', '--token', '--certs']],
+    ['host list', ['--dir', '--context', '--server', '--dev', '--token', '--certs']],
     ['host join', ['--dir', '--token']],
     ['up', ['--dir']],
     ['login', ['--token', '--certs']],
@@ -106,7 +106,7 @@ describe('--help', () => {
     ['completion', []],
   ])('of %s shows the connection flags %j', async (path, flags) => {
     const help = await helpOf(...path.split(' '));
-    expect(help.match(/(?<=^ {2})--(dir|context|server|token|certs)\b/gm) ?? []).toEqual(flags);
+    expect(help.match(/(?<=^ {2})--(dir|context|server|dev|token|certs)\b/gm) ?? []).toEqual(flags);
   });
 
   it.each([

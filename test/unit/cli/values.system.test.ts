@@ -213,7 +213,7 @@ describe('a project file’s value that is only a placeholder', () => {
     const plan = new DevPlan(new Command().argument('<path>').parse(['.'], { from: 'user' }), {});
     await expect(plan.read()).rejects.toThrow('env.KEY is only a placeholder');
     folder.write({ '.env': 'KEY=local' });
-    expect(await plan.read()).toMatchObject([{ document: { env: { KEY: 'local' } } }]);
+    expect((await plan.read()).functions).toMatchObject([{ document: { env: { KEY: 'local' } } }]);
   });
 
   it('is the literal text if a flag gives it, also in the function’s export', async () => {

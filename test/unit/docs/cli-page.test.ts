@@ -46,7 +46,7 @@ const GUIDES: Readonly<Record<string, string>> = {
   audit: '[Who changed what](../operate/users.md#the-audit-list)',
   backups: '[Scheduled backups](../operate/backup.md#scheduled-backups)',
   cert: '[HTTPS](../functions/domains.md#your-own-certificates)',
-  dev: '[Handlers](../functions/handlers.md#local-development)',
+  dev: '[Develop locally](../functions/local.md)',
   events: '[Events](events.md)',
   generate: '[Other installations](../operate/other-installations.md)',
   https: '[HTTPS](../functions/domains.md#https)',

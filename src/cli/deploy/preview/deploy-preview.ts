@@ -244,7 +244,7 @@ async function describe(
     return { functions: imported.functions.map(withFiles), all: imported.functions, values: new Map() };
   }
   const target = image === undefined ? targetOf(path) : undefined;
-  const all = target?.kind === 'project' ? await functionsIn(target.file, true) : [];
+  const all = target?.kind === 'project' ? await functionsIn(target.file, 'names') : [];
   const values = secretValues(all, given.changes);
   const shared = given.changes.map((change) =>
     change.key === 'env' ? { ...change, isShared: true as const } : change,
@@ -253,7 +253,7 @@ async function describe(
   const overrides = { ...given, changes };
   const functions =
     target?.kind === 'project'
-      ? await projectFunctions(target.file, overrides, true)
+      ? await projectFunctions(target.file, overrides, 'names')
       : [overridden(withoutFile(target?.path, image ?? '', given.name), overrides)];
   const ofProduction = all.flatMap(({ envFiles = [] }) => envFiles);
   const otherEnvFiles = ofProduction.filter((file) => !envFile.some((own) => resolve(own) === file));

@@ -18,6 +18,9 @@ interface Withheld {
   readonly missingFiles: readonly string[];
 }
 
+/** `names`: for a preview. `nothing`: for `baton dev`, which chooses among the files itself. */
+export type EnvFileReading = 'values' | 'names' | 'nothing';
+
 /** The fields that the key `envFile` adds to a function's description. */
 export interface FromEnvFiles {
   /**
@@ -43,7 +46,7 @@ export function withEnvFiles<One extends { readonly document: Document; readonly
   described: One,
   base: string,
   secrets: ReadonlySet<unknown>,
-  isPreview: boolean,
+  reading: EnvFileReading,
 ): One & FromEnvFiles {
   const { envFile, ...document } = described.document;
   if (envFile === undefined) return described;
@@ -52,15 +55,16 @@ export function withEnvFiles<One extends { readonly document: Document; readonly
     if (typeof name !== 'string' || name === '')
       throw usage(key, 'not a path', 'write envFile: .env, or a list of paths');
     const file = resolve(base, name);
-    if (isPreview || isFile(file)) return file;
+    if (reading !== 'values' || isFile(file)) return file;
     throw usage(key, `there is no file ${name}`, 'create it, or give its path relative to this file');
   });
+  if (reading === 'nothing') return { ...described, document, envFiles };
   const all = envFiles.filter(isFile).flatMap((file) => parseAssignments(readTextFile(file), shown(file)));
   const own = document['env'] ?? {};
   const taken = [...new Map(all.map((one) => [one.name, one])).values()].filter(
     ({ name }) => !Object.hasOwn(own, name) && (document['secrets'] === undefined || !secrets.has(name)),
   );
-  if (isPreview) {
+  if (reading === 'names') {
     const missingFiles = envFiles.filter((file) => !isFile(file)).map(shown);
     return { ...described, document, envFiles, withheld: { names: namesOf(taken), missingFiles } };
   }

@@ -9,6 +9,7 @@ import type { ApiClient } from '../../../api/client/client.ts';
 import { functionName } from '../../../lib/ids.ts';
 import { findAbove } from '../../files/ancestors.ts';
 import type { GivenBuildKeys } from './build-keys.ts';
+import type { EnvFileReading } from './env-files.ts';
 import { usage } from '../../arguments/flags.ts';
 import { functionsIn, projectFileIn, YAML_EXTENSIONS, type Described } from './functions-file.ts';
 import { withLayers } from '../layers/described.ts';
@@ -77,9 +78,9 @@ function projectFileAt(path: string): string | undefined {
 export async function projectFunctions(
   file: string,
   overrides: Overrides,
-  isPreview = false,
+  reading: EnvFileReading = 'values',
 ): Promise<readonly Described[]> {
-  const all = await functionsIn(file, isPreview);
+  const all = await functionsIn(file, reading);
   const { name, command, changes } = overrides;
   if (all.length === 1) return all.map((described) => overridden(described, overrides));
   const names = [...new Set(all.map(({ document }) => String(document.name)))].join(', ');

@@ -49,6 +49,7 @@ const DERIVED: Readonly<Record<string, string>> = {
   path: 'pass it as the argument',
   image: 'use --image',
   envFile: 'use --env-file',
+  dev: 'write it in baton.yaml',
   build: 'use --build-command, --build or --no-build',
   buildSecrets: 'use --build-secret',
   dockerfile: 'use --dockerfile',

@@ -1,0 +1,36 @@
+/** Names a bundled file as its author knows it, also if the bundler has read it in a work copy. */
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, relative, resolve } from 'node:path';
+import type { Code } from '../artifact/plan.ts';
+import { contains } from '../files/left-out.ts';
+import { packageDirectory } from '../files/project-root.ts';
+
+/**
+ * The project's own file for one in the work copy. The output of a build has none, and keeps its path.
+ * @param project the function's directory @param copy its place in the work copy
+ */
+export function originalOf(file: string, project: string, copy: string): string {
+  const original = resolve(project, relative(copy, file));
+  return existsSync(original) ? original : file;
+}
+
+export interface SourceNames {
+  readonly absolute: (file: string) => string;
+  readonly fromProject: (file: string) => string;
+}
+
+/** @param shown the function's path as the user named it */
+export function sourceNames(shown: string, { path, stat, projectDirectory, isBuilt }: Code): SourceNames {
+  const real = realpathSync(path);
+  const own = isBuilt === true && existsSync(shown) ? realpathSync(shown) : real;
+  const root = (): string => {
+    if (projectDirectory !== undefined) return realpathSync(projectDirectory);
+    if (stat.isDirectory()) return own;
+    const here = process.cwd();
+    return packageDirectory(dirname(own)) ?? (here !== '/' && contains(here, own) ? here : dirname(own));
+  };
+  return {
+    absolute: (file) => (own === real ? file : originalOf(file, own, real)),
+    fromProject: (file) => relative(root(), resolve(own, relative(real, file))),
+  };
+}
