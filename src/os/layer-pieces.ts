@@ -82,13 +82,22 @@ export class ByteReader {
     this.#chunks = chunksOf(files);
   }
 
-  /** @returns fewer bytes only at the end */
+  /** Returns fewer bytes only at the end. It copies only a range that spans two chunks of the files. */
   async read(length: number): Promise<Buffer> {
-    while (this.#unread.length < length) {
-      const next = await this.#chunks.next();
-      if (next.done === true) break;
-      this.#unread = Buffer.concat([this.#unread, next.value]);
+    if (this.#unread.length >= length) return this.#take(length);
+    const parts: Buffer[] = [];
+    for (let missing = length; ;) {
+      const part = this.#take(missing);
+      if (part.length > 0) parts.push(part);
+      missing -= part.length;
+      const next = missing > 0 ? await this.#chunks.next() : undefined;
+      if (next === undefined || next.done === true)
+        return (parts.length === 1 && parts[0]) || Buffer.concat(parts);
+      this.#unread = next.value;
     }
+  }
+
+  #take(length: number): Buffer {
     const bytes = this.#unread.subarray(0, length);
     this.#unread = this.#unread.subarray(length);
     return bytes;
@@ -103,7 +112,7 @@ async function* chunksOf(files: readonly string[]): AsyncGenerator<Buffer> {
   for (const file of files) yield* createReadStream(file, { highWaterMark: MAX_KEPT_BYTES });
 }
 
-/** Bounds the memory of many small writes, and the time between two turns of the event loop. */
+/** Bounds the time between two turns of the event loop during many small writes. */
 const MAX_PENDING_WRITES = 1_024;
 
 /** Collects small writes, and hashes them. It keeps no file open. */
@@ -111,7 +120,9 @@ export class BlobWriter {
   readonly file: string;
   size = 0;
   readonly #hash = createHash('sha256');
-  readonly #pending: Buffer[] = [];
+  /** One buffer serves all writes, because the kernel would have to map and clear each new one. */
+  readonly #pending = Buffer.allocUnsafe(MAX_KEPT_BYTES);
+  #pendingWrites = 0;
   #written = 0;
 
   constructor(file: string) {
@@ -119,10 +130,13 @@ export class BlobWriter {
   }
 
   async write(bytes: Buffer): Promise<void> {
-    this.#pending.push(bytes);
-    this.size += bytes.length;
-    if (this.size - this.#written >= MAX_KEPT_BYTES || this.#pending.length >= MAX_PENDING_WRITES)
-      await this.#flush();
+    for (let at = 0; at < bytes.length;) {
+      const copied = bytes.copy(this.#pending, this.size - this.#written, at);
+      at += copied;
+      this.size += copied;
+      if (this.size - this.#written === this.#pending.length) await this.#flush();
+    }
+    if (++this.#pendingWrites >= MAX_PENDING_WRITES) await this.#flush();
   }
 
   /** @returns its SHA-256 */
@@ -132,7 +146,8 @@ export class BlobWriter {
   }
 
   async #flush(): Promise<void> {
-    const bytes = Buffer.concat(this.#pending.splice(0));
+    const bytes = this.#pending.subarray(0, this.size - this.#written);
+    this.#pendingWrites = 0;
     this.#hash.update(bytes);
     await (this.#written === 0 ? writeFile : appendFile)(this.file, bytes);
     this.#written = this.size;

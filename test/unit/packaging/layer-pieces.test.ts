@@ -3,7 +3,14 @@ import { readFileSync, rmSync, statSync } from 'node:fs';
 import { Pax } from 'tar';
 import { afterAll, expect, it } from 'vitest';
 import { splitLayer } from '../../../src/packaging/images/split-layer.ts';
-import { blobPath, joinLayer, PIECES, storedPaths, type Layer } from '../../../src/os/layer-pieces.ts';
+import {
+  blobPath,
+  ByteReader,
+  joinLayer,
+  PIECES,
+  storedPaths,
+  type Layer,
+} from '../../../src/os/layer-pieces.ts';
 import { Folder } from '../cli/folder.ts';
 import { digestOf, tarOf } from '../sandbox/archives.ts';
 import { noise } from './noise.ts';
@@ -62,3 +69,14 @@ it.each([{ digest: `sha256:${digestOf('')}` }, { size: 1_000 }])(
     await expect(join({ ...(await split(builtAt(1.6e12))), ...claim })).rejects.toThrow('fail its checksum');
   },
 );
+
+it('a reader copies only the ranges that span two files', async () => {
+  const files = { one: noise(50_000, 1), two: noise(50_000, 2) };
+  folder.write(files);
+  const reader = new ByteReader([folder.at('one'), folder.at('two')]);
+  const ranges: Buffer[] = [];
+  while (ranges.length < 6) ranges.push(await reader.read(20_000));
+  expect(Buffer.concat(ranges).equals(Buffer.concat([files.one, files.two]))).toBe(true);
+  // A range that was not copied lies at its offset in the file.
+  expect(ranges.slice(0, 5).map(({ byteOffset }) => byteOffset)).toEqual([0, 20_000, 0, 10_000, 30_000]);
+});
