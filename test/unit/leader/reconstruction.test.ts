@@ -1,113 +1,190 @@
-/** What people are told of a reconstruction: its phase, and when each stage was reached. */
+/**
+ * The specification of lazy reconstruction (src/core/leader/reconstruction.ts): a new leader learns the
+ * sandboxes from the reports of workers, serves cold starts meanwhile, and stops nothing until it has waited
+ * for every worker.
+ *
+ * Each test runs the production cores of the leader and the workers under virtual time (stage.ts). A worker
+ * times out after `SUSPICION_MS`, which is also the shortest duration of a reconstruction.
+ */
 import { describe, expect, it } from 'vitest';
 import { Leader } from '../../../src/core/leader/leader.ts';
-import { dataPlaneId, revisionId, sandboxId, workerId } from '../../../src/lib/ids.ts';
-import { heartbeat } from '../fleet/fixtures.ts';
+import type { Endpoint } from '../../../src/core/model/sandbox.ts';
+import { sandboxId, workerId, type SandboxId } from '../../../src/lib/ids.ts';
+import type { SpecParts } from '../../fixtures/functions.ts';
 import { leaderOptions } from './options.ts';
 import { Stage, SUSPICION_MS } from './stage.ts';
 
-/** A data plane says that it still dispatches to a sandbox on a worker that nobody has heard yet. */
-function names(stage: Stage, worker: string): void {
-  const endpoint = {
-    sandbox: sandboxId(`kept-on-${worker}`),
-    revision: revisionId(1),
-    worker: workerId(worker),
-    address: 'unix:/kept',
-    owner: undefined,
-  };
-  stage.leader.dataPlaneMessage(
-    dataPlaneId('dp1'),
-    { kind: 'sync', incarnation: { ms: 1, nonce: 1 }, part: 0, parts: 1, endpoints: [endpoint], workers: [] },
-    stage.nowMs,
-  );
+/** A reconstruction is still in progress this long after the failover. */
+const BEFORE_END_MS = SUSPICION_MS - 100;
+/** Each worker sends a heartbeat within this time. */
+const HEARTBEAT_MS = SUSPICION_MS / 2;
+
+/** Two workers, each with two sandboxes of the function `hello`. Each sandbox has a request in flight. */
+class Cluster extends Stage {
+  /** The endpoints that the first leader has published. */
+  readonly endpoints: readonly Endpoint[];
+
+  constructor(sandboxesPerWorker = 10) {
+    super();
+    for (const name of ['w1', 'w2']) this.worker(name, { capacity: { sandboxes: sandboxesPerWorker } });
+    const { revision } = this.reconstructed().put('hello', 4);
+    this.loads = [{ revision, inFlight: 4, queued: 0 }];
+    this.run(SUSPICION_MS);
+    expect(this.spread()).toEqual({ w1: 2, w2: 2 });
+    this.endpoints = this.leader.endpointSnapshot().endpoints;
+  }
+
+  /** Replaces the leader. The logs of commands and endpoints then show only the new leader's actions. */
+  override failover(): void {
+    for (const log of [this.commands, this.published, this.withdrawn]) log.length = 0;
+    super.failover();
+  }
+
+  /** Replaces the leader. Like a real data plane, this one sends its endpoints before it reports its load. */
+  failoverWithSync(): void {
+    this.isCutOff = true;
+    this.failover();
+    this.syncEndpoints(this.endpoints);
+    this.isCutOff = false;
+  }
+
+  /** From now on, the reports of exactly these workers are lost. */
+  loseReportsOf(...names: string[]): void {
+    for (const [id, worker] of this.workers) worker.losesReports = names.includes(id);
+  }
+
+  /** Lets all reports arrive again, and makes each worker send a hello. */
+  reconnect(): void {
+    this.loseReportsOf();
+    for (const { core } of this.workers.values()) core.onConnected('', this.nowMs);
+    this.announce();
+  }
+
+  /** Returns the sorted ids of the first leader's sandboxes on these workers. */
+  idsOn(...names: string[]): SandboxId[] {
+    return this.endpoints.flatMap(({ worker, sandbox }) => (names.includes(worker) ? [sandbox] : [])).sort();
+  }
+
+  /** Lets one sandbox of the worker exit, and returns its id. */
+  crashSandboxOn(name: string): SandboxId {
+    const [id = sandboxId('none')] = this.idsOn(name);
+    this.workers.get(workerId(name))?.core.onGone(id, 'exited', '');
+    return id;
+  }
+
+  /** Deploys the function `cold` without sandboxes, and queues requests for it. */
+  queueForCold(queued: number, more: SpecParts = {}): void {
+    const { revision } = this.put('cold', 0, { ...more, scaling: { initial: 0 } });
+    this.loads = [...this.loads, { revision, inFlight: 0, queued }];
+  }
+
+  /** Returns the worker of each ready sandbox of the function. */
+  readyOf(name: string): string[] {
+    const rows = this.leader.sandboxes().filter((row) => row.function === name && row.state === 'ready');
+    return rows.map(({ worker }) => worker);
+  }
+
+  /** Runs until the reconstruction has ended, and returns the time that this took. */
+  runToEnd(): number {
+    const startMs = this.nowMs;
+    while (!this.leader.isReconstructed && this.nowMs - startMs < 10 * SUSPICION_MS) this.run(25);
+    expect(this.leader.isReconstructed).toBe(true);
+    return this.nowMs - startMs;
+  }
 }
 
-const AWAITS_WORKERS = /; waiting for the first worker to report$/;
-
-/** A request waits for a function at zero, and no worker has come. */
-function asked(): Stage {
-  const stage = new Stage();
-  const { revision } = stage.put('hello', 0, { scaling: { min: 0, max: 0 } });
-  stage.loads = [{ revision, inFlight: 0, queued: 1 }];
-  stage.run(100);
-  return stage;
-}
-
-const lacksOfRoom = ({ events }: Stage): Stage['events'] =>
-  events.filter(({ event }) => event === 'no-capacity');
-
-describe('a reconstruction', () => {
-  it('is announced, then knows workers, then has ended, and remembers when', () => {
-    const stage = new Stage();
-    stage.run(50);
-    expect(stage.leader.reconstruction()).toEqual({
-      phase: 'announced',
-      ageMs: 50,
-      knownWorkers: 0,
-      reportedWorkers: 0,
-      firstWorkerMs: undefined,
-      allReportedMs: undefined,
-      reconciledMs: undefined,
-    });
-    stage.worker('w1');
-    stage.run(100);
-    expect(stage.leader.reconstruction()).toMatchObject({
-      phase: 'known-workers',
-      knownWorkers: 1,
-      reportedWorkers: 1,
-      firstWorkerMs: 50,
-      allReportedMs: 50,
-    });
-    stage.run(2 * SUSPICION_MS);
-    const { phase, firstWorkerMs, reconciledMs = 0 } = stage.leader.reconstruction();
-    expect([phase, firstWorkerMs]).toEqual(['reconciled', 50]);
-    expect(reconciledMs, 'not before every suspicion could have run out').toBeGreaterThanOrEqual(
-      SUSPICION_MS,
-    );
+describe('a new leader', () => {
+  it('knows the functions, but no worker and no sandbox', () => {
+    const cluster = new Cluster();
+    cluster.loseReportsOf('w1', 'w2');
+    cluster.failover();
+    cluster.run(100);
+    expect(cluster.leader.scales()).toMatchObject([{ revision: cluster.endpoints[0]?.revision }]);
+    expect([cluster.leader.workers(), cluster.leader.sandboxes()]).toEqual([[], []]);
   });
 
-  it('has what is asked for wait for the first worker, and calls that no lack of room', () => {
-    const stage = asked();
-    expect(stage.reason()).toMatch(AWAITS_WORKERS);
-    stage.worker('w1');
-    expect(stage.spread()).toEqual({ w1: 1 });
-    expect(lacksOfRoom(stage)).toEqual([]);
+  it('adopts the sandboxes that workers report, and publishes their endpoints without waiting', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    expect(cluster.leader.isReconstructed).toBe(false);
+    expect(cluster.readyOf('hello').sort()).toEqual(['w1', 'w1', 'w2', 'w2']);
+    expect(new Set(cluster.leader.endpointSnapshot().endpoints)).toEqual(new Set(cluster.endpoints));
+    expect(cluster.published.toSorted()).toEqual(cluster.idsOn('w1', 'w2'));
   });
 
-  it('goes on waiting when a heartbeat has overtaken the hello, which says what there is room for', () => {
-    const stage = asked();
-    const late = heartbeat(1, 2, [], { incarnation: { ms: 1_000 + stage.nowMs, nonce: 1 } });
-    stage.leader.workerReport(workerId('w1'), late, stage.nowMs);
-    expect(stage.reason()).toMatch(AWAITS_WORKERS);
-    stage.worker('w1');
-    expect(stage.spread()).toEqual({ w1: 1 });
-    expect(lacksOfRoom(stage)).toEqual([]);
+  it('neither stops nor restarts a sandbox, and withdraws no endpoint', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.runToEnd();
+    cluster.run(10 * SUSPICION_MS);
+    expect([cluster.commands, cluster.withdrawn]).toEqual([[], []]);
   });
 
-  it('says that there is no room when no worker came in time, which begins when the leader can hear them', () => {
-    const stage = asked();
-    stage.run(SUSPICION_MS / 2);
-    stage.leader.busStatus({ up: true, server: 'n1' }, stage.nowMs);
-    stage.run(SUSPICION_MS - 200);
-    expect(stage.reason()).toMatch(AWAITS_WORKERS);
-    stage.run(400);
-    expect(stage.reason()).toContain('no worker has capacity for 1 more (0 of 0 workers)');
+  it('starts no sandbox again that a worker has only counted in its hello', () => {
+    const cluster = new Cluster();
+    cluster.heldNotices = [];
+    cluster.failover();
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.leader.sandboxes(), 'no inventory has arrived').toEqual([]);
+    expect(cluster.commands).toEqual([]);
   });
 
-  it('does not end while the leader has no connection, because workers cannot report', () => {
-    const bus = { up: false, upSinceMs: 0, server: '', others: [] };
-    const options = leaderOptions({ fence: { epoch: 1, term: 1 }, suspicionMs: SUSPICION_MS });
-    const leader = new Leader(options, [], 0, bus);
-    const until = (endMs: number): boolean => {
-      for (let nowMs = endMs - 2 * SUSPICION_MS; nowMs <= endMs; nowMs += 25) leader.tick(nowMs);
-      return leader.isReconstructed;
-    };
-    expect(until(2 * SUSPICION_MS)).toBe(false);
-    leader.busStatus({ up: true, server: 'n1' }, 2 * SUSPICION_MS);
-    expect(until(4 * SUSPICION_MS)).toBe(true);
+  it('starts no sandbox again that only a data plane has reported', () => {
+    const cluster = new Cluster();
+    cluster.loseReportsOf('w2');
+    cluster.failoverWithSync();
+    cluster.run(BEFORE_END_MS);
+    const unconfirmed = cluster.leader.sandboxes().filter(({ state }) => state === 'unconfirmed');
+    expect(cluster.commands).toEqual([]);
+    expect(unconfirmed.map(({ id }) => id).sort()).toEqual(cluster.idsOn('w2'));
   });
 
-  it('scales nothing down before it is over, however short the window of the function is', () => {
+  it('repairs a lost heartbeat by asking the worker for its inventory', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.runToEnd();
+    cluster.loseReportsOf('w1');
+    const crashed = cluster.crashSandboxOn('w1');
+    cluster.run(50);
+    cluster.loseReportsOf();
+    cluster.heldNotices = [];
+    cluster.run(HEARTBEAT_MS);
+    expect(cluster.heldNotices).toMatchObject([
+      { worker: 'w1', notice: { notice: { kind: 'send-inventory' } } },
+    ]);
+    expect(cluster.withdrawn).toEqual([]);
+    for (const { worker, notice } of cluster.heldNotices) cluster.workers.get(worker)?.core.onNotice(notice);
+    cluster.run(25);
+    expect(cluster.withdrawn).toEqual([crashed]);
+  });
+});
+
+describe('during reconstruction, the leader', () => {
+  it('starts a sandbox for a queued request as soon as one worker with room has reported', () => {
+    const cluster = new Cluster();
+    cluster.loseReportsOf('w1', 'w2');
+    cluster.failoverWithSync();
+    cluster.queueForCold(1);
+    cluster.run(100);
+    expect(cluster.readyOf('cold')).toEqual([]);
+    cluster.worker('w3');
+    expect([cluster.readyOf('cold'), cluster.leader.isReconstructed]).toEqual([['w3'], false]);
+  });
+
+  it('paces the starts of a revision, because later reports may show that it has sandboxes', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.queueForCold(12);
+    cluster.run(50);
+    expect(cluster.readyOf('cold')).toHaveLength(1);
+    cluster.run(BEFORE_END_MS - 50);
+    expect(cluster.readyOf('cold').length).toBeGreaterThan(1);
+    expect(cluster.readyOf('cold').length).toBeLessThan(12);
+    cluster.reconstructed();
+    expect(cluster.readyOf('cold')).toHaveLength(12);
+  });
+
+  it('scales nothing down, however short the function’s stable window is', () => {
     const stage = new Stage({ suspicionMs: 10 * SUSPICION_MS });
     stage.worker('w1');
     const scaling = { min: 0, max: 0, stableWindowMs: SUSPICION_MS };
@@ -123,95 +200,188 @@ describe('a reconstruction', () => {
     expect(stage.spread()).toEqual({ w1: 1 });
   });
 
-  it('has not heard all workers while a data plane names one that did not report', () => {
-    const stage = new Stage();
-    stage.worker('w1');
-    names(stage, 'w2');
-    stage.run(100);
-    expect(stage.leader.reconstruction()).toMatchObject({
-      knownWorkers: 2,
-      reportedWorkers: 1,
-      allReportedMs: undefined,
-    });
-    stage.worker('w2');
-    expect(stage.leader.reconstruction()).toMatchObject({ reportedWorkers: 2, allReportedMs: 100 });
+  it('evicts no sandbox, so a cold start on full workers waits for the end', () => {
+    const cluster = new Cluster(3);
+    const { revision } = cluster.put('other', 0, { scaling: { initial: 0 } });
+    cluster.loads = [...cluster.loads, { revision, inFlight: 2, queued: 0 }];
+    cluster.run(SUSPICION_MS);
+    expect(cluster.spread()).toEqual({ w1: 3, w2: 3 });
+    cluster.failover();
+    cluster.queueForCold(1);
+    cluster.run(BEFORE_END_MS);
+    expect([cluster.commands, cluster.withdrawn]).toEqual([[], []]);
+    cluster.reconstructed();
+    expect(cluster.readyOf('cold')).toHaveLength(1);
+    expect(cluster.withdrawn, 'one sandbox was evicted').toHaveLength(1);
   });
 
-  it('knows a worker by its name alone, and waits for it as for any other', () => {
-    const stage = new Stage();
-    stage.worker('w1');
-    stage.leader.dataPlaneMessage(
-      dataPlaneId('dp1'),
-      {
-        kind: 'sync',
-        incarnation: { ms: 1, nonce: 1 },
-        part: 0,
-        parts: 1,
-        endpoints: [],
-        workers: [workerId('w2')],
-      },
-      stage.nowMs,
-    );
-    stage.run(100);
-    expect(stage.leader.reconstruction()).toMatchObject({ knownWorkers: 2, reportedWorkers: 1 });
+  it('starts no sandbox of a function that allows only one instance', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.queueForCold(1, { routing: { stopFirst: true } });
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.commands).toEqual([]);
+    cluster.reconstructed();
+    expect(cluster.readyOf('cold')).toHaveLength(1);
   });
 
-  it('takes an endpoint away that a data plane still names when its worker has said that it is not there', () => {
-    const stage = new Stage();
-    stage.worker('w1');
-    stage.run(100);
-    stage.batches.length = 0;
-    names(stage, 'w1');
-    stage.run(25);
-    expect(stage.leader.isReconstructed).toBe(false);
-    expect(stage.batches.flat()).toEqual(['withdraw']);
+  it('starts only the first sandbox of a revision under a quota', () => {
+    const cluster = new Cluster();
+    cluster.quota('cold', { sandboxes: 5 });
+    cluster.failover();
+    cluster.queueForCold(3);
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.readyOf('cold')).toHaveLength(1);
+    cluster.reconstructed();
+    expect(cluster.readyOf('cold')).toHaveLength(3);
   });
 
-  it('says that not all reported when a known worker never did, and ends all the same', () => {
-    const stage = new Stage();
-    stage.worker('w1');
-    names(stage, 'w2');
-    stage.reconstructed();
-    expect(stage.leader.reconstruction()).toMatchObject({
-      phase: 'reconciled',
-      knownWorkers: 2,
-      reportedWorkers: 1,
-      allReportedMs: undefined,
-    });
+  it('starts no background process', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.put('shop', 0, { scaling: { initial: 0, processes: { jobs: { command: 'work', count: 1 } } } });
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.commands).toEqual([]);
+    cluster.reconstructed();
+    expect(cluster.leader.sandboxes().filter(({ process }) => process === 'jobs')).toHaveLength(1);
   });
 
-  it('is over when it is over: a worker that comes later changes none of its times', () => {
-    const stage = new Stage();
-    stage.worker('w1');
-    stage.reconstructed();
-    const before = stage.leader.reconstruction();
-    stage.worker('w2');
-    const { ageMs } = stage.leader.reconstruction();
-    expect(stage.leader.reconstruction()).toEqual({ ...before, ageMs, knownWorkers: 2, reportedWorkers: 2 });
+  it('withdraws an endpoint when its worker reports that the sandbox has ended', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    const crashed = cluster.crashSandboxOn('w1');
+    cluster.run(50);
+    expect([cluster.withdrawn, cluster.leader.isReconstructed]).toEqual([[crashed], false]);
   });
 
-  it('begins again with the next leader', () => {
-    const stage = new Stage();
-    stage.worker('w1');
-    stage.reconstructed();
-    stage.failover();
-    stage.run(25);
-    expect(stage.leader.reconstruction()).toMatchObject({
-      phase: 'known-workers',
-      ageMs: 25,
-      firstWorkerMs: 0,
-      allReportedMs: 0,
-      reconciledMs: undefined,
-    });
+  it('withdraws a data plane’s endpoint that the worker’s inventory lacks', () => {
+    const cluster = new Cluster();
+    const crashed = cluster.crashSandboxOn('w1');
+    cluster.failover();
+    cluster.run(100);
+    cluster.withdrawn.length = 0;
+    cluster.syncEndpoints(cluster.endpoints);
+    cluster.run(25);
+    expect([cluster.withdrawn, cluster.leader.isReconstructed]).toEqual([[crashed], false]);
+  });
+
+  it('withdraws the endpoints of a worker that is dead', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.loseReportsOf('w2');
+    cluster.run(BEFORE_END_MS);
+    // This prolongs the reconstruction beyond the timeout of w2.
+    cluster.syncEndpoints([], ['w3']);
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.leader.isReconstructed).toBe(false);
+    expect(cluster.withdrawn.toSorted()).toEqual(cluster.idsOn('w2'));
   });
 });
 
-it('reports no usage by revision before its state is reconstructed, instead of partial counts', () => {
-  const stage = new Stage();
-  stage.worker('w1');
-  stage.put('hello', 2);
-  stage.reconstructed().failover();
-  stage.run(100);
-  expect([stage.leader.counts().ready, [...stage.leader.usage()]]).toEqual([2, []]);
-  expect([...stage.reconstructed().leader.usage()]).toMatchObject([{ name: 'hello', ready: 2 }]);
+describe('reconstruction', () => {
+  it('lasts for the timeout of workers even if all known ones have reported, since others may exist', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    expect(cluster.runToEnd()).toBeGreaterThanOrEqual(SUSPICION_MS);
+    expect(cluster.leader.reconstruction().reconciledMs).toBeLessThan(SUSPICION_MS + 100);
+  });
+
+  it('waits for the inventory of every live worker', () => {
+    const cluster = new Cluster();
+    cluster.heldNotices = [];
+    cluster.failover();
+    cluster.run(5 * SUSPICION_MS);
+    expect(cluster.leader.isReconstructed).toBe(false);
+    cluster.heldNotices = undefined;
+    expect(cluster.runToEnd()).toBeLessThanOrEqual(2 * HEARTBEAT_MS);
+  });
+
+  it.each<[string, (cluster: Cluster) => void]>([
+    ['in an endpoint', (cluster) => cluster.syncEndpoints(cluster.endpoints)],
+    ['by its id', (cluster) => cluster.syncEndpoints([], ['w2'])],
+  ])('waits for a worker that only a data plane names %s, until that worker times out', (_how, sync) => {
+    const cluster = new Cluster();
+    cluster.loseReportsOf('w2');
+    cluster.failover();
+    cluster.run(BEFORE_END_MS);
+    sync(cluster);
+    expect(cluster.runToEnd()).toBeGreaterThanOrEqual(SUSPICION_MS);
+  });
+
+  it('does not end while the leader has no connection to NATS, because workers cannot report', () => {
+    const bus = { up: false, upSinceMs: 0, server: '', others: [] };
+    const options = leaderOptions({ fence: { epoch: 1, term: 1 }, suspicionMs: SUSPICION_MS });
+    const leader = new Leader(options, [], 0, bus);
+    const until = (endMs: number): boolean => {
+      for (let nowMs = endMs - 2 * SUSPICION_MS; nowMs <= endMs; nowMs += 25) leader.tick(nowMs);
+      return leader.isReconstructed;
+    };
+    expect(until(2 * SUSPICION_MS)).toBe(false);
+    leader.busStatus({ up: true, server: 'n1' }, 2 * SUSPICION_MS);
+    expect(until(4 * SUSPICION_MS)).toBe(true);
+  });
+});
+
+describe('only at the end of reconstruction, the leader', () => {
+  it('withdraws the endpoints that no worker has confirmed', () => {
+    const cluster = new Cluster();
+    cluster.loseReportsOf('w2');
+    cluster.failoverWithSync();
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.withdrawn).toEqual([]);
+    cluster.runToEnd();
+    expect(cluster.withdrawn.toSorted()).toEqual(cluster.idsOn('w2'));
+  });
+
+  it('marks its snapshot as complete, so that data planes drop the endpoints that it lacks', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.leader.endpointSnapshot().complete).toBe(false);
+    cluster.runToEnd();
+    expect(cluster.leader.endpointSnapshot().complete).toBe(true);
+  });
+
+  it('stops the sandboxes of a deleted function', () => {
+    const cluster = new Cluster();
+    cluster.loads = [];
+    cluster.loseReportsOf('w1', 'w2');
+    cluster.failover();
+    cluster.delete('hello');
+    cluster.reconnect();
+    cluster.run(BEFORE_END_MS);
+    expect([cluster.leader.sandboxes().length, cluster.commands, cluster.published]).toEqual([4, [], []]);
+    cluster.run(10 * SUSPICION_MS);
+    expect([...cluster.workers.values()].map(({ core }) => core.sandboxes.size)).toEqual([0, 0]);
+  });
+});
+
+describe('a worker that first reports after the end of reconstruction', () => {
+  /** The workers are full, so the leader cannot replace the sandboxes of w2. */
+  function withoutW2(): Cluster {
+    const cluster = new Cluster(2);
+    cluster.loseReportsOf('w2');
+    cluster.failover();
+    cluster.runToEnd();
+    expect(cluster.published.toSorted()).toEqual(cluster.idsOn('w1'));
+    return cluster;
+  }
+
+  it('has its sandboxes adopted and published like any other', () => {
+    const cluster = withoutW2();
+    cluster.reconnect();
+    cluster.run(SUSPICION_MS);
+    expect(cluster.published.toSorted()).toEqual(cluster.idsOn('w1', 'w2'));
+    expect([cluster.commands, cluster.withdrawn]).toEqual([[], []]);
+  });
+
+  it('has the sandboxes of a deleted function stopped', () => {
+    const cluster = withoutW2();
+    cluster.loads = [];
+    cluster.delete('hello');
+    cluster.reconnect();
+    cluster.run(10 * SUSPICION_MS);
+    expect(cluster.workers.get(workerId('w2'))?.core.sandboxes.size).toBe(0);
+    expect(cluster.published.toSorted()).toEqual(cluster.idsOn('w1'));
+  });
 });

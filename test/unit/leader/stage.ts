@@ -11,6 +11,7 @@ import type { ProcessInfo } from '../../../src/core/model/process-info.ts';
 import type { QuotaLimits } from '../../../src/core/model/quota.ts';
 import type { Label } from '../../../src/core/model/resources.ts';
 import type { FunctionCommand, ProposedCommand } from '../../../src/core/model/metadata.ts';
+import type { Endpoint } from '../../../src/core/model/sandbox.ts';
 import type { FunctionSettings } from '../../../src/core/model/settings.ts';
 import type { RevisionTimes } from '../../../src/core/model/timing.ts';
 import type { WorkerCapacity } from '../../../src/core/model/worker-report.ts';
@@ -39,6 +40,8 @@ interface StagedWorker {
   starts: 'at once' | 'never' | 'in vain';
   /** It announces this instead of the version of this build. */
   readonly version?: number | undefined;
+  /** Its reports do not reach the leader. */
+  losesReports?: boolean;
 }
 
 /** What a deployment made, or found. */
@@ -102,6 +105,8 @@ export class Stage {
   readonly batches: string[][] = [];
   /** The sandbox of each endpoint that was published, in order. */
   readonly published: SandboxId[] = [];
+  /** The sandbox of each endpoint that was withdrawn, in order. */
+  readonly withdrawn: SandboxId[] = [];
   /** If set, notices to workers are added here instead of being delivered. */
   heldNotices: Extract<LeaderEffect, { kind: 'notice' }>[] | undefined = undefined;
   readonly #options: Partial<LeaderOptions>;
@@ -233,6 +238,13 @@ export class Stage {
     return { uid, revision: revision.id, spec };
   }
 
+  /** The data plane sends the endpoints that it uses, and the ids of further workers that it knows. */
+  syncEndpoints(endpoints: readonly Endpoint[], workers: readonly string[] = []): void {
+    const whole = { kind: 'sync', incarnation: { ms: 1, nonce: 1 }, part: 0, parts: 1 } as const;
+    const sync = { ...whole, endpoints, workers: workers.map((id) => workerId(id)) };
+    this.leader.dataPlaneMessage(dataPlaneId('dp1'), sync, this.nowMs);
+  }
+
   /** Deploys the newest revision again, with these settings. */
   settings(name: string, settings: FunctionSettings): void {
     const { spec } = this.record(name).revisions.at(-1) ?? {};
@@ -357,17 +369,19 @@ export class Stage {
       else if (effect.kind === 'endpoints') {
         const { changes } = effect.batch;
         this.batches.push(changes.map(({ kind }) => kind));
-        for (const change of changes) if (change.kind === 'put') this.published.push(change.endpoint.sandbox);
+        for (const change of changes)
+          if (change.kind === 'put') this.published.push(change.endpoint.sandbox);
+          else if (change.kind === 'withdraw') this.withdrawn.push(change.sandbox);
       }
     }
     return some;
   }
 
-  #obey(id: WorkerId, { core, starts, version }: StagedWorker, effect: WorkerEffect): void {
+  #obey(id: WorkerId, { core, starts, version, losesReports }: StagedWorker, effect: WorkerEffect): void {
     switch (effect.kind) {
       case 'report': {
         const report = version === undefined ? effect.report : { ...effect.report, specVersion: version };
-        if (effect.term === this.#term)
+        if (effect.term === this.#term && losesReports !== true)
           this.leader.workerReport(id, { ...report, ...this.#infoOf(id) }, this.nowMs);
         return;
       }
