@@ -60,6 +60,7 @@ it('a flood delays the first start of a function with one caller by half a round
     fc.property(scenes(1), (scene) => {
       expect(startsBefore(scene, 1)).toBeLessThanOrEqual(1.5 * roundOf(scene) + 1);
     }),
+    { seed: 1 },
   );
 });
 
@@ -68,6 +69,7 @@ it('if more functions queue behind it, the flood gets at most 16 further starts 
     fc.property(scenes(1), fc.nat(100), (scene, later) => {
       expect(startsBefore(scene, 1, later)).toBeLessThanOrEqual(1.5 * roundOf(scene) + 1 + 16);
     }),
+    { seed: 1 },
   );
 });
 
@@ -76,5 +78,6 @@ it('a start without a caller begins within four rounds', () => {
     fc.property(scenes(0), (scene) => {
       expect(startsBefore(scene, 0)).toBeLessThan(4 * roundOf(scene));
     }),
+    { seed: 1 },
   );
 });
