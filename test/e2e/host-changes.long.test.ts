@@ -1,4 +1,9 @@
-/** The changes that the leader drives, on three replica hosts and a worker host. */
+/**
+ * The changes of hosts that the leader drives, on three replica hosts and a worker host.
+ *
+ * They are the steps of one test, because each builds on the last: the restart uses a client that trusts only
+ * the replaced authority, and the leader's host leaves the two replicas that the removal before it has left.
+ */
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -78,32 +83,31 @@ beforeAll(async () => {
 beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(hosts.logs())));
 afterAll(() => hosts.close());
 
-it('rotate-key gives every replica host a new key, and no other host', { timeout: STEP_MS }, async () => {
+/** `rotate-key` gives every replica host a new key, and no other host. */
+async function rotateKey(): Promise<void> {
   const { key } = await a.json<{ key: string }>('secret', 'rotate-key');
   const keys = [a, b, c, d].map(({ paths }) => readKeyFile(secretsKeyFile(paths)).map(({ id }) => id));
   const both = [key, expect.any(String)];
   expect(keys).toEqual([both, both, both, []]);
-});
+}
 
-it(
-  'the authority is replaced twice, and waits for a host that is down',
-  { timeout: 2 * STEP_MS },
-  async () => {
-    await a.json('host', 'rotate-authority');
-    await d.kill();
-    const rotation = a.json<{ fingerprint: string }>('host', 'rotate-authority');
-    const isNamed = async (): Promise<boolean> =>
-      (await listed(a)).authority?.waitsFor.startsWith(`${d.address}, whose agent is down`) === true;
-    await until('the name of the host that is down', isNamed, STEP_MS);
-    await d.run();
-    const { fingerprint } = await rotation;
-    for (const host of [a, b, c, d])
-      expect(certificatesIn(authoritiesOf(host)).map(fingerprintOf)).toEqual([fingerprint]);
-    expect((await a.baton('invoke', 'hello', '?name=you')).stdout).toContain('you');
-  },
-);
+/** The authority is replaced twice. The second rotation waits for a host that is down. */
+async function rotateAuthorityTwice(): Promise<void> {
+  await a.json('host', 'rotate-authority');
+  await d.kill();
+  const rotation = a.json<{ fingerprint: string }>('host', 'rotate-authority');
+  const isNamed = async (): Promise<boolean> =>
+    (await listed(a)).authority?.waitsFor.startsWith(`${d.address}, whose agent is down`) === true;
+  await until('the name of the host that is down', isNamed, STEP_MS);
+  await d.run();
+  const { fingerprint } = await rotation;
+  for (const host of [a, b, c, d])
+    expect(certificatesIn(authoritiesOf(host)).map(fingerprintOf)).toEqual([fingerprint]);
+  expect((await a.baton('invoke', 'hello', '?name=you')).stdout).toContain('you');
+}
 
-it('a restart drains the host, excludes others, and restores the cordon', { timeout: STEP_MS }, async () => {
+/** A restart drains the host, excludes other restarts, and restores the cordon. */
+async function restartHost(): Promise<void> {
   const worker = async (): Promise<unknown> => (await status(b)).workers.find(({ id }) => id === 'w1');
   await b.json('cordon', 'w1');
   await change(a, 'prepare-restart');
@@ -113,30 +117,30 @@ it('a restart drains the host, excludes others, and restores the cordon', { time
   await change(a, 'end-restart');
   expect(await worker()).toMatchObject({ cordoned: true, draining: false });
   await b.json('uncordon', 'w1');
-});
+}
 
-it(
-  'a dead replica host blocks restarts and other removals until it is removed, also beside an abandoned join',
-  { timeout: STEP_MS },
-  async () => {
-    const replica = await idOf(c, 'r');
-    await c.kill();
-    const isOnlyOneDown = async (): Promise<boolean> =>
-      (await listed(a)).rows.filter(({ live }) => live).length === 3;
-    await until('the silence of its agent', isOnlyOneDown, STEP_MS);
-    await expect(change(a, 'prepare-restart')).rejects.toThrow(`replica ${replica} on ${c.address} is down`);
-    expect((await a.baton('host', 'remove', b.address)).stderr).toContain(
-      'no majority of the replicas would be live',
-    );
-    const abandoned = hosts.add();
-    await abandonJoin(abandoned);
-    const { code, stderr } = await a.baton('host', 'remove', c.address);
-    expect([code, stderr]).toEqual([0, expect.stringContaining('baton host rotate-authority')]);
-    await a.json('host', 'remove', abandoned.address);
-  },
-);
+/**
+ * A dead replica host blocks restarts and other removals until it is removed, also beside an abandoned join.
+ */
+async function removeDeadReplicaHost(): Promise<void> {
+  const replica = await idOf(c, 'r');
+  await c.kill();
+  const isOnlyOneDown = async (): Promise<boolean> =>
+    (await listed(a)).rows.filter(({ live }) => live).length === 3;
+  await until('the silence of its agent', isOnlyOneDown, STEP_MS);
+  await expect(change(a, 'prepare-restart')).rejects.toThrow(`replica ${replica} on ${c.address} is down`);
+  expect((await a.baton('host', 'remove', b.address)).stderr).toContain(
+    'no majority of the replicas would be live',
+  );
+  const abandoned = hosts.add();
+  await abandonJoin(abandoned);
+  const { code, stderr } = await a.baton('host', 'remove', c.address);
+  expect([code, stderr]).toEqual([0, expect.stringContaining('baton host rotate-authority')]);
+  await a.json('host', 'remove', abandoned.address);
+}
 
-it('the leader’s host removes itself, and the last replica stays', { timeout: STEP_MS }, async () => {
+/** The leader's host removes itself, and the last replica cannot be removed. */
+async function removeLeadersHost(): Promise<void> {
   const [leader, other] = (await status(a)).leader === 'r1' ? [a, b] : [b, a];
   await leader.json('host', 'remove', leader.address);
   expect(await leader.exited).toBe(0);
@@ -144,4 +148,16 @@ it('the leader’s host removes itself, and the last replica stays', { timeout: 
   expect([replicas.length, workers.length, dataPlanes.length]).toEqual([1, 2, 2]);
   expect((await other.baton('host', 'remove', other.address)).stderr).toContain('has the last replica');
   expect((await other.baton('invoke', 'hello', '?name=you')).stdout).toContain('you');
-});
+}
+
+it(
+  'a cluster rotates its key and its authority, restarts a host, and shrinks to one replica',
+  { timeout: 6 * STEP_MS },
+  async () => {
+    await rotateKey();
+    await rotateAuthorityTwice();
+    await restartHost();
+    await removeDeadReplicaHost();
+    await removeLeadersHost();
+  },
+);

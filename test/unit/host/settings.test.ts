@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
+import { PORTS } from '../../../src/hosting/deployment/site.ts';
 import { settingsFile } from '../../../src/hosting/host/paths.ts';
 import {
   checkSettings,
   SETTINGS_TEMPLATE,
+  withSettings,
   type CheckedSettings,
 } from '../../../src/hosting/host/settings.ts';
 import { useRoot } from '../provision/machine.ts';
@@ -11,6 +13,14 @@ import type { HostConfig } from '../../../src/api/client/client.ts';
 import { put, RECORD, surroundings } from './fixtures.ts';
 
 useRoot();
+
+const CONFIG = {
+  address: '10.0.0.9',
+  number: 1,
+  run: [],
+  replicas: [],
+  replica: {},
+} as unknown as HostConfig;
 
 function checked(text: string, isReplica = true): CheckedSettings {
   const { paths } = surroundings();
@@ -33,14 +43,21 @@ it('a file with a byte order mark, CRLF and an empty section can move the port f
 
 it('keys are added beside those of the agent', () => {
   const settings = { 'control-plane': { queue: { maxMiB: 128 } }, worker: { capacity: { sandboxes: 3 } } };
-  expect(checked(JSON.stringify(settings)).settings).toEqual(settings);
+  const read = checked(JSON.stringify(settings)).settings;
+  expect(read).toEqual(settings);
+  const { paths } = surroundings();
+  const own = documentsOf(paths, RECORD, CONFIG, PORTS.caller);
+  expect(withSettings(paths, RECORD, CONFIG, read)).toEqual({
+    'control-plane': { ...own['control-plane'], queue: { elastic: true, maxMiB: 128 } },
+    'data-plane': own['data-plane'],
+    worker: { ...own.worker, isolation: 'jail', capacity: { sandboxes: 3 } },
+  });
 });
 
 it('a host behind NAT advertises its public address to callers, unless a setting names another', () => {
   const { paths } = surroundings();
   const host = { ...RECORD, publicAddress: '203.0.113.9' };
-  const config = { address: '10.0.0.9', number: 1, run: [], replicas: [] } as unknown as HostConfig;
-  expect(documentsOf(paths, host, config, 9090)).toMatchObject({
+  expect(documentsOf(paths, host, CONFIG, 9090)).toMatchObject({
     'data-plane': { advertiseHost: '10.0.0.9', advertiseUrl: 'https://203.0.113.9:9090' },
     worker: { callerUrl: 'tls://10.0.0.9:9090' },
   });
