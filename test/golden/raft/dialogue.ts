@@ -6,7 +6,7 @@ import { links, type Links } from './network.ts';
 import { messageWords } from './words.ts';
 import { World, type Replica } from './world.ts';
 
-/** Far more than any script needs: two replicas that answer each other for ever are a finding. */
+/** No script needs this many deliveries, so more show two replicas that reply to each other forever. */
 const MAX_DELIVERIES = 2_000;
 const PATIENCE_MS = 2_000;
 const encoder = new TextEncoder();
@@ -27,14 +27,17 @@ function milliseconds(text: string | undefined): number {
   return Number(match[1]);
 }
 
-/** Bytes that tell a chunk that is out of place: no two chunks of one snapshot are alike. */
+/** Returns bytes in which no two chunks are equal, so that a misplaced chunk changes the checksum. */
 function snapshotBytes(index: number, size: number): Uint8Array {
   const bytes = new Uint8Array(size);
   for (let at = 0; at < size; at++) bytes[at] = index + at * 31 + (at >> 10);
   return bytes;
 }
 
-/** `term=7 vote=r2 commit=3 log=1,1,4 no-vote votes-above=5 epoch=2`; the term is at least that of the log. */
+/**
+ * Parses `term=7 vote=r2 commit=3 log=1,1,4 no-vote votes-above=5 epoch=2`. The term defaults to that of the
+ * last entry.
+ */
 function stored(args: readonly string[]): Stored {
   const given = options(args);
   const number = (name: string, otherwise: number): number => Number(given.get(name) ?? otherwise);
@@ -61,7 +64,7 @@ export class Dialogue {
   readonly #world = new World();
   #reads = 0;
 
-  /** @throws Error for what is not a command; whatever the core throws */
+  /** Runs one command and returns its output. It throws for an unknown command, or if the core throws. */
   run(line: string): readonly string[] {
     const words = line.split(' ');
     const isQuiet = words[0] === 'quietly';
@@ -77,7 +80,7 @@ export class Dialogue {
     return this.#world.get(name ?? '');
   }
 
-  /** One by name, or `all`. */
+  /** Returns the named replica, or all for `all` or no name. */
   #replicas(name: string | undefined): readonly Replica[] {
     return name === undefined || name === 'all' ? [...this.#world.replicas.values()] : [this.#replica(name)];
   }
@@ -194,7 +197,7 @@ export class Dialogue {
       this.#world.say(`network ${verb} ${message.from}->${message.to} ${messageWords(message)}`);
   }
 
-  /** Time passes until its election timer ends. */
+  /** Advances the replica's clock until its election timer ends. */
   #campaign(replica: Replica): void {
     const { role, term } = replica.running.status();
     if (role === 'leader') throw new Error(`${replica.id} leads`);
@@ -215,7 +218,7 @@ export class Dialogue {
     }
   }
 
-  /** Time passes for all alike, and nothing is held. */
+  /** Advances all clocks together, and delivers every message. */
   #runAll(ms: number): void {
     for (let passed = 0; passed < ms; passed += 5) {
       for (const replica of this.#replicas('all')) this.#world.tick(replica, 5);

@@ -1,4 +1,4 @@
-/** One replica's disk: what is written is not durable before it is synced, and a crash in between loses it. */
+/** One replica's disk. A write is durable only after a sync, and a crash before that loses it. */
 import { assert } from '../../../src/lib/assert.ts';
 import type { LogEntry, Persist, PersistentState, RaftBoot, Snapshot } from '../../../src/core/raft/types.ts';
 
@@ -28,7 +28,7 @@ export class Disk {
     this.#written.push(batch);
   }
 
-  /** The oldest batch becomes durable. @returns its ticket; undefined when nothing waits */
+  /** Makes the oldest batch durable, and returns its ticket. It returns undefined if no batch waits. */
   sync(): number | undefined {
     const batch = this.#written.shift();
     if (batch === undefined) return undefined;
@@ -40,14 +40,14 @@ export class Disk {
     this.#written = [];
   }
 
-  /** A snapshot of applied state takes the place of the entries up to it; durable at once. */
+  /** Replaces the entries up to the snapshot with it. This is durable at once. */
   compact(snapshot: Snapshot): void {
     assert(this.#written.length === 0, 'sync before compacting');
     const entries = this.synced.entries.filter(({ index }) => index > snapshot.index);
     this.synced = { ...this.synced, snapshot, entries };
   }
 
-  /** As it will be when everything written is durable. */
+  /** The contents once all pending writes are durable. */
   get written(): Stored {
     return this.#written.reduce(after, this.synced);
   }
@@ -57,7 +57,10 @@ export class Disk {
   }
 }
 
-/** The contract of LogStore: entries replace everything stored from their first index on, a snapshot replaces the log. */
+/**
+ * Applies a write as `LogStore` does: entries replace the log from their first index on, and a snapshot
+ * replaces all of it.
+ */
 function after(stored: Stored, { hardState, entries, snapshot, identity }: Persist): Stored {
   const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
   const kept = snapshot === undefined ? stored.entries.filter(({ index }) => index < first) : [];
@@ -70,12 +73,12 @@ function after(stored: Stored, { hardState, entries, snapshot, identity }: Persi
   };
 }
 
-/** The index and term up to which `stored` reaches. */
+/** Returns the index and term of the last stored entry, or else of the snapshot. */
 export function lastOf({ entries, snapshot }: Stored): { readonly index: number; readonly term: number } {
   return entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
 }
 
-/** Undefined where the entry is not there. */
+/** Returns undefined if the log has no such entry. */
 export function termAt({ entries }: Stored, index: number): number | undefined {
   return entries.find((entry) => entry.index === index)?.term;
 }

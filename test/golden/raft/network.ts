@@ -1,7 +1,7 @@
-/** Messages on their way, oldest first; links that lose them, and a shelf for those that arrive late. */
+/** The messages in flight between replicas, oldest first. A script can cut links and delay messages. */
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
 
-/** `r1->r2`, `r1->*`, `*->r2`, `r1-r2` (both ways), or `*`. */
+/** Selects messages by their link: `r1->r2`, `r1->*`, `*->r2`, `r1-r2` (both ways), or `*`. */
 export type Links = (message: RaftMessage) => boolean;
 
 /** @throws Error when it is none of the forms of {@link Links} */
@@ -19,14 +19,14 @@ export class Network {
   #late: RaftMessage[] = [];
   #cuts: Links[] = [];
 
-  /** @returns false: lost on a link that is cut */
+  /** Returns false if the message is lost because its link is cut. */
   post(message: RaftMessage): boolean {
     if (this.#cuts.some((cut) => cut(message))) return false;
     this.#flying.push(message);
     return true;
   }
 
-  /** The oldest message on these links, taken off them. */
+  /** Removes and returns the oldest message on these links. */
   next(on: Links): RaftMessage | undefined {
     const at = this.#flying.findIndex(on);
     return at < 0 ? undefined : this.#flying.splice(at, 1)[0];
@@ -40,7 +40,7 @@ export class Network {
     return this.#flying;
   }
 
-  /** @returns those that were lost */
+  /** Removes and returns all messages on these links. */
   drop(on: Links): readonly RaftMessage[] {
     return this.#take(on);
   }
@@ -49,7 +49,7 @@ export class Network {
     this.#flying.push(...this.#flying.filter(on));
   }
 
-  /** What is on its way there arrives after `arrive` only. @returns those put aside */
+  /** Delays the messages on these links until `arrive`, and returns them. */
   delay(on: Links): readonly RaftMessage[] {
     const late = this.#take(on);
     this.#late.push(...late);

@@ -1,12 +1,12 @@
 /**
- * What holds whatever a script says: a dialogue in which one of these breaks fails before its words are compared, so that no
- * rewritten expectation can enshrine it.
+ * The invariants of every dialogue. A script that breaks one fails before its output is compared, so
+ * rewriting the expected output cannot hide the fault.
  *
- *   GD1  term and vote are durable before a message speaks for them (thesis, figure 3.1);
- *   GD2  an acknowledged index is durable, and the entry there is the leader's;
- *   GD3  one leader a term;
- *   GD4  the same entry at the same index, wherever it is applied;
- *   GD5  every message fits the bus: the codec refuses what does not.
+ *   GD1  A term and a vote are durable before a message carries them (thesis, figure 3.1).
+ *   GD2  An acknowledged index is durable, and the entry there is the leader's.
+ *   GD3  A term has at most one leader.
+ *   GD4  All replicas apply the same entry at the same index.
+ *   GD5  Every message fits the bus. The codec rejects any other.
  */
 import { assert } from '../../../src/lib/assert.ts';
 import type { LogEntry, RaftMessage, RaftStatus } from '../../../src/core/raft/types.ts';
@@ -18,7 +18,10 @@ export class Promises {
   readonly #leaders = new Map<number, ReplicaId>();
   readonly #applied = new Map<number, string>();
 
-  /** A message leaves a replica whose disk holds `synced`, for one whose disk will hold `theirs`. */
+  /**
+   * Checks a message as it is sent. `synced` is the sender's durable state, and `theirs` is the receiver's
+   * state with its pending writes.
+   */
   leaves(message: RaftMessage, synced: Stored, theirs: Stored | undefined): void {
     encodeRaftMessage(message);
     const { term, to, from, body } = message;
@@ -39,7 +42,7 @@ export class Promises {
     }
   }
 
-  /** What either has compacted away is committed, and GD4 speaks for it. */
+  /** Skips entries that either replica has compacted. Those are committed, so GD4 covers them. */
   #matches(from: ReplicaId, index: number, own: Stored, leader: Stored): void {
     if (index <= Math.max(own.snapshot?.index ?? 0, leader.snapshot?.index ?? 0)) return;
     const [mine, wanted] = [termAt(own, index), termAt(leader, index)];

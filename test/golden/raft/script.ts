@@ -1,11 +1,12 @@
 /**
- * The form of a dialogue (after the datadriven tests of etcd-io/raft): paragraphs of comments, and exchanges of one or more
- * commands, a line `----`, and what is expected. Paragraphs are separated by one empty line.
+ * Parses and replays a script, in the format of the datadriven tests of etcd-io/raft. Empty lines separate
+ * its paragraphs. A paragraph has only comments, or commands followed by a line `----` and their expected
+ * output.
  */
 const RULE = '----';
 
 interface Exchange {
-  /** Of the first command, from 1. */
+  /** The line number of the first command, counted from 1. */
   readonly line: number;
   readonly comments: readonly string[];
   readonly commands: readonly string[];
@@ -30,9 +31,9 @@ function parse(text: string): Exchange[] {
 
 /**
  * Carries out the commands of a script.
- * @param run one command → what it says
- * @returns the script with what was said in place of what was expected
- * @throws Error naming the line; `cause` is what a command threw
+ * @param run runs one command, and returns its output
+ * @returns the script with the actual output in place of the expected one
+ * @throws Error naming the line; `cause` is the command's error
  */
 export function replay(text: string, run: (command: string) => readonly string[]): string {
   const paragraphs = parse(text).map(({ line, comments, commands }) => {

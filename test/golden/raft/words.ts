@@ -1,4 +1,4 @@
-/** How messages, entries and replicas are written in a dialogue; the notation is explained in README.md. */
+/** Formats the messages, entries and replicas of a dialogue. README.md explains the notation. */
 import { crc32c } from '../../../src/lib/crc32c.ts';
 import { unreachable } from '../../../src/lib/assert.ts';
 import type {
@@ -74,7 +74,7 @@ function bodyWords(body: RaftBody): string {
   }
 }
 
-/** What is as usual is not said: epoch 1, a sender with a vote. */
+/** Omits the usual values: epoch 1, and a sender with a vote. */
 export function messageWords({ term, epoch, voter, body }: RaftMessage): string {
   return `T${term}${epoch === 1 ? '' : ` E${epoch}`} ${bodyWords(body)}${voter ? '' : ' (no vote)'}`;
 }
@@ -98,7 +98,7 @@ export function roleWords({ role, term, leader, voter }: RaftStatus): string {
   return `${role}${follows} T${term}${voter ? '' : ' (no vote)'}`;
 }
 
-/** Terms of the entries over the snapshot's mark; in parentheses what is written and not yet synced. */
+/** Lists the terms of the entries after the snapshot. Those in parentheses are not durable yet. */
 function logWords(written: Stored, synced: Stored): string {
   const durable = new Set(synced.entries.map(({ index, term }) => `${index}@${term}`));
   const terms = written.entries.map(({ index, term }) =>

@@ -1,6 +1,6 @@
 /**
- * Replicas that run the production core, each with its own clock and disk, and a network that holds every message until a
- * script delivers it. Everything that happens is said, in the order in which it happens.
+ * The replicas of a dialogue. Each runs the production core with its own clock and disk, and the network
+ * holds every message until the script delivers it. Every event adds a line to the output, in order.
  */
 import { Raft } from '../../../src/core/raft/raft.ts';
 import type { LogEntry, RaftMessage, Ready } from '../../../src/core/raft/types.ts';
@@ -21,9 +21,9 @@ export class Replica {
   raft: Raft | undefined;
   clockMs = 0;
   incarnation = 0;
-  /** What its generator draws, in [0, 1): 0 makes every timer as short as it can be. */
+  /** The value of all its random numbers, in [0, 1). With 0, every timer is as short as possible. */
   luck = 0;
-  /** Its writes wait for `sync`. */
+  /** If this is set, its writes become durable only on `sync`. */
   slowDisk = false;
   lastSaid = '';
 
@@ -54,11 +54,11 @@ export class World {
   readonly replicas: Map<ReplicaId, Replica> = new Map();
   readonly network: Network = new Network();
   readonly #promises = new Promises();
-  /** Messages bound to a ticket, by `id#incarnation#ticket`. */
+  /** The messages that wait for a write, by `id#incarnation#ticket`. */
   readonly #afterSync = new Map<string, readonly RaftMessage[]>();
   #said: string[] = [];
 
-  /** What was said since the last call. */
+  /** Returns the lines of output since the last call. */
   takeSaid(): string[] {
     const said = this.#said;
     this.#said = [];
@@ -83,7 +83,7 @@ export class World {
     this.start(replica);
   }
 
-  /** A new incarnation, from what is durable on its disk. */
+  /** Starts the replica from the durable state on its disk. */
   start(replica: Replica): void {
     if (replica.raft !== undefined) throw new Error(`${replica.id} runs`);
     replica.incarnation++;
@@ -108,20 +108,20 @@ export class World {
     this.pump(replica);
   }
 
-  /** What was not synced is lost. */
+  /** Stops the replica, which loses the writes that are not durable. */
   crash(replica: Replica): void {
     replica.raft = undefined;
     replica.disk.crash();
   }
 
-  /** The replica starts again on this disk. */
+  /** Restarts the replica on a disk with these contents. */
   plant(replica: Replica, stored: Stored): void {
     this.crash(replica);
     replica.disk.synced = stored;
     this.start(replica);
   }
 
-  /** Carries out what a replica wants until it wants nothing. */
+  /** Carries out the replica's effects until it has no more. */
   pump(replica: Replica): void {
     for (;;) {
       const ready = replica.raft?.takeReady();
@@ -168,7 +168,10 @@ export class World {
     this.say(`${replica.id} applies ${entriesWords(entries)}`);
   }
 
-  /** The oldest write becomes durable: what waited for it leaves, then the core hears. @returns false: nothing waits */
+  /**
+   * Makes the oldest write durable, sends the messages that waited for it, and then notifies the core. It
+   * returns false if no write waits.
+   */
   sync(replica: Replica): boolean {
     const ticket = replica.disk.sync();
     if (ticket === undefined) return false;
@@ -182,22 +185,23 @@ export class World {
 
   deliver(message: RaftMessage): void {
     const replica = this.get(message.to);
-    this.say(`${message.to} hears ${message.from} ${messageWords(message)}`);
+    this.say(`${message.to} receives ${message.from} ${messageWords(message)}`);
     if (replica.raft === undefined) return this.say(`${message.to} is down`);
     const { refusedMessages } = replica.raft.status();
     replica.raft.step(message, replica.clockMs);
-    if (replica.raft.status().refusedMessages > refusedMessages) this.say(`${message.to} does not listen`);
+    if (replica.raft.status().refusedMessages > refusedMessages)
+      this.say(`${message.to} rejects the message`);
     this.pump(replica);
   }
 
-  /** Time passes for one replica, tick by tick, until something `happened`. */
+  /** Advances one replica's clock tick by tick, for `ms` or until `happened` returns true. */
   tick(replica: Replica, ms: number, happened: () => boolean = () => false): void {
     const untilMs = replica.clockMs + ms;
     while (replica.clockMs < untilMs && !happened())
       this.jump(replica, Math.min(TICK_MS, untilMs - replica.clockMs));
   }
 
-  /** Time passes in one go: a replica whose loop stalled. */
+  /** Advances the clock in one step, as after a stall of the event loop. */
   jump(replica: Replica, ms: number): void {
     replica.clockMs += ms;
     const before = this.#said.length;

@@ -1,6 +1,7 @@
 /**
- * `npm run test:endpoints -- [--batches 1000000] [--seed N] [--json FILE]`: random histories of the endpoint stream until that many batches
- * were delivered, lost ones not counted, and every copy converged in each. A counterexample is shrunk.
+ * `npm run test:endpoints -- [--batches 1000000] [--seed N] [--json FILE]` plays random histories of the
+ * endpoint stream until that many batches were delivered. Every copy must converge in each history, and a
+ * counterexample is shrunk.
  */
 import { writeFileSync } from 'node:fs';
 import fc from 'fast-check';

@@ -1,6 +1,7 @@
 /**
- * Random commands against lists that are right by their simplicity; and against the same state machine taken through a
- * snapshot and its bytes in the middle: no replica may tell by anything which way it came to its state.
+ * Specifies the replicated state machine over random sequences of commands. It must agree with a simple
+ * reference implementation, and a replica that was restored from a snapshot must behave like one that has
+ * applied the whole log.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -23,12 +24,15 @@ type Step =
   | {
       readonly do: 'put' | 'delete';
       readonly name: string;
-      /** How far behind the commit index its base is; further than the table reaches, or ahead of everything. */
+      /**
+       * The distance of the request id's base behind the commit index. It may exceed the table of remembered
+       * requests, or be negative.
+       */
       readonly age: number;
       readonly nonce: string;
       readonly ifGeneration: number | undefined;
       readonly version: number;
-      /** By the clock of who proposes it. */
+      /** The time on the proposing leader's clock. */
       readonly createdMs: number;
     };
 
@@ -61,12 +65,12 @@ interface Known {
   readonly uid: number;
   readonly generation: number;
   readonly specIndex: number;
-  /** Of the revision that has all traffic: its specification, and its number. */
+  /** The specification and the number of the revision that has all traffic. */
   readonly spec: string;
   readonly revision: number;
 }
 
-/** Everything is searched for, nothing is indexed, and the command is remembered whole. */
+/** The reference implementation. It uses lists without indexes, and remembers whole commands. */
 class Reference {
   functions: Known[] = [];
   requests: {
@@ -118,7 +122,7 @@ const throughBytes = (command: ReturnType<typeof commandOf>): MetadataCommand =>
   command.kind === 'no-op' ? command : decodeMetadataCommand(encodeMetadataCommand(command));
 
 describe('any sequence of commands', () => {
-  it('has the outcomes and the functions of the reference', () => {
+  it('gives the same outcomes and functions as the reference implementation', () => {
     const outcomes = new Map<string, number>();
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
@@ -149,7 +153,7 @@ describe('any sequence of commands', () => {
     expect(Math.min(...outcomes.values())).toBeGreaterThan(20);
   });
 
-  it('goes on from a snapshot’s bytes as if there had been none', () => {
+  it('gives the same results on a replica that is restored from a snapshot at any point', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40, size: 'max' }), fc.nat(40), (steps, at) => {
         const state = new MetadataState(BOUNDS);

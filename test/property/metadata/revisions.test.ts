@@ -1,6 +1,7 @@
 /**
- * Random deployments, routes, tags and deletions, with or without a log of format 1 before them: what holds of every record, and that nobody
- * can tell replicas apart by the way in which they came to their state.
+ * Specifies the records of functions over random deployments, routes, tags and deletions. Every record must
+ * be consistent, and replicas must agree whether they replay the log or start from a snapshot, also of format
+ * 1.
  */
 import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
@@ -32,7 +33,7 @@ const version = fc.integer({ min: 1, max: 4 });
 const tag = fc.constantFrom('x', 'y');
 const deletion = name.map((of) => remove(of));
 
-/** By number, adding up to 100 as the API demands. */
+/** Percentages by revision number, which add up to 100 as the API requires. */
 const percentages = fc
   .tuple(
     fc.uniqueArray(fc.integer({ min: 1, max: 7 }), { minLength: 3, maxLength: 3 }),
@@ -64,7 +65,7 @@ const routing = fc
   )
   .map(({ name: of, ...options }) => route(of, options));
 
-/** Each under a request id of its own; what becomes of repeated ones is in metadata-state.test.ts. */
+/** Each command has its own request id. metadata-state.test.ts covers repeated ids. */
 const history: fc.Arbitrary<FunctionCommand[]> = fc.array(
   fc.oneof(
     { weight: 12, arbitrary: deployment },
@@ -76,7 +77,7 @@ const history: fc.Arbitrary<FunctionCommand[]> = fc.array(
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0);
 
-/** What is wrong with a record by itself. */
+/** Returns the inconsistencies within one record. */
 function faultsOf({ routes, tags, revisions, previous }: FunctionRecord): string[] {
   const ids = new Set(revisions.map(({ id }) => id));
   const isRising = (list: readonly (string | number)[]): boolean =>
@@ -84,11 +85,13 @@ function faultsOf({ routes, tags, revisions, previous }: FunctionRecord): string
   const faults = {
     'traffic does not add up to 100': sum(routes.map(({ percent }) => percent)) !== 100,
     'a share is no whole percent': routes.some(({ percent }) => !Number.isInteger(percent) || percent < 1),
-    'what is routed or tagged is not kept': [...routes, ...tags].some(({ revision }) => !ids.has(revision)),
-    'a rollback may lead to what is not kept, or serves': previous.some(
+    'a routed or tagged revision is not retained': [...routes, ...tags].some(
+      ({ revision }) => !ids.has(revision),
+    ),
+    'a rollback target is not retained, or already serves': previous.some(
       (id) => !ids.has(id) || id === routes[0]?.revision,
     ),
-    'routes are not in order, the largest first and of equals the latest': !isRising(
+    'routes are not sorted by share and then by the latest revision': !isRising(
       routes.map(({ percent, revision }) => -percent * 1e12 - revision),
     ),
     'tags are not in order of their names': !isRising(tags.map((one) => one.name)),
@@ -97,10 +100,10 @@ function faultsOf({ routes, tags, revisions, previous }: FunctionRecord): string
   return Object.entries(faults).flatMap(([fault, isThere]) => (isThere ? [fault] : []));
 }
 
-/** Every revision that was ever there, of whatever function. */
+/** Remembers every revision of every function, to detect a changed revision or a reused number. */
 class Chronicle {
   readonly #revisions = new Map<RevisionId, Revision>();
-  /** By function, the number given last. */
+  /** The latest revision number of each function. */
   readonly #latest = new Map<FunctionUid, number>();
 
   faultsOf({ uid, revisions }: FunctionRecord): string[] {
@@ -108,9 +111,8 @@ class Chronicle {
     for (const revision of revisions) {
       const known = this.#revisions.get(revision.id);
       if (known === revision) continue;
-      if (known !== undefined) faults.push(`revision ${revision.id} is not what it was`);
-      if (revision.number <= (this.#latest.get(uid) ?? 0))
-        faults.push(`number ${revision.number} comes again`);
+      if (known !== undefined) faults.push(`revision ${revision.id} has changed`);
+      if (revision.number <= (this.#latest.get(uid) ?? 0)) faults.push(`number ${revision.number} is reused`);
       this.#revisions.set(revision.id, revision);
       this.#latest.set(uid, revision.number);
     }
@@ -119,7 +121,7 @@ class Chronicle {
 }
 
 describe('any sequence of deployments, routes, tags and deletions', () => {
-  it('leaves routes that add up to 100 and name what is kept, and revisions that never change or come back as others', () => {
+  it('leaves routes that add up to 100 and name retained revisions, and never changes a revision or reuses its number', () => {
     const outcomes = new Map<string, number>();
     fc.assert(
       fc.property(history, (commands) => {
@@ -147,7 +149,7 @@ describe('any sequence of deployments, routes, tags and deletions', () => {
     expect(Math.min(...outcomes.values())).toBeGreaterThan(20);
   });
 
-  it('takes effect once, though another leader proposes each request again with an epoch, a time and a bound of its own', () => {
+  it('takes effect once, even if another leader proposes each request again with its own epoch, time and limit', () => {
     const deployed = { epoch: 9, createdMs: 1_234, keep: 1 };
     fc.assert(
       fc.property(history, (commands) => {
@@ -167,7 +169,7 @@ describe('any sequence of deployments, routes, tags and deletions', () => {
 
 type CommandOfFormat1 = PutFunctionOfFormat1 | DeleteFunction;
 
-/** What a replica of format 1 had in its snapshots. Its commands here have no preconditions. */
+/** Builds the snapshots that a replica of format 1 wrote. Its commands here have no preconditions. */
 class ReplicaOfFormat1 {
   readonly #functions = new Map<FunctionName, FunctionRecordOfFormat1>();
   readonly #requests: RememberedRequest[] = [];
@@ -217,12 +219,12 @@ const historyOfFormat1 = fc.array(
   { maxLength: 12, size: 'max' },
 );
 
-/** As the log has it. */
+/** Encodes the command as the log stores it. */
 const logged = (command: Mutation): Uint8Array =>
   command.kind === 'put-function-1' ? encodeCommandOfFormat1(command) : encodeMetadataCommand(command);
 
 describe('replicas', () => {
-  it('that replay the whole log and that begin with a snapshot, of format 1 too, have the same state and say the same', () => {
+  it('have the same state and outcomes whether they replay the log or start from a snapshot, also of format 1', () => {
     fc.assert(
       fc.property(historyOfFormat1, history, fc.nat(52), (old, recent, at) => {
         const replayed = new MetadataState();

@@ -1,4 +1,7 @@
-/** The replicas' decisions about routes against a reference that scans all functions. */
+/**
+ * Specifies which function may claim a route, by comparison with a reference implementation that scans all
+ * functions.
+ */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -42,7 +45,7 @@ function expected(
     : 'put';
 }
 
-it('grants and refuses routes as the reference does, also after a snapshot', () => {
+it('the replicated state grants and rejects routes like the reference implementation, also after a snapshot', () => {
   const outcomes = new Set<string | undefined>();
   fc.assert(
     fc.property(fc.array(step, { minLength: 12, maxLength: 12 }), (steps) => {

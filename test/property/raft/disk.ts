@@ -1,4 +1,4 @@
-/** What a replica's directory holds, once it is durable. */
+/** The durable contents of a replica's directory. */
 import type { LogEntry, Persist, PersistentState, RaftBoot, Snapshot } from '../../../src/core/raft/types.ts';
 
 export interface Disk {

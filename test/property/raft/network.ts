@@ -1,6 +1,7 @@
 /**
- * A small world for the Raft core alone: replicas with disks that separate written from durable, a network that loses,
- * repeats and reorders, crashes at any point, and the safety checks of the paper after every step.
+ * A cluster of Raft cores for random histories. Writes become durable in a separate step, the network loses,
+ * repeats and reorders messages, and a replica may crash at any point. The safety properties of the Raft
+ * paper are checked after every step.
  */
 import { Raft } from '../../../src/core/raft/raft.ts';
 import type { LogEntry, Persist, RaftMessage, Ready } from '../../../src/core/raft/types.ts';
@@ -34,10 +35,10 @@ export class World {
   network: RaftMessage[] = [];
   nowMs = 0;
   readonly options: WorldOptions;
-  /** Messages from `a` to `b` are withheld: "a>b". */
+  /** The links that lose all messages. The link from `a` to `b` is written "a>b". */
   readonly cut: Set<string> = new Set();
   readonly leaders: Map<number, ReplicaId> = new Map();
-  /** index → term:data, of everything that any replica applied. */
+  /** Every entry that any replica has applied, as "term:data" by index. */
   readonly committed: Map<number, string> = new Map();
   proposed = 0;
   leaderChanges = 0;
@@ -90,7 +91,7 @@ export class World {
     this.pump(replica);
   }
 
-  /** What was written and not confirmed may be there or not: a prefix of the pending batches survives. */
+  /** Stops the replica. A random prefix of its pending writes survives. */
   crash(id: ReplicaId): void {
     const replica = this.get(id);
     if (replica.raft === undefined) return;
@@ -105,7 +106,7 @@ export class World {
     this.get(id).disk = { ...blankDisk(), voter: false };
   }
 
-  /** Takes Ready after Ready until the replica has nothing more to say. */
+  /** Carries out the replica's effects until it has no more. */
   pump(replica: Replica): void {
     for (;;) {
       const ready = replica.raft?.takeReady();
@@ -214,7 +215,7 @@ export class World {
     return result?.ok === true;
   }
 
-  /** Everything works, for this long. */
+  /** Runs for this long, delivering messages in order and completing every write. */
   settle(ms: number): void {
     const until = this.nowMs + ms;
     while (this.nowMs < until) {
@@ -227,7 +228,7 @@ export class World {
     }
   }
 
-  /** Election safety, and leader completeness: a new leader's log holds everything that was ever applied. */
+  /** Checks election safety, and that a new leader's log reaches the last entry that was ever applied. */
   check(replica: Replica): void {
     const status = replica.raft?.status();
     if (status?.role !== 'leader') return;

@@ -1,6 +1,6 @@
 /**
- * Once its followers know that a leader is gone, a few messages and writes elect another one, without an election timeout, whoever learned
- * of it first.
+ * The speed of an election after NATS has shown that the leader is gone. It takes a few messages and disk
+ * writes instead of an election timeout, whichever follower gets that hint first.
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { TimedReplicas } from './timed.ts';
 
 const PACE = { messageMs: 4, probeMs: 10, diskMs: 5 };
 
-/** When a follower gets its hint: after the kill, and after the last messages of the killed leader. */
+/** The time from the kill until a follower gets its hint. The leader's last messages have arrived by then. */
 const hintMs: fc.Arbitrary<number> = fc.oneof(
   fc.integer({ min: 5, max: 20 }),
   fc.integer({ min: 5, max: 120 }),
@@ -20,7 +20,7 @@ interface Election {
   readonly atMs: number;
 }
 
-/** Whoever keeps its office. */
+/** Runs until a leader has lasted for 300 ms, and returns it with the time of its election. */
 function elected(replicas: TimedReplicas): Election {
   for (let tries = 0; tries < 10; tries++) {
     replicas.runUntil(5_000, () => replicas.leader !== undefined);
@@ -32,7 +32,7 @@ function elected(replicas: TimedReplicas): Election {
   throw new Error('nobody leads for long');
 }
 
-/** @returns ms from the moment when the last one knew */
+/** Kills the leader, and returns the time from the last follower's hint until the next leader may act. */
 function elect(seed: number, size: number, hintsMs: readonly number[], proposedMs: number): number {
   const replicas = new TimedReplicas(seed, size, PACE);
   const { leader } = elected(replicas);
@@ -49,16 +49,19 @@ function elect(seed: number, size: number, hintsMs: readonly number[], proposedM
   return elected(replicas).atMs - killedMs - knownMs;
 }
 
-test.each([3, 5])('%i replicas', (size) => {
-  const times = fc.tuple(
-    fc.nat(),
-    fc.array(hintMs, { minLength: size - 1, maxLength: size - 1 }),
-    fc.nat({ max: 12 }),
-  );
-  fc.assert(
-    fc.property(times, ([seed, hintsMs, proposedMs]) => {
-      expect(elect(seed, size, hintsMs, proposedMs)).toBeLessThan(150);
-    }),
-    { seed: size, numRuns: 500 },
-  );
-});
+test.each([3, 5])(
+  '%i replicas elect a new leader within 150 ms after all followers know that the old one is gone',
+  (size) => {
+    const times = fc.tuple(
+      fc.nat(),
+      fc.array(hintMs, { minLength: size - 1, maxLength: size - 1 }),
+      fc.nat({ max: 12 }),
+    );
+    fc.assert(
+      fc.property(times, ([seed, hintsMs, proposedMs]) => {
+        expect(elect(seed, size, hintsMs, proposedMs)).toBeLessThan(150);
+      }),
+      { seed: size, numRuns: 500 },
+    );
+  },
+);

@@ -1,4 +1,14 @@
-/** Raft's safety properties over random histories, and progress once faults stop. */
+/**
+ * The safety and liveness of Raft-lite (src/core/raft) over random histories of lost, repeated and reordered
+ * messages, partitions, crashes, leadership transfers and false hints that the leader is gone. network.ts
+ * checks three properties of the Raft paper after every step:
+ *
+ *   - Election safety: a term has at most one leader.
+ *   - Leader completeness: a new leader's log reaches the last entry that any replica has applied.
+ *   - State machine safety: no two replicas apply different entries at one index.
+ *
+ * When the faults stop, the replicas must elect a leader, commit a proposal and reach the same state.
+ */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { World } from './network.ts';
@@ -72,7 +82,7 @@ function run(world: World, s: Step): void {
     case 'hint': {
       const replica = world.get(id(s.who));
       const leader = replica.raft?.status().leader;
-      // Also false hints: they may start elections, they may not break anything.
+      // The hint may be false. It may then start an election, but must not break safety.
       if (leader !== undefined && leader !== '') replica.raft?.leaderGone(leader, world.nowMs);
       return world.pump(replica);
     }
@@ -87,7 +97,7 @@ function run(world: World, s: Step): void {
   }
 }
 
-/** After faults stop: a leader, a committed proposal, equal state everywhere. */
+/** Ends all faults, and expects a leader, a committed proposal and the same state on every replica. */
 function expectRecovery(world: World): void {
   world.cut.clear();
   for (const id of world.members) if (world.get(id).raft === undefined) world.start(id);
@@ -105,14 +115,20 @@ function expectRecovery(world: World): void {
 }
 
 describe.each([3, 5])('%i replicas', (size) => {
-  test.each([0, 7])('are safe and recover, compacting every %i entries', (compactEvery) => {
-    fc.assert(
-      fc.property(fc.nat(), fc.array(step, { minLength: 20, maxLength: 160 }), (seed, steps) => {
-        const world = new World(seed, size, { lossPct: 5, duplicatePct: 10, compactEvery });
-        for (const s of steps) run(world, s);
-        expectRecovery(world);
-      }),
-      { seed: 20_240_101 + size, numRuns: 150 },
-    );
-  });
+  test.each([
+    ['without compaction', 0],
+    ['with a compaction every 7 entries', 7],
+  ])(
+    'have one leader per term, apply the same entries, and recover from any faults, %s',
+    (_how, compactEvery) => {
+      fc.assert(
+        fc.property(fc.nat(), fc.array(step, { minLength: 20, maxLength: 160 }), (seed, steps) => {
+          const world = new World(seed, size, { lossPct: 5, duplicatePct: 10, compactEvery });
+          for (const s of steps) run(world, s);
+          expectRecovery(world);
+        }),
+        { seed: 20_240_101 + size, numRuns: 150 },
+      );
+    },
+  );
 });

@@ -1,6 +1,6 @@
 /**
- * Replicas whose messages and disks take time: how long an election lasts. Links keep their order, as a connection does; nothing is lost
- * but what a dead replica had not sent.
+ * Raft cores whose messages and disk writes take time, for measuring the duration of an election. Each link
+ * delivers in order, like a connection. Only the messages that a killed replica has not sent yet are lost.
  */
 import { Raft } from '../../../src/core/raft/raft.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
@@ -10,7 +10,7 @@ import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 import { blankDisk, bootFrom } from './disk.ts';
 
 export interface Pace {
-  /** Of a message, of one look whether the leader is gone, and of one write, ms. */
+  /** The longest durations of a message, a probe of the leader and a disk write. */
   readonly messageMs: number;
   readonly probeMs: number;
   readonly diskMs: number;
@@ -70,7 +70,7 @@ export class TimedReplicas {
     return raft;
   }
 
-  /** From half of it to all of it. */
+  /** Returns a random duration between half of `ms` and `ms`. */
   #some(ms: number): number {
     return ms * (0.5 + 0.5 * this.#random.float());
   }
@@ -79,7 +79,7 @@ export class TimedReplicas {
     this.#events.push({ atMs: this.nowMs + ms, happen });
   }
 
-  /** What is done one after the other. */
+  /** Schedules an event after the earlier ones of the same link or disk. */
   #inTurn(what: string, ms: number, happen: () => void): void {
     const atMs = Math.max(this.nowMs + this.#some(ms), this.#busyUntil.get(what) ?? 0);
     this.#busyUntil.set(what, atMs);
@@ -91,7 +91,7 @@ export class TimedReplicas {
     this.after(TICK_MS, () => this.#tick(id));
   }
 
-  /** And what follows from it. */
+  /** Passes an input to a live replica, and schedules the resulting messages, writes and probes. */
   tell(id: ReplicaId, what: (raft: Raft) => void): void {
     if (this.#dead.has(id)) return;
     const raft = this.#raft(id);
@@ -129,7 +129,7 @@ export class TimedReplicas {
     this.runUntil(ms, () => false);
   }
 
-  /** Until this is so, or this time is over. */
+  /** Runs until `isThere` returns true, or for `withinMs`. */
   runUntil(withinMs: number, isThere: () => boolean): void {
     const end = this.nowMs + withinMs;
     while (!isThere()) {

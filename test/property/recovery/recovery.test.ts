@@ -55,8 +55,8 @@ import { assertHistories, runToRest } from './play-history.ts';
 import { finish } from './test-cluster.ts';
 import { take } from './histories/steps.ts';
 
-describe('a leader that knows nothing', () => {
-  test('keeps what there is and comes to rest, whatever happens', () => {
+describe('a cluster whose leader is replaced at any moment', () => {
+  test('keeps the recovery properties through any history of faults, and converges afterwards (R1 to R8, R10)', () => {
     let resumes = 0;
     assertHistories(anyHistory, (history) => void (resumes += runToRest(history).checks.resumes), {
       seed: 1,
@@ -65,7 +65,7 @@ describe('a leader that knows nothing', () => {
     expect(resumes).toBeGreaterThan(20);
   });
 
-  test('ends nothing, fails nothing and starts no second fleet while only the control plane suffers', () => {
+  test('stops no sandbox, starts no duplicate and fails no request if only the control plane has faults (R2)', () => {
     assertHistories(
       controlPlaneHistory,
       (history) => {
@@ -82,7 +82,7 @@ describe('a leader that knows nothing', () => {
     );
   });
 
-  test('fails nothing while workers are drained, and at last has moved all that is wanted', () => {
+  test('fails no request while workers are drained, and moves their sandboxes', () => {
     let moved = 0;
     assertHistories(
       maintenanceHistory,
@@ -98,7 +98,7 @@ describe('a leader that knows nothing', () => {
     expect(moved).toBeGreaterThan(50);
   });
 
-  test('fails no request and lets none wait, while functions that serve are updated', () => {
+  test('fails no request and makes none wait for a start while serving functions are updated (R9)', () => {
     assertHistories(
       updateHistory,
       (history) => {
@@ -112,14 +112,14 @@ describe('a leader that knows nothing', () => {
     );
   });
 
-  test('never lets two data planes use a concurrency limit at once', () => {
+  test('never lets two data planes enforce one concurrency limit at the same time', () => {
     assertHistories(ownershipHistory, (history) => void runToRest(history), { seed: 3, runs: 50 });
   });
 });
 
 const PLAINLY = { percent: 100, tag: '', trial: false, insists: true } as const;
 
-/** Each function from two sandboxes, with room for every request. */
+/** Returns a cluster in which each function has two sandboxes, with capacity for every request. */
 function serving({ random, of }: History): Cluster {
   const cluster = new Cluster(random, of, controlPlaneDefaults.keptRevisions);
   for (const name of FUNCTIONS) cluster.deploy(name, { min: 2, concurrency: 0, target: 100 }, PLAINLY);

@@ -1,9 +1,16 @@
-/** A data plane that is started again with nobody to ask: whom it still believes its table file about. */
+/**
+ * The specification of a stateless data plane. It gets all its state from the leader, and serves warm
+ * requests from memory. Its table file is only a cache, from which it serves after a restart without a
+ * leader.
+ *
+ * A TCP port may be reused by another function's sandbox, so a TCP endpoint from that file expires five
+ * minutes after a leader last confirmed it. The path of a unix socket is never reused.
+ */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import { FileTable } from '../../../src/adapters/table-file/file.ts';
 import { EndpointWriter } from '../../../src/core/endpoints/endpoint-writer.ts';
@@ -43,8 +50,14 @@ class Run {
   readonly #front: SimFront = new SimFront();
   #heard = NO_INCARNATION;
   losesEndpointPulls = false;
+  readonly tableFile: FileTable = new FileTable(path, { boot, now: () => upMs });
+  /** The subject of every message on the bus. */
+  readonly messages: string[] = [];
+  /** The address of every request that was sent to a sandbox. */
+  readonly proxied: string[] = [];
 
   constructor() {
+    this.#broker.connect('observer').subscribe('>', ({ subject }) => void this.messages.push(subject));
     const address = { host: '127.0.0.1', port: 0 };
     this.dataPlane = new DataPlane(
       {
@@ -62,18 +75,21 @@ class Run {
         front: this.#front,
         peerFront: new SimFront(),
         upstream: {
-          send: () => ({ cancel: () => undefined }),
+          send: (request) => {
+            this.proxied.push(request.address);
+            return { cancel: () => undefined };
+          },
           forget: () => undefined,
           close: () => Promise.resolve(),
         },
-        tableFile: new FileTable(path, { boot, now: () => upMs }),
+        tableFile: this.tableFile,
         joinRecord: { hasJoined, record: () => void (hasJoined = true) },
         logger: quiet,
       },
     );
   }
 
-  /** Files are real: they get their turn too. */
+  /** Advances the clocks, and lets the real file operations proceed. */
   async pass(ms: number): Promise<void> {
     upMs += ms;
     this.clock.advance(ms);
@@ -83,7 +99,7 @@ class Run {
     }
   }
 
-  /** There is a leader, with one sandbox behind a port and one behind a socket. */
+  /** Adds a leader with two sandboxes, one on a TCP port and one on a unix socket. */
   async fill(): Promise<void> {
     this.#writer.put(endpoint('port', { address: 'tcp:10.0.0.1:4001' }));
     this.#writer.put(endpoint('socket', { address: 'unix:/run/socket' }));
@@ -117,11 +133,16 @@ class Run {
     this.#leader.publish(names.beacon(replicaId('r1')), beacon);
   }
 
-  /** The statuses of `/readyz` without and with the query. */
+  /** Returns the statuses of `/readyz` without and with the query. */
   readiness(query = 'joined'): Promise<number[]> {
     const statusOf = (target: string): Promise<number> =>
       new Promise((resolve) => this.#front.send(target, [], ({ status }) => resolve(status)));
     return Promise.all(['/readyz', `/readyz?${query}`].map(statusOf));
+  }
+
+  /** Sends a request for the function. Its sandbox never responds. */
+  request(): void {
+    this.#front.send(`/function/${routed().name}`, [], () => undefined);
   }
 
   get serves(): string[] {
@@ -143,7 +164,7 @@ async function start(): Promise<Run> {
   return run;
 }
 
-/** It ends, and is away for so long. */
+/** Stops the data plane, and lets this much time pass on its machine. */
 async function away(run: Run, ms: number): Promise<void> {
   await run.dataPlane.stop();
   upMs += ms;
@@ -163,12 +184,95 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-describe('a data plane that is started again, without a leader and without a bus', () => {
+describe('a data plane', () => {
+  it('needs no stored state: without its table file, it gets everything from the leader again', async () => {
+    const first = await start();
+    await first.fill();
+    await away(first, 0);
+    await rm(path);
+    const second = await start();
+    expect([second.serves, second.dataPlane.isReady]).toEqual([[], false]);
+    await second.fill();
+    expect([second.serves, second.dataPlane.isReady]).toEqual([['port', 'socket'], true]);
+  });
+
+  it('sends a warm request to a sandbox without a NATS message or a disk write', async () => {
+    const run = await start();
+    await run.fill();
+    const writes = vi.spyOn(run.tableFile, 'save');
+    run.messages.length = 0;
+    run.request();
+    await run.pass(0);
+    expect(run.proxied).toHaveLength(1);
+    expect([run.messages, writes.mock.calls]).toEqual([[], []]);
+  });
+});
+
+describe('a data plane that restarts without a leader', () => {
   let first: Run;
   beforeEach(async () => {
     first = await start();
     await first.fill();
     expect(first.serves).toEqual(['port', 'socket']);
+  });
+
+  it('serves the endpoints of its table file', async () => {
+    await away(first, 2_000);
+    const second = await start();
+    expect([second.serves, second.dataPlane.isReady]).toEqual([['port', 'socket'], true]);
+    second.request();
+    // The request first waits briefly for a leader (src/data-plane/tables/startup-gate.ts).
+    for (let ms = 0; ms < 5_000 && second.proxied.length === 0; ms += 500) await second.pass(500);
+    expect(second.proxied).toHaveLength(1);
+  });
+
+  it('drops a TCP endpoint after an hour, because another function may have its port (R7)', async () => {
+    await away(first, 60 * MINUTE_MS);
+    expect((await start()).serves).toEqual(['socket']);
+  });
+
+  it('uses a TCP endpoint for the rest of its five minutes, across any number of restarts', async () => {
+    await away(first, 2 * MINUTE_MS);
+    const second = await start();
+    await second.pass(MINUTE_MS);
+    await away(second, MINUTE_MS);
+    const third = await start();
+    expect(third.serves).toEqual(['port', 'socket']);
+    await third.pass(1.5 * MINUTE_MS);
+    expect(third.serves).toEqual(['socket']);
+  });
+
+  it('serves all endpoints if beacons have confirmed its unchanged table for an hour', async () => {
+    for (let i = 0; i < 120; i++) {
+      first.beacon();
+      await first.pass(MINUTE_MS / 2);
+    }
+    await away(first, 2_000);
+    expect((await start()).serves).toEqual(['port', 'socket']);
+  });
+
+  it('counts the five minutes from the leader’s last confirmation, not from its own exit', async () => {
+    for (let i = 0; i < 12; i++) await first.pass(MINUTE_MS / 2);
+    expect(first.serves, 'a running process keeps using confirmed endpoints').toEqual(['port', 'socket']);
+    await away(first, 0);
+    expect((await start()).serves).toEqual(['socket']);
+  });
+
+  it.each([
+    ['the machine has rebooted', () => (boot = '5d8a4c1e-0000-4000-8000-000000000002')],
+    ['the uptime has gone backwards', () => (upMs = 5)],
+    ['the system has no boot id', () => (boot = undefined)],
+  ])('drops its TCP endpoints, whose age is unknown, if %s', async (_why, happen) => {
+    await away(first, 0);
+    happen();
+    expect((await start()).serves).toEqual(['socket']);
+  });
+
+  it('drops the TCP endpoints of a file without a time, as older releases wrote it', async () => {
+    await away(first, 0);
+    const content = await readFile(path);
+    await writeFile(path, content.subarray(content.indexOf('BTT2')));
+    expect((await start()).serves).toEqual(['socket']);
   });
 
   it('is ready for a rollout only if its configuration has reached a leader', async () => {
@@ -183,7 +287,7 @@ describe('a data plane that is started again, without a leader and without a bus
     expect(await changed.readiness()).toEqual([200, 200]);
   });
 
-  it('is connected until a second after the last beacon, and stays ready', async () => {
+  it('reports a connection until a second after the last beacon, and stays ready afterwards', async () => {
     first.beacon();
     await first.pass(0);
     await first.pass(900);
@@ -193,64 +297,6 @@ describe('a data plane that is started again, without a leader and without a bus
     first.beacon();
     await first.pass(0);
     expect(await first.readiness('connected')).toEqual([200, 200]);
-  });
-
-  it('serves what it served', async () => {
-    await away(first, 2_000);
-    const second = await start();
-    expect([second.serves, second.dataPlane.isReady]).toEqual([['port', 'socket'], true]);
-  });
-
-  it('sends nothing to a port after an hour: it may be another function’s by now (R7)', async () => {
-    await away(first, 60 * MINUTE_MS);
-    expect((await start()).serves).toEqual(['socket']);
-  });
-
-  it('uses a port for what is left of its five minutes, through however many restarts', async () => {
-    await away(first, 2 * MINUTE_MS);
-    const second = await start();
-    await second.pass(MINUTE_MS);
-    await away(second, MINUTE_MS);
-    const third = await start();
-    expect(third.serves).toEqual(['port', 'socket']);
-    await third.pass(1.5 * MINUTE_MS);
-    expect(third.serves).toEqual(['socket']);
-  });
-
-  it('serves everything when a leader has said the same for an hour, though nothing changed in the file', async () => {
-    for (let i = 0; i < 120; i++) {
-      first.beacon();
-      await first.pass(MINUTE_MS / 2);
-    }
-    await away(first, 2_000);
-    expect((await start()).serves).toEqual(['port', 'socket']);
-  });
-
-  it('counts from the leader’s last word, not from its own end', async () => {
-    for (let i = 0; i < 12; i++) await first.pass(MINUTE_MS / 2);
-    expect(first.serves, 'what was confirmed serves on in the process that heard it').toEqual([
-      'port',
-      'socket',
-    ]);
-    await away(first, 0);
-    expect((await start()).serves).toEqual(['socket']);
-  });
-
-  it.each([
-    ['the machine was started again', () => (boot = '5d8a4c1e-0000-4000-8000-000000000002')],
-    ['the time runs from elsewhere', () => (upMs = 5)],
-    ['the system names no boot', () => (boot = undefined)],
-  ])('knows no age, and believes no port, when %s', async (_why, happen) => {
-    await away(first, 0);
-    happen();
-    expect((await start()).serves).toEqual(['socket']);
-  });
-
-  it('believes no port of a file that an older version wrote', async () => {
-    await away(first, 0);
-    const content = await readFile(path);
-    await writeFile(path, content.subarray(content.indexOf('BTT2')));
-    expect((await start()).serves).toEqual(['socket']);
   });
 });
 
@@ -265,7 +311,7 @@ it('a data plane serves from a file of format 1, and writes format 2 from then o
   expect((await start()).serves).toEqual(['old', 'new']);
 });
 
-it('is confirmed only with the leader’s endpoints too: those of its file could keep replaced routes in use (R8)', async () => {
+it('a restarted data plane is confirmed only once it has the leader’s endpoints, since its own may keep replaced routes in use (R8)', async () => {
   const first = await start();
   await first.fill();
   await away(first, 500);

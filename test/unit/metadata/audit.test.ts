@@ -1,4 +1,4 @@
-/** The audit list and the authors of revisions in the replicated state. */
+/** Specifies the replicated audit log, and the authors of revisions. */
 import { describe, expect, it } from 'vitest';
 import { planProposal } from '../../../src/core/metadata/cluster-version.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -37,7 +37,7 @@ function deployment(): ProposedCommand & Audited {
   return { ...command, deployment: { ...command.deployment, author: AUTHOR }, audit: recordOf(1) };
 }
 
-/** @param oldest the version of the oldest replica */
+/** Applies the commands as a leader proposes them when the oldest replica has the version `oldest`. */
 function apply(
   state: MetadataState,
   oldest: number,
@@ -54,15 +54,15 @@ function apply(
 const after = (...commands: (ProposedCommand & Audited)[]): MetadataState =>
   apply(new MetadataState(), 8, ...commands);
 
-describe('a command with a record', () => {
-  it('adds it once, with the revision and its author', () => {
+describe('a command with an audit record', () => {
+  it('adds that record once, and stores the author with the revision', () => {
     const command = deployment();
     const state = after(command, { ...command, audit: recordOf(2) });
     expect(state.tables.audit.records).toEqual([{ ...recordOf(1), revision: 1 }]);
     expect(state.get(functionName('shop'))?.revisions[0]?.author).toEqual(AUTHOR);
   });
 
-  it('adds none if it is refused or changes nothing', () => {
+  it('adds no record if it is rejected or changes nothing', () => {
     const command = deployment();
     const state = after(
       command,
@@ -77,7 +77,7 @@ describe('a command with a record', () => {
   });
 });
 
-describe('the list', () => {
+describe('the audit log', () => {
   it('survives a snapshot with the same hash', () => {
     const state = after(deployment(), add([recordOf(2)]));
     const copy = MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
@@ -85,14 +85,14 @@ describe('the list', () => {
     expect(copy.records()).toEqual(state.records());
   });
 
-  it('is restored before the records of the new cluster, once', () => {
+  it('is restored from a backup only once, ahead of the new cluster’s own records', () => {
     const backup = () =>
       [...after(add([recordOf(1), recordOf(2)])).backup()].map((entry) => ({ ...entry, requestId: newId() }));
     const state = after(add([recordOf(9)]), ...backup(), ...backup());
     expect(state.tables.audit.records.map(({ wallMs }) => wallMs)).toEqual([1, 2, 9]);
   });
 
-  it('keeps the records of other tokens when one fills it', () => {
+  it('keeps the records of other tokens when one token fills it', () => {
     const flood = Array.from({ length: limits.auditRecords / 1_000 + 1 }, (_, batch) =>
       add(Array.from({ length: 1_000 }, (_one, at) => recordOf(1_000 * batch + at, 'noisy'))),
     );

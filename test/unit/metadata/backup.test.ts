@@ -1,4 +1,4 @@
-/** Tokens and restored functions in the replicated state. */
+/** Specifies API tokens in the replicated state, and the restore of functions from a backup. */
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { BackupEntry, CreateToken, ProposedCommand } from '../../../src/core/model/metadata.ts';
@@ -10,7 +10,7 @@ function create(name: string, secret: number, createdMs = 1): CreateToken {
   return { kind: 'create-token', requestId: { base: 0, nonce: name }, token };
 }
 
-/** Each under a new request id. @returns the kinds of the outcomes */
+/** Applies each command under a new request id, and returns the kinds of the outcomes. */
 function apply(state: MetadataState, ...commands: ProposedCommand[]): unknown[] {
   return commands.map((command) => {
     const index = state.appliedIndex + 1;
@@ -22,7 +22,7 @@ const entriesOf = (state: MetadataState): BackupEntry[] => [...state.backup()];
 const reopened = (state: MetadataState): MetadataState =>
   MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
 
-/** A token, and a function with the revisions 2, 3 and 4. */
+/** Returns a state with a token, and a function with the revisions 2, 3 and 4. */
 function original(): MetadataState {
   const state = new MetadataState();
   apply(
@@ -34,7 +34,7 @@ function original(): MetadataState {
   return state;
 }
 
-it('no two tokens have one name or one secret', () => {
+it('no two tokens have the same name or the same secret', () => {
   expect(apply(new MetadataState(), create('a', 1), create('a', 2), create('b', 1))).toEqual([
     'done',
     'token-exists',
@@ -42,13 +42,13 @@ it('no two tokens have one name or one secret', () => {
   ]);
 });
 
-it('a creation that is retried under another leader gets its first answer, and no second event', () => {
+it('a token’s creation that is retried under another leader gets its first outcome, and no second event', () => {
   const state = new MetadataState();
   state.apply(1, create('a', 1, 100));
   expect(state.apply(2, create('a', 1, 200))).toEqual({ outcome: { kind: 'done' } });
 });
 
-it('tokens and half-restored functions count in the hash, and outlast a snapshot', () => {
+it('tokens and partly restored functions count in the hash, and survive a snapshot', () => {
   const state = new MetadataState();
   apply(state, ...entriesOf(original()).slice(0, -1), create('gone', 2), {
     ...create('gone', 2),
@@ -71,7 +71,7 @@ it.each([0, 1, 2, 3])('a restore that stops after %i entries shows no function, 
   expect(reopened(state).hash()).toBe(state.hash());
 });
 
-it('a restored function rolls back and counts on as the original does', () => {
+it('a restored function rolls back and numbers its revisions like the original', () => {
   const [old, restored] = [original(), new MetadataState()];
   apply(restored, ...entriesOf(old));
   const back = route('f', { routes: 'back' });

@@ -1,4 +1,7 @@
-/** A canary in the replicated state: the leader's verdicts, and users' changes meanwhile. */
+/**
+ * Specifies a canary deployment in the replicated state: how the leader's verdicts on its steps, and users'
+ * changes meanwhile, affect the traffic and the canary's state.
+ */
 import { beforeEach, expect, it } from 'vitest';
 import { trafficOf } from '../../../src/api/resources/function-views.ts';
 import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
@@ -45,27 +48,27 @@ beforeEach(() => {
   judge(true);
 });
 
-it.each<[string, () => void, object, string]>([
-  ['the last step passes', () => judge(true), { 2: 100 }, 'completed'],
-  ['a step fails', () => judge(false), { 1: 100 }, 'rolled-back'],
-  ['a verdict on another revision', () => judge(false, 1), { 1: 50, 2: 50 }, 'running'],
-  ['a rollback', () => route({ routes: 'back' }), { 1: 100 }, 'canceled'],
+it.each<[string, object, string, () => void]>([
+  ['a pass of the last step', { 2: 100 }, 'completed', () => judge(true)],
+  ['a failed step', { 1: 100 }, 'rolled-back', () => judge(false)],
+  ['a verdict on another revision', { 1: 50, 2: 50 }, 'running', () => judge(false, 1)],
+  ['a rollback', { 1: 100 }, 'canceled', () => route({ routes: 'back' })],
   [
     'the same split by hand',
-    () => route({ routes: [1, 2].map((number) => ({ number, percent: 50 })) }),
     { 1: 50, 2: 50 },
     'canceled',
+    () => route({ routes: [1, 2].map((number) => ({ number, percent: 50 })) }),
   ],
-  ['a promotion by hand', () => route({ routes: [{ number: 2, percent: 100 }] }), { 2: 100 }, 'completed'],
-  ['a tag', () => route({ tags: [{ name: 'next', number: 2 }] }), { 1: 50, 2: 50 }, 'running'],
-  ['the same deployment again', () => deploy('2', CANARY), { 1: 50, 2: 50 }, 'running'],
-  ['its deployment without steps', () => deploy('2'), { 2: 100 }, 'completed'],
-  ['a deployment without traffic', () => deploy('3', { percent: 0 }), { 1: 50, 2: 50 }, 'running'],
-  ['a deployment with a share', () => deploy('3', { percent: 20 }), { 1: 80, 3: 20 }, 'canceled'],
-  ['a deployment', () => deploy('3'), { 3: 100 }, 'canceled'],
-  ['another canary', () => deploy('3', CANARY), { 1: 90, 3: 10 }, 'running'],
-  ['the baseline as a canary', () => deploy('1', CANARY), { 1: 100 }, 'canceled'],
-])('%s', (_what, change, traffic, canaryState) => {
+  ['a promotion by hand', { 2: 100 }, 'completed', () => route({ routes: [{ number: 2, percent: 100 }] })],
+  ['a tag', { 1: 50, 2: 50 }, 'running', () => route({ tags: [{ name: 'next', number: 2 }] })],
+  ['the same deployment again', { 1: 50, 2: 50 }, 'running', () => deploy('2', CANARY)],
+  ['its deployment without steps', { 2: 100 }, 'completed', () => deploy('2')],
+  ['a deployment without traffic', { 1: 50, 2: 50 }, 'running', () => deploy('3', { percent: 0 })],
+  ['a deployment with a share', { 1: 80, 3: 20 }, 'canceled', () => deploy('3', { percent: 20 })],
+  ['a deployment', { 3: 100 }, 'canceled', () => deploy('3')],
+  ['another canary', { 1: 90, 3: 10 }, 'running', () => deploy('3', CANARY)],
+  ['a deployment of the baseline as a canary', { 1: 100 }, 'canceled', () => deploy('1', CANARY)],
+])('after %s, the traffic is %j and the canary is %s', (_what, traffic, canaryState, change) => {
   change();
   expect(seen()).toEqual([traffic, canaryState]);
 });
@@ -86,7 +89,7 @@ it('a late verdict does not undo a rollback', () => {
   expect(seen()).toEqual([{ 1: 100 }, 'canceled']);
 });
 
-it('a snapshot has the canary, and a backup only its baseline’s traffic', () => {
+it('a snapshot includes the canary, but a backup gives all traffic to its baseline', () => {
   const { functions } = codec.decodeMetadataSnapshot(codec.encodeMetadataSnapshot(state.snapshot()));
   expect(functions).toEqual([record()]);
   expect([...state.backup()].at(-1)).toMatchObject({

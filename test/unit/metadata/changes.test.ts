@@ -1,4 +1,7 @@
-/** What becomes of a function that is deployed, routed, tagged and rolled back. Its revisions go by their numbers. */
+/**
+ * Specifies how deployments, changes of traffic, tags and rollbacks change a function's replicated record
+ * (src/core/metadata/changes.ts). The tests name revisions by their numbers.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { returnsToEarlier } from '../../../src/core/metadata/changes.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -38,13 +41,13 @@ function record(): FunctionRecord {
 }
 const numberOf = (id: RevisionId): number => record().revisions.find((one) => one.id === id)?.number ?? 0;
 const kept = (): number[] => record().revisions.map(({ number }) => number);
-/** Number and percentage, in the order of the record. */
+/** Returns the revision number and the percentage of each route, in the order of the record. */
 const traffic = (): number[][] =>
   record().routes.map(({ revision, percent }) => [numberOf(revision), percent]);
 const tags = (): (readonly [string, number])[] =>
   record().tags.map(({ name, revision }) => [name, numberOf(revision)]);
 
-/** That what `act` does changes nothing, for data planes and for whoever compares generations. */
+/** Expects that `act` leaves the function's record, and so its generation, unchanged. */
 function expectNoChange(act: () => void): void {
   const before = record();
   act();
@@ -52,17 +55,17 @@ function expectNoChange(act: () => void): void {
 }
 
 describe('a deployment', () => {
-  it('makes a revision, which has all traffic unless something else is said', () => {
+  it('creates a revision, which gets all traffic by default', () => {
     deployAll(1, 2);
     expect([kept(), traffic()]).toEqual([[1, 2], [[2, 100]]]);
   });
 
-  it('that is the first has all traffic whatever is said', () => {
+  it('gives the first revision all traffic, whatever percentage it requests', () => {
     deploy(1, { percent: 10 });
     expect(traffic()).toEqual([[1, 100]]);
   });
 
-  it('names its revision by the index and the epoch of its command, and says when and from where it came', () => {
+  it('derives the revision’s id from its log index and epoch, and records its time and origin', () => {
     state.apply(1, { kind: 'no-op' });
     apply({ ...put(FN, { epoch: 3, createdMs: 1_234 }), origin: 'ci' });
     expect(record().revisions).toMatchObject([
@@ -71,21 +74,21 @@ describe('a deployment', () => {
     expect(record().uid).toBe(revisionId(2, 3));
   });
 
-  it('of what serves already changes nothing, and says so', () => {
+  it('changes nothing if its specification already serves, and reports that', () => {
     deployAll(1, 2);
     expectNoChange(() =>
       expect(deploy(2)).toMatchObject({ kind: 'put', generation: 2, specIndex: 2, unchanged: true }),
     );
   });
 
-  it('of what a canary runs moves the traffic there, without another revision', () => {
+  it('moves the traffic to a canary with the same specification, without a new revision', () => {
     deploy(1);
     deploy(2, { percent: 10 });
     expect(deploy(2)).toMatchObject({ generation: 3, revision: 2 });
     expect([kept(), traffic()]).toEqual([[1, 2], [[2, 100]]]);
   });
 
-  it('of what only a tag names gives that traffic, without another revision', () => {
+  it('gives traffic to a tagged revision with the same specification, without a new revision', () => {
     deploy(1);
     deploy(2, { percent: 0, tag: 'next' });
     deploy(2, { percent: 50 });
@@ -98,14 +101,14 @@ describe('a deployment', () => {
     ]);
   });
 
-  it('of what served before makes a revision again: nobody has tried that one lately', () => {
+  it('creates a new revision for a specification that served earlier, since that has had no recent trial', () => {
     deployAll(1, 2, 1);
     expect([kept(), traffic()]).toEqual([[1, 2, 3], [[3, 100]]]);
   });
 });
 
 describe('the traffic of a deployment', () => {
-  it('is taken from the others, which keep their proportion', () => {
+  it('is taken from the other revisions, which keep their proportions', () => {
     deploy(1);
     deploy(2, { percent: 20 });
     deploy(3, { percent: 10 });
@@ -123,13 +126,13 @@ describe('the traffic of a deployment', () => {
   });
 
   it.each([
-    // 30.6, 29.7 and 29.7: those that lose most by it have what rounding took.
+    // 30.6, 29.7 and 29.7: the remainder goes to the shares that rounding down reduces most.
     [{ 1: 34, 2: 33, 3: 33 }, 10, { 1: 30, 2: 30, 3: 30, 4: 10 }],
     // 33.66, 32.67 and 32.67.
     [{ 1: 34, 2: 33, 3: 33 }, 1, { 1: 33, 2: 33, 3: 33, 4: 1 }],
-    // 49.5 each: the latest has the odd percent.
+    // 49.5 each: the latest revision gets the odd percent.
     [{ 1: 50, 2: 50 }, 1, { 1: 49, 2: 50, 4: 1 }],
-    // 9.9 and 0.1: nobody has traffic of less than one percent.
+    // 9.9 and 0.1: a share below one percent is dropped.
     [{ 1: 99, 2: 1 }, 90, { 1: 10, 4: 90 }],
   ])('is rounded to whole percents that add up to 100: %o and then %i', (before, percent, after) => {
     deployAll(1, 2, 3);
@@ -138,13 +141,13 @@ describe('the traffic of a deployment', () => {
     expect(Object.fromEntries(traffic())).toEqual(after);
   });
 
-  it('that is none leaves the others as they are, and a tag is a way to call it', () => {
+  it('may be 0, which leaves the other routes unchanged and the revision reachable by its tag', () => {
     deploy(1);
     deploy(2, { percent: 0, tag: 'next' });
     expect([traffic(), tags()]).toEqual([[[1, 100]], [['next', 2]]]);
   });
 
-  it('that is none is taken from a revision that had some', () => {
+  it('may be 0 for a revision with traffic, which then loses it', () => {
     deploy(1);
     deploy(2, { percent: 20 });
     deploy(2, { percent: 0, tag: 'later' });
@@ -155,7 +158,7 @@ describe('the traffic of a deployment', () => {
 describe('routes', () => {
   beforeEach(() => deployAll(1, 2, 3));
 
-  it('are set by number; the largest comes first, and of equals the latest', () => {
+  it('are set by revision number, and sorted by share and then by the latest revision', () => {
     expect(reroute({ routes: { 1: 30, 2: 40, 3: 30 } })).toMatchObject({ kind: 'put', generation: 4 });
     expect(traffic()).toEqual([
       [2, 40],
@@ -166,7 +169,7 @@ describe('routes', () => {
     expect(traffic()).toEqual([[1, 100]]);
   });
 
-  it('to a revision that is not there are refused, and change nothing', () => {
+  it('are rejected without any change if a revision does not exist', () => {
     expectNoChange(() =>
       expect(reroute({ routes: { 1: 50, 9: 50 }, tags: { stable: 1 } })).toEqual({
         kind: 'no-revision',
@@ -175,17 +178,17 @@ describe('routes', () => {
     );
   });
 
-  it('that are so already change nothing, and say so', () => {
+  it('change nothing if they equal the current ones, and the outcome reports that', () => {
     expectNoChange(() => expect(reroute({ routes: { 3: 100 } })).toMatchObject({ unchanged: true }));
   });
 
-  it('of a function that is not there are refused', () => {
+  it('are rejected if the function does not exist', () => {
     expect(apply(route('other', { routes: 'back' }))).toEqual({ kind: 'not-found' });
   });
 });
 
 describe('a rollback', () => {
-  it('gives everything to the revision that had the most traffic before, step by step', () => {
+  it('gives all traffic to the previous main revision, one step back each time', () => {
     deployAll(1, 2, 3);
     reroute({ routes: 'back' });
     expect(traffic()).toEqual([[2, 100]]);
@@ -194,7 +197,7 @@ describe('a rollback', () => {
     expectNoChange(() => expect(reroute({ routes: 'back' })).toEqual({ kind: 'no-revision', number: 0 }));
   });
 
-  it('passes over a revision that never had the most traffic', () => {
+  it('skips a revision that never had the most traffic', () => {
     deployAll(5);
     deploy(6, { percent: 0 });
     deploy(7, { percent: 10 });
@@ -203,7 +206,7 @@ describe('a rollback', () => {
     expect(traffic()).toEqual([[1, 100]]);
   });
 
-  it('passes over a revision that was given up', () => {
+  it('skips a revision that was rolled back', () => {
     deployAll(1, 2);
     reroute({ routes: 'back' });
     deployAll(3);
@@ -214,7 +217,7 @@ describe('a rollback', () => {
     expectNoChange(() => expect(reroute({ routes: 'back' })).toEqual({ kind: 'no-revision', number: 0 }));
   });
 
-  it('has somewhere to lead to, however many were deployed without traffic since', () => {
+  it('keeps its target, however many revisions were deployed without traffic since', () => {
     deployAll(1, 2);
     for (const version of [3, 4, 5]) deploy(version, { percent: 0, keep: 2 });
     expect(kept()).toEqual([1, 2, 4, 5]);
@@ -248,14 +251,14 @@ describe('a rollback', () => {
     expect(traffic()).toEqual([[2, 100]]);
   });
 
-  it('does not begin at a revision that only a tag names', () => {
+  it('starts from the serving revision, not from a newer one that only has a tag', () => {
     deployAll(1, 2);
     deploy(3, { percent: 0, tag: 'next' });
     reroute({ routes: 'back' });
     expect(traffic()).toEqual([[1, 100]]);
   });
 
-  it('leaves what was deployed, and the next deployment has a number of its own', () => {
+  it('deletes no revision, and the next deployment gets a new number', () => {
     deployAll(1, 2);
     reroute({ routes: 'back' });
     deploy(3);
@@ -266,7 +269,7 @@ describe('a rollback', () => {
 describe('a tag', () => {
   beforeEach(() => deployAll(1, 2));
 
-  it('names one revision, and is moved by whoever sets it again', () => {
+  it('names one revision, and moves when it is set again', () => {
     deploy(3, { tag: 'stable' });
     reroute({ tags: { old: 1 } });
     expect(tags()).toEqual([
@@ -281,20 +284,20 @@ describe('a tag', () => {
     ]);
   });
 
-  it('is taken away by number 0; one that is not there changes nothing', () => {
+  it('is removed by the number 0, which changes nothing if the tag does not exist', () => {
     reroute({ tags: { a: 1, b: 2 } });
     reroute({ tags: { a: 0 } });
     expect([tags(), traffic()]).toEqual([[['b', 2]], [[2, 100]]]);
     expectNoChange(() => expect(reroute({ tags: { a: 0 } })).toMatchObject({ unchanged: true }));
   });
 
-  it('of a revision that is not there is refused, and changes nothing', () => {
+  it('is rejected without any change if its revision does not exist', () => {
     expectNoChange(() =>
       expect(reroute({ tags: { a: 1, b: 9 } })).toEqual({ kind: 'no-revision', number: 9 }),
     );
   });
 
-  it('beyond the bound is refused: each keeps a revision for ever', () => {
+  it('is rejected beyond the limit of tags, because each tag retains a revision', () => {
     const most = Object.fromEntries(Array.from({ length: limits.tags }, (_, i) => [`t${i}`, 1]));
     expect(reroute({ tags: most })).toMatchObject({ kind: 'put' });
     expectNoChange(() => {
@@ -304,14 +307,14 @@ describe('a tag', () => {
     expect(reroute({ tags: { another: 1, t0: 0 } })).toMatchObject({ kind: 'put' });
   });
 
-  it('is set by deploying what serves already', () => {
+  it('can be set by deploying the serving specification again', () => {
     expect(deploy(2, { tag: 'stable' })).toMatchObject({ generation: 3, revision: 2 });
     expect([kept(), tags()]).toEqual([[1, 2], [['stable', 2]]]);
   });
 });
 
-describe('revisions that are kept', () => {
-  it('are the last ones, and all with traffic or a tag', () => {
+describe('the retained revisions', () => {
+  it('are the latest ones, and all with traffic or a tag', () => {
     deployAll(1, 2, 3);
     reroute({ routes: { 3: 90, 1: 10 }, tags: { second: 2 } });
     for (const version of [4, 5, 6, 7]) deploy(version, { keep: 2, percent: 1 });
@@ -322,7 +325,7 @@ describe('revisions that are kept', () => {
     expect(kept()).toEqual([2, 3, 7, 8]);
   });
 
-  it('are as many as the leader says that proposed the deployment', () => {
+  it('are limited by the number in the latest deployment’s command', () => {
     for (let version = 1; version <= 9; version++) deploy(version, { keep: 5 });
     expect(kept()).toEqual([5, 6, 7, 8, 9]);
     deploy(10, { keep: 2 });
@@ -331,7 +334,7 @@ describe('revisions that are kept', () => {
 });
 
 describe('the generation', () => {
-  it('rises by one with each change of revisions, routes and tags, and guards them all', () => {
+  it('rises by one with each change of revisions, routes or tags, and is a precondition for each', () => {
     deployAll(1, 2);
     reroute({ routes: 'back', ifGeneration: 2 });
     reroute({ tags: { stable: 1 }, ifGeneration: 3 });
@@ -352,7 +355,7 @@ describe('a command of format 1', () => {
 
   it('replaces the only revision, whose number is the generation', () => {
     deployOfFormat1({ version: 1 });
-    expect(deployOfFormat1({ version: 1 }), 'also by what it was').toEqual({
+    expect(deployOfFormat1({ version: 1 }), 'even with the same specification').toEqual({
       kind: 'put',
       uid: 1,
       generation: 2,
@@ -365,7 +368,7 @@ describe('a command of format 1', () => {
     });
   });
 
-  it('is followed by revisions that go on counting', () => {
+  it('is followed by revisions whose numbers continue from its own', () => {
     deployOfFormat1({ version: 1 });
     deployOfFormat1({ version: 2 });
     deploy(3, { percent: 10 });
@@ -379,7 +382,7 @@ describe('a command of format 1', () => {
     expectNoChange(() => expect(deploy(3, { percent: 10 })).toMatchObject({ unchanged: true }));
   });
 
-  it('has the specification that a deployment of today would have', () => {
+  it('stores the same specification as a current deployment', () => {
     deployOfFormat1({ version: 1 });
     expectNoChange(() => expect(deploy(1)).toMatchObject({ unchanged: true }));
   });

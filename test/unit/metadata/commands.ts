@@ -1,4 +1,4 @@
-/** Commands for tests; each has a request id of its own unless it is given one. */
+/** Builds metadata commands for tests. Each gets a new request id, unless the test passes one. */
 import type { FunctionSpecOfFormat1 } from '../../../src/core/model/format-1.ts';
 import type {
   DeleteFunction,
@@ -20,7 +20,7 @@ export interface CommandOptions {
 }
 
 export interface VersionOptions extends CommandOptions {
-  /** Of the code: equal ones have equal specifications. */
+  /** The version of the code. Commands with equal versions have equal specifications. */
   readonly version?: number;
 }
 
@@ -31,7 +31,7 @@ export interface PutOptions extends VersionOptions, Partial<Deployment> {
 
 let issued = 0;
 
-/** Based far ahead, so that it never expires. */
+/** The default request id has a base far ahead of the log, so that it never expires. */
 function commonOf({
   request,
   ifGeneration,
@@ -41,7 +41,7 @@ function commonOf({
   return { requestId, ifGeneration };
 }
 
-/** What a version runs. */
+/** Returns the digest of this version of the code. */
 export const artifactOf = (version: number): ReturnType<typeof digest> =>
   digest(version.toString(16).padStart(64, '0'));
 
@@ -60,9 +60,9 @@ export function put(name: string, options: PutOptions = {}): PutFunction {
 }
 
 export interface RouteOptions extends CommandOptions {
-  /** Percentages by number. */
+  /** The percentages, by revision number. */
   readonly routes?: 'back' | Readonly<Record<number, number>>;
-  /** Numbers by name; 0 takes the tag away. */
+  /** The revision numbers, by tag. The number 0 removes the tag. */
   readonly tags?: Readonly<Record<string, number>>;
 }
 

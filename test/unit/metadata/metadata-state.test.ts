@@ -1,4 +1,8 @@
-/** The replicated state machine: functions and the requests that changed them. */
+/**
+ * The specification of the replicated state machine (src/core/metadata/metadata-state.ts). Every replica
+ * applies the same commands in the order of the log. A retried request takes effect once, and a hash shows
+ * whether two replicas have the same state.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { canonical } from '../../../src/core/metadata/canonical.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -19,78 +23,23 @@ const skipTo = (index: number): void => {
   while (state.appliedIndex < index) state.apply(state.appliedIndex + 1, { kind: 'no-op' });
 };
 
-describe('a function', () => {
-  it('is identified by the index that made it; generations count from 1, and the index of each travels', () => {
-    skipTo(6);
-    expect(apply(put('a'))).toEqual({ kind: 'put', uid: 7, generation: 1, specIndex: 7, revision: 1 });
-    expect(apply(put('a', { version: 2 }))).toEqual({
-      kind: 'put',
-      uid: 7,
-      generation: 2,
-      specIndex: 8,
-      revision: 2,
-    });
-    expect(state.get(functionName('a'))).toMatchObject({ uid: 7, generation: 2, specIndex: 8 });
-    expect(state.byUid(functionUid(7))).toBe(state.get(functionName('a')));
-    expect([state.specIndex, state.appliedIndex, state.size]).toEqual([8, 8, 1]);
+describe('every replica', () => {
+  it('applies commands in the order of their indexes, without a gap', () => {
+    state.apply(1, { kind: 'no-op' });
+    expect(() => state.apply(1, { kind: 'no-op' })).toThrow('applied in order: 1 after 1');
+    expect(() => state.apply(3, put('a'))).toThrow('applied in order: 3 after 1');
   });
 
-  it('whose name is used again is another one', () => {
-    apply(put('a'));
-    expect(apply(remove('a'))).toEqual({ kind: 'deleted', uid: 1, specIndex: 2 });
-    expect(apply(put('a'))).toEqual({ kind: 'put', uid: 3, generation: 1, specIndex: 3, revision: 1 });
-    expect(state.byUid(functionUid(1))).toBeUndefined();
-  });
-
-  it('says to data planes and scheduler what became of it', () => {
-    const { change } = state.apply(1, put('a'));
-    expect(change).toMatchObject({ uid: 1, specIndex: 1, record: { generation: 1 } });
-    expect(state.apply(2, remove('a')).change).toEqual({ uid: 1, specIndex: 2, record: undefined });
-    expect(state.apply(3, remove('a')).change).toBeUndefined();
-    expect(state.apply(4, { kind: 'no-op' })).toEqual({ outcome: undefined, change: undefined });
-    expect(state.specIndex, 'of the last change, not of the last command').toBe(2);
-  });
-
-  it('that is not there cannot be deleted', () => {
-    expect(apply(remove('a'))).toEqual({ kind: 'not-found' });
-  });
-
-  it('beyond the bound is refused, and one more generation of a known one is not', () => {
-    for (const name of ['a', 'b', 'c']) apply(put(name));
-    expect(apply(put('d'))).toEqual({ kind: 'too-many-functions' });
-    expect(apply(put('c', { version: 2 }))).toMatchObject({ kind: 'put', generation: 2 });
-    apply(remove('a'));
-    expect(apply(put('d'))).toMatchObject({ kind: 'put', generation: 1 });
-  });
-
-  it('is listed by name', () => {
-    for (const name of ['b', 'c', 'a']) apply(put(name));
-    expect(state.list().map(({ name }) => name)).toEqual(['a', 'b', 'c']);
-  });
-});
-
-describe('ifGeneration', () => {
-  it('0 creates and never replaces', () => {
-    expect(apply(put('a', { ifGeneration: 0 }))).toMatchObject({ kind: 'put', generation: 1 });
-    expect(apply(put('a', { ifGeneration: 0 }))).toEqual({ kind: 'generation-mismatch', generation: 1 });
-  });
-
-  it('N replaces and deletes that one only, and names the one that is there', () => {
-    apply(put('a'));
-    apply(put('a', { version: 2 }));
-    expect(apply(put('a', { ifGeneration: 1 }))).toEqual({ kind: 'generation-mismatch', generation: 2 });
-    expect(apply(remove('a', { ifGeneration: 3 }))).toEqual({ kind: 'generation-mismatch', generation: 2 });
-    expect(apply(put('a', { ifGeneration: 2 }))).toMatchObject({ kind: 'put', generation: 3 });
-    expect(apply(remove('a', { ifGeneration: 3 }))).toMatchObject({ kind: 'deleted' });
-    expect(apply(remove('a', { ifGeneration: 3 })), 'gone').toEqual({
-      kind: 'generation-mismatch',
-      generation: 0,
-    });
+  it('serializes an object for hashing independently of the order of its keys', () => {
+    expect(canonical({ b: [1, { d: 'x', c: null }], a: undefined })).toBe('{"b":[1,{"c":null,"d":"x"}]}');
+    expect(canonical({ c: 1, b: 2 })).toBe(canonical({ b: 2, c: 1 }));
+    expect(canonical([1, 2])).not.toBe(canonical([2, 1]));
+    expect(canonical({ a: '1' })).not.toBe(canonical({ a: 1 }));
   });
 });
 
 describe('a request', () => {
-  it('that is sent again hears its first outcome and takes effect once', () => {
+  it('takes effect once, and a retry gets the first outcome', () => {
     const command = put('a', { request: [0, 'x'] });
     const first = apply(command);
     apply(put('a', { version: 2 }));
@@ -100,7 +49,7 @@ describe('a request', () => {
     expect(state.hasDecided({ base: 0, nonce: 'x' })).toBe(true);
   });
 
-  it('that was refused is refused again, even when it would be right by now', () => {
+  it('is rejected again on a retry, even if it would succeed by now', () => {
     const command = remove('a', { request: [0, 'x'] });
     expect(apply(command)).toEqual({ kind: 'not-found' });
     apply(put('a'));
@@ -108,7 +57,7 @@ describe('a request', () => {
     expect(state.size).toBe(1);
   });
 
-  it('under an id that stands for another one is refused, never executed (RQ3)', () => {
+  it('is rejected if its id was used for another command (RQ3)', () => {
     apply(put('a', { request: [0, 'x'] }));
     expect(apply(put('b', { request: [0, 'x'] }))).toEqual({ kind: 'request-id-reused' });
     expect(apply(remove('a', { request: [0, 'x'] }))).toEqual({ kind: 'request-id-reused' });
@@ -117,22 +66,20 @@ describe('a request', () => {
     expect(apply(put('b', { request: [1, 'x'] })), 'another base, another id').toMatchObject({ kind: 'put' });
   });
 
-  it('is the same whoever proposes it, and whenever: another leader adds other values of its own', () => {
+  it('counts as a retry even if another leader proposes it with its own epoch, time and limit', () => {
     const command = put('a', { request: [0, 'x'], epoch: 1, createdMs: 5, keep: 3 });
     const first = apply(command);
     const deployment = { epoch: 2, createdMs: 99, keep: 7 };
     expect(state.apply(2, { ...command, deployment })).toEqual({ outcome: first, change: undefined });
   });
 
-  it('so old that it may have been forgotten is refused, never executed (RQ1, RQ2)', () => {
+  it('is rejected if it is so old that its id may have been forgotten (RQ1, RQ2)', () => {
     for (let n = 1; n <= 6; n++) apply(put('a', { version: n, request: [n - 1, `n${n}`] }));
     // Four are remembered: those of indexes 3 to 6.
     expect(apply(put('a', { request: [0, 'n1'] }))).toEqual({ kind: 'request-expired' });
-    expect(apply(put('a', { request: [2, 'new'] })), 'never seen, and based where one was forgotten').toEqual(
-      {
-        kind: 'request-expired',
-      },
-    );
+    expect(apply(put('a', { request: [2, 'new'] })), 'a new id whose base is at an evicted index').toEqual({
+      kind: 'request-expired',
+    });
     expect(
       apply(put('a', { version: 3, request: [2, 'n3'] })),
       'remembered, whatever its base',
@@ -143,18 +90,18 @@ describe('a request', () => {
       kind: 'put',
       generation: 7,
     });
-    expect(apply(put('a', { version: 3, request: [2, 'n3'] })), 'forgotten for it').toEqual({
+    expect(apply(put('a', { version: 3, request: [2, 'n3'] })), 'evicted by the last request').toEqual({
       kind: 'request-expired',
     });
   });
 
-  it('that is refused as expired or reused takes nobody’s place in the table', () => {
+  it('evicts no remembered request when it is rejected for a reused id', () => {
     apply(put('a', { request: [0, 'x'] }));
     for (let n = 0; n < 10; n++) apply(put('b', { request: [0, 'x'] }));
     expect(state.snapshot()).toMatchObject({ requests: [{ index: 1 }], evictedIndex: 0 });
   });
 
-  it('based at 0 is welcome until something was forgotten', () => {
+  it('is accepted with any base until an id is evicted, and then only with a later base', () => {
     const table = new RequestTable(1);
     expect(table.judge({ base: 0, nonce: 'a' }, 1)).toEqual({ kind: 'new' });
     const outcome: MetadataOutcome = { kind: 'not-found' };
@@ -168,25 +115,8 @@ describe('a request', () => {
   });
 });
 
-describe('artifacts', () => {
-  it('are named as long as any revision runs them that is kept', () => {
-    const [one, two, three] = [1, 2, 3].map(artifactOf);
-    apply(put('a', { version: 1 }));
-    apply(put('b', { version: 1 }));
-    apply(put('a', { version: 2 }));
-    expect([...state.artifacts()].sort()).toEqual([one, two]);
-    apply(remove('b'));
-    expect([...state.artifacts()].sort(), 'a may go back to it').toEqual([one, two]);
-    apply(put('a', { version: 3, keep: 2 }));
-    expect([...state.artifacts()].sort()).toEqual([two, three]);
-    expect([1, 2].map((version) => state.names(artifactOf(version)))).toEqual([false, true]);
-    apply(remove('a'));
-    expect(state.artifacts().size).toBe(0);
-  });
-});
-
-describe('the hash', () => {
-  it('tells any two states apart that differ in a function, a request or the last change', () => {
+describe('the state hash', () => {
+  it('differs between states that differ in a function, a request or the last change', () => {
     const hashes = [state.hash()];
     const commands = [
       put('a'),
@@ -204,7 +134,7 @@ describe('the hash', () => {
     expect(new Set(hashes).size).toBe(hashes.length);
   });
 
-  it('says nothing of no-ops, and is that of its snapshot', () => {
+  it('is unchanged by no-ops and by a restore from a snapshot', () => {
     apply(put('a'));
     const before = state.hash();
     skipTo(9);
@@ -215,17 +145,89 @@ describe('the hash', () => {
   });
 });
 
-describe('order', () => {
-  it('of commands is that of their indexes, without a gap', () => {
-    state.apply(1, { kind: 'no-op' });
-    expect(() => state.apply(1, { kind: 'no-op' })).toThrow('applied in order: 1 after 1');
-    expect(() => state.apply(3, put('a'))).toThrow('applied in order: 3 after 1');
+describe('a function', () => {
+  it('has the log index of its creation as its id, and counts its generations from 1', () => {
+    skipTo(6);
+    expect(apply(put('a'))).toEqual({ kind: 'put', uid: 7, generation: 1, specIndex: 7, revision: 1 });
+    expect(apply(put('a', { version: 2 }))).toEqual({
+      kind: 'put',
+      uid: 7,
+      generation: 2,
+      specIndex: 8,
+      revision: 2,
+    });
+    expect(state.get(functionName('a'))).toMatchObject({ uid: 7, generation: 2, specIndex: 8 });
+    expect(state.byUid(functionUid(7))).toBe(state.get(functionName('a')));
+    expect([state.specIndex, state.appliedIndex, state.size]).toEqual([8, 8, 1]);
   });
 
-  it('of keys is nobody’s business', () => {
-    expect(canonical({ b: [1, { d: 'x', c: null }], a: undefined })).toBe('{"b":[1,{"c":null,"d":"x"}]}');
-    expect(canonical({ c: 1, b: 2 })).toBe(canonical({ b: 2, c: 1 }));
-    expect(canonical([1, 2])).not.toBe(canonical([2, 1]));
-    expect(canonical({ a: '1' })).not.toBe(canonical({ a: 1 }));
+  it('gets a new id when its name is used again after a deletion', () => {
+    apply(put('a'));
+    expect(apply(remove('a'))).toEqual({ kind: 'deleted', uid: 1, specIndex: 2 });
+    expect(apply(put('a'))).toEqual({ kind: 'put', uid: 3, generation: 1, specIndex: 3, revision: 1 });
+    expect(state.byUid(functionUid(1))).toBeUndefined();
+  });
+
+  it('yields a change for the leader and the data planes when it is deployed or deleted', () => {
+    const { change } = state.apply(1, put('a'));
+    expect(change).toMatchObject({ uid: 1, specIndex: 1, record: { generation: 1 } });
+    expect(state.apply(2, remove('a')).change).toEqual({ uid: 1, specIndex: 2, record: undefined });
+    expect(state.apply(3, remove('a')).change).toBeUndefined();
+    expect(state.apply(4, { kind: 'no-op' })).toEqual({ outcome: undefined, change: undefined });
+    expect(state.specIndex, 'the index of the last change, not of the last command').toBe(2);
+  });
+
+  it('cannot be deleted if it does not exist', () => {
+    expect(apply(remove('a'))).toEqual({ kind: 'not-found' });
+  });
+
+  it('is rejected beyond the limit of functions, while existing ones can still be deployed', () => {
+    for (const name of ['a', 'b', 'c']) apply(put(name));
+    expect(apply(put('d'))).toEqual({ kind: 'too-many-functions' });
+    expect(apply(put('c', { version: 2 }))).toMatchObject({ kind: 'put', generation: 2 });
+    apply(remove('a'));
+    expect(apply(put('d'))).toMatchObject({ kind: 'put', generation: 1 });
+  });
+
+  it('is listed in the order of names', () => {
+    for (const name of ['b', 'c', 'a']) apply(put(name));
+    expect(state.list().map(({ name }) => name)).toEqual(['a', 'b', 'c']);
+  });
+});
+
+describe('the precondition ifGeneration', () => {
+  it('allows only a creation if it is 0', () => {
+    expect(apply(put('a', { ifGeneration: 0 }))).toMatchObject({ kind: 'put', generation: 1 });
+    expect(apply(put('a', { ifGeneration: 0 }))).toEqual({ kind: 'generation-mismatch', generation: 1 });
+  });
+
+  it('allows a change or deletion only at that generation, and otherwise reports the current one', () => {
+    apply(put('a'));
+    apply(put('a', { version: 2 }));
+    expect(apply(put('a', { ifGeneration: 1 }))).toEqual({ kind: 'generation-mismatch', generation: 2 });
+    expect(apply(remove('a', { ifGeneration: 3 }))).toEqual({ kind: 'generation-mismatch', generation: 2 });
+    expect(apply(put('a', { ifGeneration: 2 }))).toMatchObject({ kind: 'put', generation: 3 });
+    expect(apply(remove('a', { ifGeneration: 3 }))).toMatchObject({ kind: 'deleted' });
+    expect(apply(remove('a', { ifGeneration: 3 })), 'gone').toEqual({
+      kind: 'generation-mismatch',
+      generation: 0,
+    });
+  });
+});
+
+describe('an artifact', () => {
+  it('is referenced as long as a retained revision uses it', () => {
+    const [one, two, three] = [1, 2, 3].map(artifactOf);
+    apply(put('a', { version: 1 }));
+    apply(put('b', { version: 1 }));
+    apply(put('a', { version: 2 }));
+    expect([...state.artifacts()].sort()).toEqual([one, two]);
+    apply(remove('b'));
+    expect([...state.artifacts()].sort(), 'a can roll back to it').toEqual([one, two]);
+    apply(put('a', { version: 3, keep: 2 }));
+    expect([...state.artifacts()].sort()).toEqual([two, three]);
+    expect([1, 2].map((version) => state.names(artifactOf(version)))).toEqual([false, true]);
+    apply(remove('a'));
+    expect(state.artifacts().size).toBe(0);
   });
 });

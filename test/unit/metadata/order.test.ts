@@ -1,4 +1,7 @@
-/** A command never undoes one that began later and has succeeded. */
+/**
+ * Specifies the order of users' commands: a command never undoes one that began later and has succeeded. The
+ * earlier command is then rejected as `overtaken`.
+ */
 import { describe, expect, it } from 'vitest';
 import { planProposal } from '../../../src/core/metadata/cluster-version.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -28,7 +31,9 @@ const withSettings = (settings: FunctionSettings) => ({ ...version(2), settings 
 const choiceAt = (begunAt: number) =>
   ({ begunAt, kind: 'deployment', token: 'ci', commit: '', wallMs: 0 }) as const;
 
-/** As a project file, or `baton rollback` and `baton traffic`. */
+/**
+ * Returns the values that the command states, as a project file, `baton rollback` or `baton traffic` would.
+ */
 function statedBy(command: ProposedCommand): ValueName[] {
   if (command.kind === 'route-function') return command.routes === 'keep' ? [] : ['traffic'];
   if (command.kind !== 'put-function') return [];
@@ -54,7 +59,7 @@ function apply(state: MetadataState, ...commands: Command[]): string | undefined
   return outcome?.kind === 'put' && outcome.unchanged ? 'unchanged' : outcome?.kind;
 }
 
-/** Revision 2 serves, and revision 1 did. */
+/** Returns a state in which revision 2 has replaced revision 1. */
 function deployed(): MetadataState {
   const state = new MetadataState();
   apply(state, at(1, version(1)), at(2, version(2)));
@@ -114,14 +119,14 @@ describe('an overtaken command', () => {
     ['a rollback to the serving revision', 'unchanged', route(SHOP, { routes: { 2: 100 } })],
     ['a revision without traffic', 'put', put(SHOP, { version: 3, percent: 0 })],
     ['a deployment of another generation', 'generation-mismatch', put(SHOP, { version: 3, ifGeneration: 1 })],
-  ])('that is %s ends as %s', (_title, outcome, earlier) => {
+  ])('ends, if it is %s, as %s', (_title, outcome, earlier) => {
     const state = deployed();
     expect(apply(state, at(LATER, withSettings({})), at(EARLIER, earlier))).toBe(outcome);
     expect(state.tables.order.of(SHOP)?.choice.begunAt).toBe(LATER);
   });
 
   it.each([remove(SHOP), route(SHOP, { routes: 'back' })])(
-    'that has lost its target is refused as overtaken',
+    'is rejected as overtaken even if its target no longer exists',
     (later) => {
       expect(apply(deployed(), at(LATER, later), at(EARLIER, route(SHOP, { routes: 'back' })))).toBe(
         'overtaken',
@@ -129,7 +134,7 @@ describe('an overtaken command', () => {
     },
   );
 
-  it('is applied if its client knows no order, and the later one still overtakes others', () => {
+  it('is applied if its client sends no order, and the later command still overtakes others', () => {
     const state = deployed();
     expect(apply(state, at(LATER, version(3)), at(EARLIER, version(4), false))).toBe('put');
     expect(apply(state, at(EARLIER + 1, version(5)))).toBe('overtaken');
@@ -143,7 +148,7 @@ describe('an overtaken command', () => {
   });
 });
 
-it('repeats the success of a request that is retried after a later command, with any place in the order', () => {
+it('a request that is retried after a later command gets its first success again, whatever its place in the order', () => {
   const state = deployed();
   const request = version(3);
   apply(state, at(EARLIER, request), at(LATER, version(4)));
@@ -154,7 +159,7 @@ it('repeats the success of a request that is retried after a later command, with
   expect(state.get(SHOP)?.generation).toBe(4);
 });
 
-it('forgets the oldest deletion beyond the limit, whoever has deleted the function', () => {
+it('the order forgets the oldest deletion beyond its limit, even for a deletion without an order', () => {
   const { order } = deployed().tables;
   const row = order.of(SHOP) as LatestChoice;
   const choices = Array.from({ length: limits.orderedDeletions }, (_, i) => ({
@@ -222,14 +227,17 @@ describe('each value has its own latest command', () => {
     expect(apply(deployed(), later, at(EARLIER, earlier))).toBe(outcome);
   });
 
-  it('keeps one row while each deployment states the same values', () => {
+  it('the order needs only one row while each deployment states the same values', () => {
     const state = deployed();
     for (let number = 3; number < 9; number++) apply(state, at(number, version(number)), served(state));
     expect(state.snapshot().choices).toHaveLength(1);
   });
 });
 
-/** Evaluated when it is applied, so it concerns the routes of the command before it. */
+/**
+ * Returns a command that marks the routes as having served. It reads them only when it is applied, so they
+ * are those of the preceding command.
+ */
 function served(state: MetadataState): Command {
   return {
     ...route(SHOP, {}),
@@ -240,7 +248,7 @@ function served(state: MetadataState): Command {
   };
 }
 
-describe('a choice of traffic that does not start', () => {
+describe('a change of traffic to a revision that does not start', () => {
   const seen = (state: MetadataState, begunAt: number, command: ProposedCommand): Command =>
     at(begunAt, command, true, { unstartedAt: state.get(SHOP)?.specIndex ?? 0 });
   const afterBroken = (): MetadataState => {
@@ -254,13 +262,13 @@ describe('a choice of traffic that does not start', () => {
     return restored(state);
   };
 
-  it('overtakes nothing, also once it is replaced', () => {
+  it('overtakes no command, even after it is replaced', () => {
     const state = afterBroken();
     expect(apply(state, seen(state, EARLIER + 1, version(3)))).toBe('put');
     expect(apply(state, at(EARLIER + 2, version(4)))).toBe('put');
   });
 
-  it('leaves the choice before it in force, and the settings that it has changed', () => {
+  it('leaves the preceding change of traffic in force, and its own changes of settings', () => {
     const state = afterBroken();
     expect(apply(state, seen(state, EARLIER - 1, version(3)))).toBe('overtaken');
     expect(apply(state, seen(state, EARLIER + 1, { ...version(3), settings: { access: 'public' } }))).toBe(
@@ -268,7 +276,7 @@ describe('a choice of traffic that does not start', () => {
     );
   });
 
-  it('overtakes once it has served after all', () => {
+  it('overtakes earlier commands once the revision has served after all', () => {
     const state = afterBroken();
     expect(apply(state, served(state), seen(state, EARLIER + 1, version(3)))).toBe('overtaken');
   });
@@ -306,7 +314,7 @@ describe('a preview', () => {
     ['shop-', EARLIER, 'put'],
     ['', LATER + 1, 'put'],
   ])(
-    'that the prefix "%s" has deleted, and whose first build began at %i, ends as %s',
+    'ends, after a deletion for the prefix "%s" and with a first build that began at %i, as %s',
     (prefix, begunAt, outcome) => {
       const state = deployed();
       apply(state, deletion(prefix));
@@ -320,7 +328,7 @@ describe('a preview', () => {
   });
 });
 
-it('orders by the rules of 0.11 until all replicas are upgraded, and then honors its rows', () => {
+it('commands are ordered by the rules of 0.11 until all replicas are upgraded, and those rows stay in force', () => {
   const state = new MetadataState();
   const members = (oldest: number) => [{ id: 'r1', version: oldest, isReachable: true }] as never;
   const planned = ({ clusterVersion: _own, ...command }: Command, oldest: number): Command =>

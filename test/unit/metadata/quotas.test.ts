@@ -1,4 +1,4 @@
-/** Deployments that a quota refuses. */
+/** Specifies which deployments and changes of traffic the replicated state rejects because of a quota. */
 import { expect, it } from 'vitest';
 import { refusal } from '../../../src/control-plane/raft/refusals.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -21,7 +21,10 @@ function deploy(name: string, min: number, options: PutOptions = {}): PutFunctio
   return { ...put(name, options), spec: functionSpec({ sandbox, scaling: { min } }) };
 }
 
-/** Each command meets a state that was restored from a snapshot. @returns the error of the last one; empty: it took effect */
+/**
+ * Applies each command both to a live state and to one restored from its snapshot, which must agree. It
+ * returns the last command's quota error, or an empty string.
+ */
 function errorOf(...commands: MetadataCommand[]): string {
   const live = new MetadataState();
   let error = '';
@@ -36,7 +39,7 @@ function errorOf(...commands: MetadataCommand[]): string {
   return error;
 }
 
-it('refuses a minimum that does not fit beside the others, with the figures', () => {
+it('a quota rejects a minimum that does not fit beside those of other functions, and gives the figures', () => {
   const before = [deploy('a-1', 3), deploy('b-1', 9), quota({ memoryMiB: 8_192 })];
   expect(errorOf(...before, deploy('a-2', 5))).toBe('');
   expect(errorOf(...before, deploy('a-2', 6))).toBe(
@@ -44,7 +47,7 @@ it('refuses a minimum that does not fit beside the others, with the figures', ()
   );
 });
 
-it('refuses a revision that could never run, also without minimum or traffic', () => {
+it('a quota rejects a revision that could never run, even without a minimum or traffic', () => {
   expect(errorOf(quota({ cpuMillis: 400 }), deploy('a-1', 0))).toContain(
     'at least 0.5, and the quota is 0.4',
   );
@@ -53,32 +56,32 @@ it('refuses a revision that could never run, also without minimum or traffic', (
   );
 });
 
-it('counts functions, and a deletion makes room', () => {
+it('a quota limits the number of functions, and a deletion frees a place', () => {
   const full = [quota({ functions: 1 }), deploy('a-1', 0)];
   expect(errorOf(...full, deploy('a-2', 0))).toContain('it allows 1 functions, and has 1');
   expect(errorOf(...full, deploy('a-1', 1))).toBe('');
   expect(errorOf(...full, remove('a-1'), deploy('a-2', 0))).toBe('');
 });
 
-it('counts the minimum of each revision in a split, and never refuses a rollback', () => {
+it('a quota counts the minimum of each revision in a traffic split, but never rejects a rollback', () => {
   const two = [deploy('a-1', 3), deploy('a-1', 2), quota({ sandboxes: 2 })];
   expect(errorOf(...two, route('a-1', { routes: { 1: 50, 2: 50 } }))).toContain('at least 5');
   expect(errorOf(...two, route('a-1', { routes: 'back' }))).toBe('');
 });
 
-it('lets the functions of a lowered quota be deployed, as long as they ask for no more', () => {
+it('a lowered quota still accepts deployments that request no more than before', () => {
   const over = [deploy('a-1', 5), quota({ sandboxes: 2 })];
   expect(errorOf(...over, deploy('a-1', 5, { version: 2 }))).toBe('');
   expect(errorOf(...over, deploy('a-1', 6))).toContain('at least 6');
 });
 
-it('keeps the limits that a change does not name', () => {
+it('a change of a quota keeps the limits that it does not name', () => {
   const both = [quota({ sandboxes: 1 }), quota({ functions: 9 })];
   expect(errorOf(...both, deploy('a-1', 2))).toContain('sandboxes quota');
   expect(errorOf(...both, quota({}, ['sandboxes']), deploy('a-1', 2))).toBe('');
 });
 
-it('counts a preview of the function a under the prefix a- only until the cluster has left release 0.4', () => {
+it('a quota for the prefix a- counts a preview of the function a only until the cluster has left release 0.4', () => {
   const full = [quota({ functions: 1 }), { ...deploy('a--pr-1', 0), clusterVersion: 8 }];
   expect(errorOf(...full, deploy('a-1', 0))).toContain('it allows 1 functions, and has 1');
   const upgraded = { ...deploy('a-1', 0), clusterVersion: CAPABILITIES.previewOwners };

@@ -1,3 +1,7 @@
+/**
+ * Specifies the claim of a release command, the one-off command that runs before a deployment. The replicated
+ * claim names its sandbox, so that the command does not run twice, even after a failover.
+ */
 import { describe, expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { ClaimTask, ProposedCommand } from '../../../src/core/model/metadata.ts';
@@ -47,14 +51,14 @@ describe('the claim of a release command', () => {
     expect(apply(state, claim('a', 'second', '', { digest: 2 }))?.kind).toBe('request-id-reused');
   });
 
-  it('is refused while another one is open, unless it names that one', () => {
+  it('is rejected while another claim is open, unless it names that one as its predecessor', () => {
     const state = new MetadataState();
     apply(state, claim('a', 'first'));
     expect(apply(state, claim('b', 'second'))?.kind).toBe('out-of-order');
     expect(apply(state, claim('c', 'third', 'first'))?.kind).toBe('claimed');
   });
 
-  it('is closed by its own end only', () => {
+  it('is closed only by the end of its own sandbox', () => {
     const state = new MetadataState();
     apply(state, claim('a', 'first'));
     apply(state, end('other'));
@@ -63,7 +67,7 @@ describe('the claim of a release command', () => {
     expect(state.tables.releases.hash()).toEqual([0, 0, 0, 0]);
   });
 
-  it('removes the rows that have timed out', () => {
+  it('removes other claims that have timed out', () => {
     const state = new MetadataState();
     apply(state, claim('a', 'first'));
     apply(

@@ -1,4 +1,7 @@
-/** The bounds of the reservations that keep the parts of a deployment in progress from removal (AR6). */
+/**
+ * Specifies how long a reservation protects the uploaded parts of a deployment in progress from removal
+ * (AR6).
+ */
 import { expect, it } from 'vitest';
 import { PartReservations } from '../../../src/core/metadata/artifact-retention.ts';
 import { digest, type Digest } from '../../../src/lib/ids.ts';
@@ -6,7 +9,7 @@ import { limits } from '../../../src/lib/limits.ts';
 
 const part = (n: number): Digest => digest(`${n}`.padStart(64, '0'));
 
-it('keeps a part until each deployment that reserved it has arrived or timed out', () => {
+it('a part stays reserved until each deployment that reserved it has arrived or timed out', () => {
   const reservations = new PartReservations();
   reservations.add([part(0), part(1)], 100);
   reservations.add([part(0), part(2)], 100);
@@ -16,7 +19,7 @@ it('keeps a part until each deployment that reserved it has arrived or timed out
   expect(reservations.has(part(0))).toBe(false);
 });
 
-it('ends the oldest reservation at the limit', () => {
+it('the oldest reservation ends when their number exceeds the limit', () => {
   const reservations = new PartReservations();
   for (let n = 0; n <= limits.reservedArtifacts; n++) reservations.add([part(n)], 100);
   expect([0, 1].map((n) => reservations.has(part(n)))).toEqual([false, true]);

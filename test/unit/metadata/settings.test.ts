@@ -1,4 +1,7 @@
-/** The settings of a function in the replicated state, and on the way to data planes. */
+/**
+ * Specifies a function's settings, which change without a new revision: how the replicated state stores them,
+ * and how they reach the data planes.
+ */
 import { describe, expect, it } from 'vitest';
 import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -27,7 +30,7 @@ const putWith = (settings: FunctionSettings, options?: PutOptions): PutFunction 
   settings,
 });
 
-/** Through the codec. @returns the kind of the last outcome */
+/** Encodes, decodes and applies the commands, and returns the kind of the last outcome. */
 function apply(state: MetadataState, ...commands: ProposedCommand[]): string | undefined {
   const decoded = commands.map((command) => decodeMetadataCommand(encodeMetadataCommand(command)));
   return decoded.map((command) => state.apply(state.appliedIndex + 1, command).outcome?.kind).at(-1);
@@ -38,33 +41,6 @@ function withShop(): MetadataState {
   apply(state, put('f'), putWith(SHOP, { version: 2 }));
   return state;
 }
-
-describe('oldRevisions: public', () => {
-  const PUBLIC = { oldRevisions: 'public' } as const;
-
-  it('removes the setting in a log of 0.11, and leaves the hash that an omitted one leaves', () => {
-    const closed = new MetadataState();
-    apply(closed, putWith({ oldRevisions: 'internal' }), putWith(PUBLIC));
-    expect(closed.get(F)?.settings).toBeUndefined();
-    const command = putWith(SHOP);
-    const [omitted, given] = [new MetadataState(), new MetadataState()];
-    apply(omitted, command);
-    apply(given, { ...command, settings: { ...SHOP, ...PUBLIC } });
-    expect(given.hash()).toBe(omitted.hash());
-  });
-
-  it('is stored by an upgraded cluster, and stays when a deployment omits it', () => {
-    const state = new MetadataState();
-    state.apply(1, { ...putWith(PUBLIC), clusterVersion: CAPABILITIES.publicRevisions });
-    apply(state, putWith({}, { version: 2 }));
-    expect(state.get(F)?.settings).toEqual(PUBLIC);
-  });
-
-  it('is reported as kept, unlike the default', () => {
-    expect(keptSettings(PUBLIC, {})).toEqual(['oldRevisions']);
-    expect(keptSettings({ oldRevisions: 'internal' }, {})).toEqual([]);
-  });
-});
 
 describe('settings', () => {
   it('change without a new revision, and not at all if they are the same', () => {
@@ -98,7 +74,7 @@ describe('settings', () => {
     expect(state.get(F)).not.toHaveProperty('settings');
   });
 
-  it('that are sticky stay until a deployment names their default', () => {
+  it('stay, if they are sticky, until a deployment names their default', () => {
     const state = new MetadataState();
     apply(state, putWith({ ...SHOP, access: 'key' }), putWith({}));
     expect(state.get(F)?.settings).toEqual({ access: 'key' });
@@ -106,7 +82,7 @@ describe('settings', () => {
     expect(state.get(F)).not.toHaveProperty('settings');
   });
 
-  it('leave a retry a retry if its leader omits the empty settings', () => {
+  it('do not make a retry a new request if its leader omits the empty ones', () => {
     const command = putWith({ routes: [] }, { version: 2 });
     const { settings: _empty, ...retry } = command;
     expect(apply(withShop(), command, retry)).toBe('put');
@@ -124,7 +100,7 @@ describe('settings', () => {
     expect(taken.get(F)).toBeUndefined();
   });
 
-  it('of a later release stop a replica', () => {
+  it('make a replica reject the command if they come from a later release', () => {
     expect(() => decodeMetadataCommand(encodeMetadataCommand(putWith(OF_A_LATER_RELEASE)))).toThrow(
       'unknown kind',
     );
@@ -143,7 +119,7 @@ describe('a function with settings', () => {
     expect(decodeLookupReply(encodeLookupReply(reply))).toEqual(reply);
   });
 
-  it('is not served once one of them is of a later release', () => {
+  it('is not served once a setting comes from a later release', () => {
     const specs = new SpecReplica();
     const reachable = (): unknown[] =>
       [
@@ -158,5 +134,32 @@ describe('a function with settings', () => {
     // The second time, the table has the record already.
     specs.onSnapshot(later);
     expect(reachable()).toEqual([false, false, false]);
+  });
+});
+
+describe('oldRevisions: public', () => {
+  const PUBLIC = { oldRevisions: 'public' } as const;
+
+  it('is not stored in a log of 0.11, and gives the same hash as an omitted setting', () => {
+    const closed = new MetadataState();
+    apply(closed, putWith({ oldRevisions: 'internal' }), putWith(PUBLIC));
+    expect(closed.get(F)?.settings).toBeUndefined();
+    const command = putWith(SHOP);
+    const [omitted, given] = [new MetadataState(), new MetadataState()];
+    apply(omitted, command);
+    apply(given, { ...command, settings: { ...SHOP, ...PUBLIC } });
+    expect(given.hash()).toBe(omitted.hash());
+  });
+
+  it('is stored by an upgraded cluster, and stays when a deployment omits it', () => {
+    const state = new MetadataState();
+    state.apply(1, { ...putWith(PUBLIC), clusterVersion: CAPABILITIES.publicRevisions });
+    apply(state, putWith({}, { version: 2 }));
+    expect(state.get(F)?.settings).toEqual(PUBLIC);
+  });
+
+  it('is reported as kept, unlike the default', () => {
+    expect(keptSettings(PUBLIC, {})).toEqual(['oldRevisions']);
+    expect(keptSettings({ oldRevisions: 'internal' }, {})).toEqual([]);
   });
 });

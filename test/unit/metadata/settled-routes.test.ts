@@ -1,4 +1,7 @@
-/** The replicated state stores the routes that last served. */
+/**
+ * Specifies a function's settled routes: the last routes that have served. The replicated state stores them,
+ * so that data planes can fall back on them while newer routes have no sandbox.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MetadataState, type Applied } from '../../../src/core/metadata/metadata-state.ts';
 import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
@@ -39,7 +42,7 @@ function settle({ specIndex, routes }: FunctionRecord): RouteFunction {
   return { ...route('a', {}), settled: { specIndex, routes } };
 }
 
-it('a cluster of 0.5 stores none, and they begin as the replaced routes after its upgrade (GR2)', () => {
+it('a cluster of 0.5 stores no settled routes, and after its upgrade the first replaced routes count as settled (GR2)', () => {
   clusterVersion = VERSION - 1;
   deploy(1);
   deploy(2);
@@ -58,7 +61,7 @@ describe('after a second deployment', () => {
     second = deploy(2);
   });
 
-  it('settling changes the hash and the index of the table, and nothing that clients or data planes compare', () => {
+  it('settling changes the state hash and the table’s index, but nothing that clients or data planes compare', () => {
     const hash = state.hash();
     const { digest } = state.tables.functions;
     const backup = [...state.backup()];
@@ -71,14 +74,14 @@ describe('after a second deployment', () => {
     expect([...state.backup()]).toEqual(backup);
   });
 
-  it('snapshots keep them', () => {
+  it('a snapshot includes the settled routes', () => {
     apply(settle(second));
     const copy = MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
     expect(copy.list()).toEqual([record()]);
     expect(copy.hash()).toBe(state.hash());
   });
 
-  it('an overtaken change settles, unless a later one has (GR1)', () => {
+  it('routes that were replaced meanwhile still settle, unless later ones have (GR1)', () => {
     const third = deploy(3);
     deploy(4);
     apply(settle(third));
@@ -87,7 +90,7 @@ describe('after a second deployment', () => {
     expect(isSettled(record())).toBe(false);
   });
 
-  it('a new function of the same name ignores the command', () => {
+  it('a new function of the same name ignores the settling of the old one’s routes', () => {
     apply(remove('a'));
     deploy(1);
     const other = deploy(2);
@@ -95,7 +98,7 @@ describe('after a second deployment', () => {
     expect(record()).toBe(other);
   });
 
-  it('a tag leaves the function as settled as it was', () => {
+  it('a tag does not change whether the routes are settled', () => {
     apply(route('a', { tags: { one: 1 } }));
     expect(isSettled(record())).toBe(false);
     apply(settle(record()));
@@ -111,14 +114,14 @@ describe('after a second deployment', () => {
     expect(isSettled(record())).toBe(false);
   });
 
-  it('the verdict on a canary must settle too', () => {
+  it('the routes after a verdict on a canary must settle too', () => {
     apply({ ...put('a', { version: 3, percent: 10 }), canary: { steps: [10], stepMs: 1_000 } });
     apply(settle(record()));
     apply({ ...route('a', {}), verdict: { revision: 3, hasPassed: false, reason: '' } });
     expect(isSettled(record())).toBe(false);
   });
 
-  it('their revision is kept until other routes settle (GR1)', () => {
+  it('the revision of the settled routes is retained until other routes settle (GR1)', () => {
     const numbers = (): number[] => record().revisions.map(({ number }) => number);
     apply(settle(second));
     for (const version of [3, 4, 5]) deploy(version, { keep: 2 });
@@ -148,7 +151,7 @@ describe('after a rollback', () => {
     expect(record().settled).toEqual({ specIndex: second.specIndex, routes: record().routes });
   });
 
-  it('the replaced routes are the fallback until its command succeeds (GR5)', () => {
+  it('the replaced routes are the fallback until the rollback is confirmed (GR5)', () => {
     rollBack(CAPABILITIES.routeOutcomes);
     const { specIndex, routes } = second;
     report('confirmed', record().generation - 1);
@@ -157,7 +160,7 @@ describe('after a rollback', () => {
     expect(record().settled).toEqual({ specIndex, routes: record().routes });
   });
 
-  it('a failure outlasts a tag and a snapshot, and ends with other routes (GR6)', () => {
+  it('the rollback’s failure survives a tag and a snapshot, and is cleared by new routes (GR6)', () => {
     rollBack(CAPABILITIES.routeOutcomes);
     report('failed');
     apply(route('a', { tags: { one: 1 } }));

@@ -1,4 +1,7 @@
-/** The contract of a replicated table, checked for every table of the list. */
+/**
+ * The contract of a replicated table (src/core/metadata/table.ts): its snapshots, backups, hash and
+ * fingerprints. It is checked for each table in `SAMPLES`.
+ */
 import { describe, expect, it } from 'vitest';
 import type { Mutation, ReplicatedTable } from '../../../src/core/metadata/table.ts';
 import { Tables } from '../../../src/core/metadata/tables.ts';
@@ -32,7 +35,10 @@ const edit = {
   digest: 0,
 } as const;
 
-/** For each table a command that adds a row, and one that removes it. The note on the call store, the hosts, the processes, the release commands (releases.test.ts) and the order (order.test.ts) have no backup, and no command removes audit records (audit.test.ts). */
+/**
+ * For each table, a command that adds a row and one that removes it. The omitted tables have no backup,
+ * except for the audit log, from which no command removes a record (audit.test.ts).
+ */
 const SAMPLES: Record<
   Exclude<keyof Tables, 'audit' | 'callStore' | 'hosts' | 'processes' | 'releases' | 'order'>,
   readonly [add: Mutation, remove: Mutation]
@@ -111,7 +117,7 @@ describe.each(NAMES)('the table of %s', (name) => {
   });
 });
 
-it('gives each command kind and each snapshot field to one table', () => {
+it('each command kind and each snapshot field belongs to one table', () => {
   const kinds = NAMES.flatMap((name) => empty(name).kinds);
   const fields = NAMES.flatMap((name) => Object.keys(empty(name).snapshot()));
   expect(kinds).toEqual([...new Set(kinds)]);
@@ -120,7 +126,7 @@ it('gives each command kind and each snapshot field to one table', () => {
 
 // The function table hashes its spec index, as it has since the first release.
 it.each(NAMES.filter((name) => name !== 'functions'))(
-  'adds nothing to the state hash for an empty table of %s',
+  'an empty table of %s adds nothing to the state hash',
   (name) => {
     expect(empty(name).hash()).toEqual([0, 0, 0, 0]);
   },
