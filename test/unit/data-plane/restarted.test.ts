@@ -200,7 +200,7 @@ describe('a data plane', () => {
     const run = await start();
     await run.fill();
     const writes = vi.spyOn(run.tableFile, 'save');
-    run.messages.length = 0;
+    expect(run.messages.splice(0), 'the messages until now').not.toEqual([]);
     run.request();
     await run.pass(0);
     expect(run.proxied).toHaveLength(1);

@@ -236,6 +236,17 @@ describe('during reconstruction, the leader', () => {
     expect(cluster.readyOf('cold')).toHaveLength(3);
   });
 
+  it('starts no sandbox with a concurrency limit while an unknown data plane may still enforce it', () => {
+    const cluster = new Cluster();
+    cluster.failover();
+    cluster.queueForCold(1, { routing: { concurrency: 1 } });
+    cluster.run(BEFORE_END_MS);
+    expect(cluster.commands).toEqual([]);
+    // The leases that the last leader gave to data planes run out meanwhile.
+    cluster.run(3 * SUSPICION_MS);
+    expect(cluster.readyOf('cold')).toHaveLength(1);
+  });
+
   it('starts no background process', () => {
     const cluster = new Cluster();
     cluster.failover();
