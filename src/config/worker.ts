@@ -232,7 +232,7 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
         ),
       callerUrl: orUndefined(z.url({ protocol: /^(https?|tls)$/ })).meta({
         description:
-          'URL to which the worker relays the calls of functions to `BATON_URL`: a data plane, or a load balancer in front of several. Calls to internal functions need it. With `tls://HOST:PORT`, the worker [handles TLS for them](../operate/security.md#protection-by-connection). The certificate of an `https://` URL must be from a public CA, or from one in `NODE_EXTRA_CA_CERTS`.',
+          'URL to which the worker relays the calls of functions to `BATON_URL`: a data plane, or a load balancer in front of several. Calls to internal functions need it. With `tls://HOST:PORT`, the worker [handles TLS for them](../internals/runtime.md#protection-by-connection). The certificate of an `https://` URL must be from a public CA, or from one in `NODE_EXTRA_CA_CERTS`.',
         range: 'a URL',
       }),
       admin: orUndefined(listenField).meta({
