@@ -14,11 +14,16 @@ import { readExamples, writeExample, type Example } from '../../golden/projects/
 import { finished, type Target } from './finished.ts';
 import { folder, project } from './served.ts';
 
-/** The only differences. Each example has these files, and only a deployment without a build may package them. */
+/** The only differences in files. Each example has these files, and only a deployment without a build may package them. */
 const ALLOWED = {
   '.tool/state': 'a build does not get the hidden directories that Git ignores',
   'tsconfig.tsbuildinfo': 'a build does not get the records of earlier builds',
   'node_modules/unlisted/index.js': 'a build installs only the packages that package.json lists',
+};
+/** The only differences in packages: code of a dependency, for which only a deployment without a build keeps a tool. */
+const ALLOWED_TOOLS = {
+  'a build keeps only unconditional imports': 'try { require("tool") } catch {}',
+  'after a build script, a server needs its compiler only for development': 'if (isLocal) require("vite")',
 };
 /** The examples that cannot be packaged both ways here. */
 const NOT_COMPARED = {
@@ -47,9 +52,13 @@ const PRIVATE = {
 const examples = readExamples().filter(([, { files, path = '' }]) => join(path, 'package.json') in files);
 
 /** @returns the dependency's entry in package.json */
-function localPackage(name: string, directory: string): readonly [string, string] {
+function localPackage(
+  name: string,
+  directory: string,
+  code = 'module.exports = 1;',
+): readonly [string, string] {
   const manifest = JSON.stringify({ name, version: '1.0.0' });
-  const cwd = project({ 'package/package.json': manifest, 'package/index.js': 'module.exports = 1;' });
+  const cwd = project({ 'package/package.json': manifest, 'package/index.js': code });
   const file = `${name.replaceAll(/\W/g, '-')}.tgz`;
   create({ sync: true, gzip: true, cwd, file: join(directory, file) }, ['package']);
   return [name, `file:${file}`];
@@ -114,4 +123,24 @@ it.for(compared)('%s', async ([name, example]) => {
   expect(names.filter((file) => file.includes('local'))).toEqual([]);
   const runsTool = name === 'release-command-that-needs-packages';
   expect(names.some((file) => file.includes('node_modules/linter'))).toBe(runsTool);
+});
+
+it.for([
+  ['both keep an unconditional import', 'require("tool")', true],
+  ...Object.entries(ALLOWED_TOOLS).map(([why, code]) => [why, code, false] as const),
+] as const)('%s', async ([, code, isKeptByBuild]) => {
+  vi.stubEnv('npm_config_offline', 'true');
+  vi.stubEnv('BATON_BUILD_CACHE', folder());
+  const cwd = project({ 'server.js': 'require("library")' });
+  const manifest = {
+    scripts: { start: 'node server.js', build: 'true' },
+    dependencies: Object.fromEntries([localPackage('library', cwd, code)]),
+    devDependencies: Object.fromEntries(['tool', 'vite'].map((name) => localPackage(name, cwd))),
+  };
+  writeFileSync(join(cwd, 'package.json'), JSON.stringify(manifest));
+  expect(spawnSync('npm', ['install', '--no-audit', '--no-fund'], { cwd }).status).toBe(0);
+  const [plain, built] = [await artifactOf(cwd, {}), await artifactOf(cwd, { build: true })];
+  expect(plain.isBuilt).toBe(false);
+  expect('node_modules/tool/index.js' in plain.files).toBe(true);
+  expect('node_modules/tool/index.js' in built.files).toBe(isKeptByBuild);
 });
