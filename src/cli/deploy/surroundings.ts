@@ -38,19 +38,22 @@ export async function localSurroundings(document: Document, platform?: string): 
  * assumed, with Linux unless the cluster is local.
  * @param platform the value of `--platform`
  * @param changes the flags that change the deployed settings; undefined if the document has all settings
+ * @param preview the function's name in a preview, whose own secrets count beside production's
  */
 export function clusterSurroundings(
   context: Context,
   described: Document,
   platform: string | undefined,
   changes?: readonly Change[],
+  preview?: string,
 ): Promise<Surroundings> {
   platformOf(platform);
   return context.withClient(async (client) => {
     const name = String(described.name);
     const layers = changes && { stored: storedOf(await currentFunction(client, name)), flags: changes };
     const document = layers ? merge(layers).document : described;
-    const [stored, rows] = await Promise.all([permitted(keysAtDeployment(client, name)), workersOf(client)]);
+    const keys = [name, preview ?? []].flat().map((one) => permitted(keysAtDeployment(client, one)));
+    const [rows, ...stored] = await Promise.all([workersOf(client), ...keys]);
     const isLocal = context.localCluster() !== undefined;
     const assumed = async (): Promise<Machine> => {
       const own = await thisMachine();
@@ -68,7 +71,7 @@ export function clusterSurroundings(
         commonMachine(rows, document, mixed === undefined ? platform : OWN_PLATFORM) ?? (await assumed()),
       ...(mixed && { mixed }),
       variables: variablesOf(document),
-      secrets: [...new Set([...(stored ?? []), ...(listedSecrets(document) ?? [])])],
+      secrets: [...new Set([...stored.flatMap((names) => names ?? []), ...(listedSecrets(document) ?? [])])],
       token: context.token,
     };
   });
