@@ -49,3 +49,18 @@ env: { TILES: "https://atlas.example.org/tiles" }`,
   await cluster.json('token', 'revoke', 'atlas');
   expect(await cluster.json('preview', 'delete', 'draft')).toMatchObject({ functions: ['atlas--draft'] });
 });
+
+it('leaves out configuration that sets one of its own secrets', async () => {
+  const directory = project({
+    'server.cjs': "require('http').createServer((_, response) => response.end()).listen(process.env.PORT);",
+    'compose.yaml': 'MAP_KEY: abc',
+  });
+  const flags = ['--name', 'chart', '--preview', 'own'];
+  const deploy = (...more: string[]) =>
+    cluster.run('deploy', directory, ...flags, ...more, '--', 'node', 'server.cjs');
+  expect((await deploy()).stderr).not.toContain('not packaged');
+  await cluster.json('secret', 'set', 'chart--own', 'MAP_KEY', '--from-file', `${directory}/compose.yaml`);
+  const { stdout, stderr } = await deploy('--plan');
+  expect(stdout + stderr).toContain('compose.yaml (sets a secret of the function)');
+  await cluster.json('preview', 'delete', 'own');
+});
