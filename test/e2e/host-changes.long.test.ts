@@ -84,7 +84,7 @@ beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(hosts.logs())));
 afterAll(() => hosts.close());
 
 /** `rotate-key` gives every replica host a new key, and no other host. */
-async function rotateKey(): Promise<void> {
+async function assertKeyRotation(): Promise<void> {
   const { key } = await a.json<{ key: string }>('secret', 'rotate-key');
   const keys = [a, b, c, d].map(({ paths }) => readKeyFile(secretsKeyFile(paths)).map(({ id }) => id));
   const both = [key, expect.any(String)];
@@ -92,7 +92,7 @@ async function rotateKey(): Promise<void> {
 }
 
 /** The authority is replaced twice. The second rotation waits for a host that is down. */
-async function rotateAuthorityTwice(): Promise<void> {
+async function assertAuthorityRotation(): Promise<void> {
   await a.json('host', 'rotate-authority');
   await d.kill();
   const rotation = a.json<{ fingerprint: string }>('host', 'rotate-authority');
@@ -107,7 +107,7 @@ async function rotateAuthorityTwice(): Promise<void> {
 }
 
 /** A restart drains the host, excludes other restarts, and restores the cordon. */
-async function restartHost(): Promise<void> {
+async function assertRestart(): Promise<void> {
   const worker = async (): Promise<unknown> => (await status(b)).workers.find(({ id }) => id === 'w1');
   await b.json('cordon', 'w1');
   await change(a, 'prepare-restart');
@@ -122,7 +122,7 @@ async function restartHost(): Promise<void> {
 /**
  * A dead replica host blocks restarts and other removals until it is removed, also beside an abandoned join.
  */
-async function removeDeadReplicaHost(): Promise<void> {
+async function assertRemovalOfDeadHost(): Promise<void> {
   const replica = await idOf(c, 'r');
   await c.kill();
   const isOnlyOneDown = async (): Promise<boolean> =>
@@ -140,7 +140,7 @@ async function removeDeadReplicaHost(): Promise<void> {
 }
 
 /** The leader's host removes itself, and the last replica cannot be removed. */
-async function removeLeadersHost(): Promise<void> {
+async function assertRemovalOfLeadersHost(): Promise<void> {
   const [leader, other] = (await status(a)).leader === 'r1' ? [a, b] : [b, a];
   await leader.json('host', 'remove', leader.address);
   expect(await leader.exited).toBe(0);
@@ -154,10 +154,10 @@ it(
   'a cluster rotates its key and its authority, restarts a host, and shrinks to one replica',
   { timeout: 6 * STEP_MS },
   async () => {
-    await rotateKey();
-    await rotateAuthorityTwice();
-    await restartHost();
-    await removeDeadReplicaHost();
-    await removeLeadersHost();
+    await assertKeyRotation();
+    await assertAuthorityRotation();
+    await assertRestart();
+    await assertRemovalOfDeadHost();
+    await assertRemovalOfLeadersHost();
   },
 );
