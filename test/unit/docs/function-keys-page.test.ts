@@ -14,7 +14,7 @@ const shortKeysIn = (unit: string): string =>
     .join(', ');
 
 const INTRODUCTION = `
-# Function keys
+# Function options
 
 \`\`\`yaml
 name: hello
@@ -25,11 +25,11 @@ memory: 128Mi
 max: 10
 \`\`\`
 
-These keys apply to a [project file](../functions/variables.md#the-project-file), \`baton apply -f\`, \`baton deploy --set KEY=VALUE\` and \`PUT /v1/functions/NAME\`.
+These options apply to a [project file](../functions/variables.md#the-project-file), \`baton apply -f\`, \`baton deploy --set KEY=VALUE\` and \`PUT /v1/functions/NAME\`.
 
 ## Units
 
-| Quantity | Plain number | With a unit | Short keys, which require a unit |
+| Quantity | Plain number | With a unit | Short options, which require a unit |
 | --- | --- | --- | --- |
 | time | milliseconds | \`500ms\`, \`30s\`, \`1m30s\`, \`1h\` | ${shortKeysIn('Ms')} |
 | size | MiB | \`128Mi\`, \`1Gi\`; \`512M\` means \`512Mi\` | ${shortKeysIn('MiB')} |
@@ -51,20 +51,21 @@ ${Object.entries(PLACEMENT)
 /** In the order of the page, each with the text before its table. */
 const SECTIONS: Readonly<Record<string, string>> = {
   Code: '',
-  Packaging: 'The command line reads these keys, and the API does not have them.',
+  Packaging: 'The command line reads these options, and the API does not have them.',
   Requests: '',
   'Commands and processes':
     '[Jobs](../functions/jobs.md) explains these. A command is a line for the shell of up to 4096 characters, or a list of words.',
   Scaling: 'The [scaling guide](../functions/scaling.md) explains how these work together.',
   'Placement and resources': '',
   'Function settings': `
-These keys belong to the function, not to a [revision](../functions/deploy.md). They take effect at once, whatever share of the traffic the deployment gets. Changing only them creates no revision and runs no trial, and a rollback leaves them as they are.
+These options belong to the function, not to a [revision](../functions/deploy.md). They take effect at once, whatever share of the traffic the deployment gets. Changing only them creates no revision and runs no trial, and a rollback leaves them as they are.
 
-As with other keys, \`baton deploy PATH\` keeps a setting until \`--set KEY=VALUE\` or \`--set KEY-\` changes it, while a file or a \`PUT\` request resets those that it omits. The settings that decide who may call (${CALLER_SETTINGS.join(', ')}) stay until a deployment changes them. A deployment with \`traffic\` below 100 keeps all that it omits. Over gRPC they are the keys of \`FunctionDocument.settings\`; without that field all stay.
+As with other options, \`baton deploy PATH\` keeps a setting until \`--set KEY=VALUE\` or \`--set KEY-\` changes it, while a file or a \`PUT\` request resets those that it omits. The settings that decide who may call (${CALLER_SETTINGS.join(', ')}) stay until a deployment changes them. A deployment with \`traffic\` below 100 keeps all that it omits. Over gRPC they are the keys of \`FunctionDocument.settings\`; without that field all stay.
 `,
-  Traffic: 'These keys describe the deployment, and are not part of the [revision](../functions/deploy.md).',
+  Traffic:
+    'These options describe the deployment, and are not part of the [revision](../functions/deploy.md).',
   'Set by the command line':
-    'The command line sets these keys when it packages `path`. You need them only to deploy an artifact that you have uploaded yourself.',
+    'The command line sets these options when it packages `path`. You need them only to deploy an artifact that you have uploaded yourself.',
 };
 
 describe('docs/reference/function-keys.md', () => {
@@ -81,7 +82,7 @@ describe('docs/reference/function-keys.md', () => {
       `## ${title}`,
       text,
       keyTable(
-        'Key',
+        'Option',
         rows.filter(({ section }) => section === title),
       ),
       title === 'Placement and resources' ? POLICIES : '',

@@ -36,7 +36,7 @@ function valueOf(key: keyof typeof limits): string {
 const INTRODUCTION = `
 # Limits
 
-These limits are fixed, unless a row names a setting. [Function keys](function-keys.md) and [configuration](configuration.md) have the timeouts and sizes that you set. A limit is no tested capacity: see the [sizes that were run](../operate/hosts.md#sizing).
+These limits are fixed, unless a row names a setting. [Function options](function-keys.md) and [configuration](configuration.md) have the timeouts and sizes that you set. A limit is no tested capacity: see the [sizes that were run](../operate/hosts.md#sizing).
 
 A code such as \`too-large\` means that the request is rejected with that [error](errors.md).
 `;
