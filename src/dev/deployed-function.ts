@@ -14,7 +14,7 @@ import { localRouteUrl } from './dev-routes.ts';
 type Document = Described['document'];
 
 /** The output of a start that failed because the previous process holds a lock or a port. */
-const IS_HELD = /(?:\b|_)[ef]?lock(?:ed|f|file)?\b|BlockingIOError|EADDRINUSE|already (?:in use|running)/i;
+const IS_IN_USE = /(?:\b|_)[ef]?lock(?:ed|f|file)?\b|BlockingIOError|EADDRINUSE|already (?:in use|running)/i;
 const STOP_POLL_MS = 20;
 
 export interface Serving {
@@ -65,7 +65,7 @@ export class DeployedFunction {
   /** As {@link put}, for a program that shares its directory with its previous version. */
   putInPlace(document: Document, artifact: Artifact, cause: string): Promise<boolean> {
     return this.put(document, artifact, cause).catch(async (error: unknown) => {
-      if (this.generation === 0 || !IS_HELD.test(renderError(error))) throw error;
+      if (this.generation === 0 || !IS_IN_USE.test(renderError(error))) throw error;
       this.#serving.terminal.err(`${this.#name}: stopping the previous version, which may hold a lock\n`);
       await this.delete();
       await this.#untilStopped();

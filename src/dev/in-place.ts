@@ -33,7 +33,7 @@ export function withInPlace(
   directories: ReadonlyMap<string, string>,
 ): UnpackedArtifacts {
   return {
-    held: () => cache.held(),
+    digests: () => cache.digests(),
     async ensure(digest: Digest, sources, wanted) {
       return directories.get(digest) ?? cache.ensure(digest, sources, wanted);
     },

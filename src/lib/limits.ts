@@ -350,13 +350,13 @@ export const limits = {
   /** Calls that one data plane runs at once. @exceeded The rest wait. */
   callsPerDataPlane: 4_096,
   /** Bodies of the calls that one data plane runs. @exceeded The rest wait. */
-  heldCallsBytes: 536_870_912,
+  activeCallsBytes: 536_870_912,
   /**
    * Bodies of the running calls of one function.
    * @exceeded The rest wait.
    * @remarks It counts over all data planes.
    */
-  heldFunctionCallsBytes: 134_217_728,
+  activeFunctionCallsBytes: 134_217_728,
   /**
    * Size of a stored record.
    * @exceeded The limits on bodies and results keep records smaller.

@@ -38,8 +38,8 @@ export class CodeCache implements UnpackedArtifacts {
     this.#checks = new DamageChecks(parts.clock);
   }
 
-  held(): readonly Digest[] {
-    return [...this.#parts.artifacts.held(), ...this.#parts.images.held()];
+  digests(): readonly Digest[] {
+    return [...this.#parts.artifacts.digests(), ...this.#parts.images.digests()];
   }
 
   bytes(): number {
@@ -68,7 +68,7 @@ export class CodeCache implements UnpackedArtifacts {
     wanted: WantedArtifact | WantedImage,
   ): Promise<boolean> {
     const { artifacts, images, space } = this.#parts;
-    if (this.held().includes(digest)) return true;
+    if (this.digests().includes(digest)) return true;
     const newBytes = Math.max(0, (wanted.bytes ?? 0) - artifacts.claim(wanted.parts ?? []));
     if (!fitsBudget(this.#cached(), space(), UNPACKED_FACTOR * newBytes)) return false;
     const directory = await ('name' in wanted
@@ -77,7 +77,7 @@ export class CodeCache implements UnpackedArtifacts {
     this.onSandbox(directory, 'gone');
     // Only now is its size known.
     if (!fitsBudget(this.#cached(), space(), 0)) await this.forget(digest);
-    return this.held().includes(digest);
+    return this.digests().includes(digest);
   }
 
   /** Each store knows its own directories and digests. */

@@ -37,7 +37,7 @@ export class RunSession {
   readonly #output = new TaskOutput();
   /** The callbacks of `#until`. Each is called after every change. */
   readonly #waiters = new Set<() => void>();
-  #phase: 'new' | 'held' | 'begun' = 'new';
+  #phase: 'new' | 'created' | 'begun' = 'new';
   #streams: TaskStreams | undefined;
   #openOutputs = 0;
   #inputSeq = 0;
@@ -76,9 +76,9 @@ export class RunSession {
   /** Resolves when the command may begin, or is canceled. */
   async hold(): Promise<void> {
     if (this.#phase !== 'new') return;
-    this.#phase = 'held';
+    this.#phase = 'created';
     this.#expect('no leader confirmed it');
-    await this.#until(() => this.#phase !== 'held');
+    await this.#until(() => this.#phase !== 'created');
   }
 
   /**
@@ -158,7 +158,7 @@ export class RunSession {
   }
 
   #begin(): void {
-    if (this.#phase !== 'held' || this.#verdict !== undefined) return;
+    if (this.#phase !== 'created' || this.#verdict !== undefined) return;
     this.#phase = 'begun';
     this.#patience?.cancel();
     if (this.#origin.isAttached) this.#expect('its client is gone');

@@ -20,7 +20,7 @@ async function play(seed: number, script: (cluster: CallCluster) => Promise<void
 
 const alive = ({ world }: CallCluster): SimWorker[] => world.workers.filter(({ process }) => process?.alive);
 const holders = (cluster: CallCluster): SimWorker[] =>
-  alive(cluster).filter(({ code }) => code?.held().length);
+  alive(cluster).filter(({ code }) => code?.digests().length);
 const server = (cluster: CallCluster): SimWorker | undefined =>
   alive(cluster).find(({ worker }) => worker?.sandboxes.some(({ state }) => state === 'ready'));
 

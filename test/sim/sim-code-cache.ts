@@ -17,7 +17,7 @@ export class SimCodeCache implements UnpackedArtifacts {
     this.#downloadMs = downloadMs;
   }
 
-  held(): readonly Digest[] {
+  digests(): readonly Digest[] {
     return [...this.#held];
   }
 

@@ -104,14 +104,14 @@ export class FileArtifactStore implements ArtifactStore {
     const fields = { digest };
     const hash = createHash('sha256');
     // AF2: the last chunk is held back until the checksum is known.
-    let held: Buffer | undefined;
+    let last: Buffer | undefined;
     try {
       for await (const chunk of createReadStream(path, {
         highWaterMark: PIECE_BYTES,
       }) as AsyncIterable<Buffer>) {
         hash.update(chunk);
-        if (held !== undefined) yield held;
-        held = chunk;
+        if (last !== undefined) yield last;
+        last = chunk;
         countGarbage(chunk.length);
       }
     } catch (cause) {
@@ -128,7 +128,7 @@ export class FileArtifactStore implements ArtifactStore {
       throw new BatonError('damaged', `artifact ${digest} fails its checksum`, { fields });
     }
     this.#unreadable.delete(digest);
-    if (held !== undefined) yield held;
+    if (last !== undefined) yield last;
   }
 
   bytesOf(digest: Digest): number {

@@ -290,8 +290,8 @@ export class FileLogStore implements LogStore {
   /** The next record of the chain, which the caller has to write. */
   #encode(entries: readonly StoredEntry[], reset: boolean): Buffer {
     // The first record's commit index covers nothing after that record: the power may fail in between.
-    const held = (this.#snapshot?.index ?? 0) + entries.length;
-    const commit = reset ? Math.min(this.#hard.commit, held) : this.#hard.commit;
+    const lastIndex = (this.#snapshot?.index ?? 0) + entries.length;
+    const commit = reset ? Math.min(this.#hard.commit, lastIndex) : this.#hard.commit;
     const payload = encode(wire.StoredEntries, { entries, commit, reset });
     const record = encodeRecord(payload, this.#chain);
     this.#chain = record.chain;

@@ -27,7 +27,7 @@ export class ZlibDeflater implements Deflater {
   /** The last one was used most recently. */
   readonly #idle = Array.from({ length: LANES }, () => new Lane());
   readonly #waiting = new Set<Job>();
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   /** Lanes whose piece has timed out. */
   #overdue = 0;
 
@@ -38,7 +38,7 @@ export class ZlibDeflater implements Deflater {
   /** The other half of the bytes is for responses that have begun. */
   get isBusy(): boolean {
     return (
-      this.#heldBytes >= limits.compressionBytes / 2 || this.#waiting.size >= BUSY_PIECES || this.#isStuck
+      this.#bufferedBytes >= limits.compressionBytes / 2 || this.#waiting.size >= BUSY_PIECES || this.#isStuck
     );
   }
 
@@ -56,7 +56,7 @@ export class ZlibDeflater implements Deflater {
   }
 
   deflate(piece: Piece, done: (blocks: Uint8Array | undefined) => void): void {
-    if (this.#isStuck || this.#heldBytes + piece.bytes.length > limits.compressionBytes)
+    if (this.#isStuck || this.#bufferedBytes + piece.bytes.length > limits.compressionBytes)
       return done(undefined);
     const timer = this.#clock.after(limits.compressionMs, () => {
       const hasBegun = !this.#waiting.delete(job);
@@ -65,7 +65,7 @@ export class ZlibDeflater implements Deflater {
       if (!hasBegun) free(piece);
     });
     const job: Job = { piece, timer, done };
-    this.#heldBytes += piece.bytes.length;
+    this.#bufferedBytes += piece.bytes.length;
     this.#waiting.add(job);
     this.#startNext();
   }
@@ -88,7 +88,7 @@ export class ZlibDeflater implements Deflater {
     const { done } = job;
     job.done = undefined;
     job.timer.cancel();
-    this.#heldBytes -= job.piece.bytes.length;
+    this.#bufferedBytes -= job.piece.bytes.length;
     done?.(blocks);
   }
 }

@@ -13,7 +13,7 @@ import { inProc } from '../../os/process-identity.ts';
 
 /** With this flag macOS locks what it opens (open(2), sys/fcntl.h). Node has no name for it. */
 const O_EXLOCK = 0x20;
-const FLOCK_IS_HELD = 1;
+const FLOCK_IS_LOCKED = 1;
 const MAX_ATTEMPTS = 5;
 
 /**
@@ -25,7 +25,7 @@ export function lockDirectory(path: string): () => void {
   let descriptor: number | undefined;
   try {
     const directory = (descriptor = openLocked(dirname(path)));
-    if (directory === undefined) throw heldError(path);
+    if (directory === undefined) throw lockedError(path);
     const { dev, ino } = fstatSync(directory, { bigint: true });
     writeHolder(path, `${dev}:${ino}`);
     return () => {
@@ -53,7 +53,7 @@ function openLocked(directory: string): number | undefined {
     stdio: ['ignore', 'ignore', 'pipe', descriptor],
   });
   // BusyBox ends with the same code after other failures too, but then with a message.
-  if (status !== FLOCK_IS_HELD || stderr.length > 0) return descriptor;
+  if (status !== FLOCK_IS_LOCKED || stderr.length > 0) return descriptor;
   closeSync(descriptor);
   return undefined;
 }
@@ -63,8 +63,8 @@ function writeHolder(path: string, directoryId: string): void {
   const { pid, startedAt } = inProc('self') ?? { pid: process.pid, startedAt: '' };
   const refusal = (text: string): BatonError | undefined => {
     const holder = holderIn(text);
-    const isHeld = holder !== undefined && (holder.directoryId ?? directoryId) === directoryId;
-    return isHeld ? heldError(path) : undefined;
+    const isLocked = holder !== undefined && (holder.directoryId ?? directoryId) === directoryId;
+    return isLocked ? lockedError(path) : undefined;
   };
   const lock = { path, text: `${pid} ${startedAt} ${directoryId}`, mode: 0o666, refusal, staleMs: 0 };
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
@@ -72,7 +72,7 @@ function writeHolder(path: string, directoryId: string): void {
     if (outcome === 'taken') return;
     if (outcome !== 'again') throw outcome;
   }
-  throw heldError(path);
+  throw lockedError(path);
 }
 
 /** Undefined unless the text names a process that can be seen to run. */
@@ -81,7 +81,7 @@ function holderIn(text: string): { pid: string; directoryId: string | undefined 
   return inProc(Number(pid))?.startedAt === startedAt ? { pid, directoryId } : undefined;
 }
 
-function heldError(path: string): BatonError {
+function lockedError(path: string): BatonError {
   const pid = existsSync(path) ? holderIn(readFileSync(path, 'utf8'))?.pid : undefined;
   const holder = pid === undefined ? 'another process, perhaps in another container' : `process ${pid}`;
   return new BatonError('io', `${path} is held by ${holder}`, {

@@ -15,7 +15,7 @@ export function runView({ id, worker, task, request, state, reason }: RunRow, by
     kind: task.kind,
     revision: task.number,
     command: hasRole(by, 'deploy') ? task.command : programOf(task.command),
-    state: state === 'held' ? 'starting' : state,
+    state: state === 'created' ? 'starting' : state,
     reason,
     token: request.token,
     createdMs: request.wallMs,

@@ -7,35 +7,35 @@ const OF_FUNCTION = /^\S+: warning: /;
 export class LastWarnings {
   readonly #terminal: Terminal;
   /** Undefined: no deployment is running. */
-  #held: Set<string> | undefined;
+  #pending: Set<string> | undefined;
 
   constructor(terminal: Terminal) {
     this.#terminal = terminal;
   }
 
   get hasAny(): boolean {
-    return (this.#held?.size ?? 0) > 0;
+    return (this.#pending?.size ?? 0) > 0;
   }
 
   /** Prints them after `work`, or before its error, which they may explain. */
   async after(work: () => Promise<void>): Promise<void> {
-    this.#held = new Set();
+    this.#pending = new Set();
     try {
       await work();
     } finally {
       this.print();
-      this.#held = undefined;
+      this.#pending = undefined;
     }
   }
 
   /** @returns false if the line must be printed now */
   hold(line: string): boolean {
-    if (this.#held === undefined || !OF_FUNCTION.test(line)) return false;
-    this.#held.add(line);
+    if (this.#pending === undefined || !OF_FUNCTION.test(line)) return false;
+    this.#pending.add(line);
     return true;
   }
 
   print(): void {
-    for (const line of this.#held ?? []) this.#terminal.err(`${line}\n`);
+    for (const line of this.#pending ?? []) this.#terminal.err(`${line}\n`);
   }
 }

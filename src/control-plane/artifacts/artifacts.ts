@@ -169,9 +169,9 @@ export class Artifacts {
    */
   reserve(parts: readonly Digest[]): readonly Digest[] {
     this.#sweeper.reserve(parts);
-    const held = parts.filter((part) => this.has(part));
-    for (const part of held) this.#sweeper.onRequested(part);
-    return held;
+    const present = parts.filter((part) => this.has(part));
+    for (const part of present) this.#sweeper.onRequested(part);
+    return present;
   }
 
   /**
@@ -184,14 +184,14 @@ export class Artifacts {
     const term = this.#view.term();
     const askedMs = this.#ports.clock.now();
     const own = this.reserve(parts);
-    const held = new Map([[self.id, new Set(own)]]);
-    const isSafe = (part: Digest): boolean => this.#isMajority((id) => held.get(id)?.has(part) === true);
+    const present = new Map([[self.id, new Set(own)]]);
+    const isSafe = (part: Digest): boolean => this.#isMajority((id) => present.get(id)?.has(part) === true);
     const others = this.#view.members().filter(({ id }) => id !== self.id);
     const responded = new Set([self.id]);
     let timer: Timer | undefined;
     await new Promise<void>((resolve) => {
       const proceed = (): void => {
-        if (held.size > others.length || own.every(isSafe)) resolve();
+        if (present.size > others.length || own.every(isSafe)) resolve();
         else if (this.#isMajority((id) => responded.has(id)))
           timer ??= this.#ports.clock.after(STRAGGLER_MS, resolve);
       };
@@ -201,9 +201,9 @@ export class Artifacts {
           .then(
             (theirs) => {
               responded.add(id);
-              return held.set(id, new Set(theirs));
+              return present.set(id, new Set(theirs));
             },
-            () => held.set(id, new Set()),
+            () => present.set(id, new Set()),
           )
           .then(proceed);
       proceed();

@@ -42,7 +42,7 @@ function isExempt(record: FunctionRecord | undefined, request: PutRequest): bool
  * Refuses a deployment whose trial would stop a sandbox with a database that the new revision does not mount.
  * @throws BatonError `trial-failed`
  */
-export async function demandNoHeldDatabase(
+export async function demandNoUnsavedDatabase(
   replica: Pick<Replica, 'driver' | 'term'>,
   request: PutRequest,
 ): Promise<void> {
@@ -56,7 +56,7 @@ export async function demandNoHeldDatabase(
   // A new leader does not know all sandboxes yet, and the trial would wait for them too.
   if (!term.leader.isReconstructed) await untilReconstructed(term);
   const files = stopped
-    .flatMap((revision) => term.leader.heldDatabases(revision))
+    .flatMap((revision) => term.leader.unsavedDatabases(revision))
     .filter(({ path }) => !mountsOf(spec.sandbox).some((mount) => isMountedAt(path, mount)));
   const refused = databaseRefusalOf(record, request, { writer: 'serving sandbox', files });
   if (refused !== undefined) throw refused;

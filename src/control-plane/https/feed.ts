@@ -40,11 +40,11 @@ export class CertificateFeed implements LeaderService {
    * Returns the next page of a pull. Removals come with the last page, so that a host is never without its
    * certificate.
    */
-  page({ sealingKey, held }: CertificatePull, dataPlane: string): CertificatePage {
+  page({ sealingKey, held: installed }: CertificatePull, dataPlane: string): CertificatePage {
     const { raft, ports } = this.#term;
     const { certificates, thumbprint, digest } = raft.state.tables.https;
     const keys = new PrivateKeys(raft.state, ports);
-    const has = new Set(held);
+    const has = new Set(installed);
     const added: ServedCertificate[] = [];
     const unreadable = new Set<string>();
     let [bytes, problem] = [0, ''];
@@ -64,7 +64,7 @@ export class CertificateFeed implements LeaderService {
     if (added.length > 0) return { added, removed: [], digest: undefined, thumbprint };
     this.problem = problem;
     if (problem !== '') return { added, removed: [], digest: undefined, thumbprint };
-    const removed = held.filter((fingerprint) => certificates.get(fingerprint) === undefined);
+    const removed = installed.filter((fingerprint) => certificates.get(fingerprint) === undefined);
     if (removed.length === 0) this.#confirmed.set(dataPlane, raft.state.appliedIndex);
     return { added, removed, digest, thumbprint };
   }

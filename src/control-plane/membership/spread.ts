@@ -51,7 +51,7 @@ export async function spreadArtifacts(spread: Spread): Promise<SpreadProblem | u
     const silent = isEnough(listed) ? [] : after.filter((id) => !listed.some((one) => one.id === id));
     return { silent, text: errors[0] ?? 'too few replicas respond' };
   }
-  const all = new Map([...holdings.values()].flatMap((held) => [...held]));
+  const all = new Map([...holdings.values()].flatMap((stored) => [...stored]));
   const targets = listed.filter(({ id }) => after.includes(id));
   await Promise.all(targets.map((target) => fill(spread, holdings, all, target, errors)));
   for (const digest of all.keys())
@@ -61,7 +61,7 @@ export async function spreadArtifacts(spread: Spread): Promise<SpreadProblem | u
 }
 
 function holdersOf(holdings: Holdings, digest: Digest): MemberView[] {
-  return [...holdings].filter(([, held]) => held.has(digest)).map(([member]) => member);
+  return [...holdings].filter(([, stored]) => stored.has(digest)).map(([member]) => member);
 }
 
 async function listAll({ self, live, artifacts, peers }: Spread, errors: string[]): Promise<Holdings> {
@@ -89,20 +89,20 @@ async function fill(
   target: MemberView,
   errors: string[],
 ): Promise<void> {
-  const held = holdings.get(target) ?? new Map<Digest, number>();
+  const stored = holdings.get(target) ?? new Map<Digest, number>();
   for (const [digest, bytes] of all) {
-    if (held.has(digest)) continue;
-    spread.onProgress(`copying artifacts to ${target.id}: ${held.size} of ${all.size}`);
+    if (stored.has(digest)) continue;
+    spread.onProgress(`copying artifacts to ${target.id}: ${stored.size} of ${all.size}`);
     for (const { http } of holdersOf(holdings, digest)) {
-      if (held.has(digest) || !spread.isWanted()) break;
+      if (stored.has(digest) || !spread.isWanted()) break;
       try {
         if (target.id === spread.self) await spread.artifacts.hold(digest, http);
         else await spread.peers.askToHold(target.http, digest, http, COPY_TIMEOUT_MS + transferMs(bytes));
-        held.set(digest, bytes);
+        stored.set(digest, bytes);
       } catch (error) {
         errors.push(`cannot copy artifact ${digest} to ${target.id}: ${explain(error)}`);
       }
     }
-    if (!held.has(digest)) return;
+    if (!stored.has(digest)) return;
   }
 }

@@ -69,8 +69,8 @@ export class EventLog {
   /** Adds the events of another replica that this one lacks. */
   adopt(events: readonly EventView[]): void {
     const keyOf = ({ term, seq }: EventCursor): string => `${term}.${seq}`;
-    const held = new Set(this.#events.map(keyOf));
-    const added = events.filter((event) => !held.has(keyOf(event)));
+    const present = new Set(this.#events.map(keyOf));
+    const added = events.filter((event) => !present.has(keyOf(event)));
     for (const event of added) this.#adopted.add(event);
     this.#events = [...this.#events, ...added].sort((a, b) => a.term - b.term || a.seq - b.seq);
     if (this.#events.length >= 2 * limits.events) this.#trim();

@@ -55,7 +55,7 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
   const { requestId, name, content } = wanted;
   const term = replica.term();
   const key = lanesToHex(hashText(`${requestId.base} ${requestId.nonce} ${content}`));
-  const held = term.raft.state.hasDecided(requestId)
+  const created = term.raft.state.hasDecided(requestId)
     ? undefined
     : await hold(term, wanted, wanted.plan(key)).catch(async (error: unknown) => {
         // The error means that nothing has run, so no other attempt may bind a sandbox. If one has, that
@@ -63,11 +63,11 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
         if (isTransient(error) || (await spend(replica, wanted, by))) throw error;
         return undefined;
       });
-  const { id: sandbox, worker } = held ?? NO_SANDBOX;
-  const drop = (): void => held && stopRun(term, held.id, 'its request was not confirmed');
+  const { id: sandbox, worker } = created ?? NO_SANDBOX;
+  const drop = (): void => created && stopRun(term, created.id, 'its request was not confirmed');
   let release: ClaimTask['release'];
   try {
-    release = held && wanted.release?.();
+    release = created && wanted.release?.();
   } catch (error) {
     drop();
     throw error;
@@ -139,7 +139,7 @@ async function hold(term: Leadership, { requestId, takeRoom }: Wanted, plan: Tas
     const { state, worker, reason } = term.leader.run(sandbox) ?? { state: 'unknown', reason: 'it is gone' };
     if (state === 'starting') return undefined;
     // A parallel attempt of the same request may have begun it.
-    if (worker !== undefined && (state === 'held' || term.raft.state.hasDecided(requestId)))
+    if (worker !== undefined && (state === 'created' || term.raft.state.hasDecided(requestId)))
       return { id: sandbox, worker };
     throw new BatonError('trial-failed', `${what} could not start: ${reason || 'it was stopped'}`, {
       hint: worker === undefined ? 'nothing has run' : `nothing has run; it was placed on worker ${worker}`,

@@ -173,7 +173,7 @@ export class Releases {
           task.kind === 'release' &&
           (state === 'running' ||
             state === 'stopping' ||
-            (id === open?.sandbox && (state === 'held' || state === 'starting'))),
+            (id === open?.sandbox && (state === 'created' || state === 'starting'))),
       );
     if (running !== undefined) return `the release command ${running.id}`;
     if (open === undefined || term.ports.clock.wall() > open.untilMs) return '';

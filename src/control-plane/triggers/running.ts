@@ -30,7 +30,7 @@ export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
   /** The present failure, or an empty text if the trigger works. */
   problem = '';
   /** The reason why the trigger makes no calls, although it works. */
-  heldBecause: string | undefined;
+  suspendedBecause: string | undefined;
   /** Whether its position is stored, or the first attempt has failed. */
   hasStarted = false;
   isStopped = false;
@@ -51,7 +51,7 @@ export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
 
   /** The line that `baton status` shows for it, which is empty if it has no problem. */
   get shownProblem(): string {
-    return this.heldBecause ?? this.problem;
+    return this.suspendedBecause ?? this.problem;
   }
 
   stop(): void {

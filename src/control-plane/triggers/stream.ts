@@ -33,7 +33,7 @@ import type {
   SourceConsumer,
   SourceMessage,
 } from '../../ports/message-sources.ts';
-import { HeldMessages } from './held-messages.ts';
+import { PendingMessages } from './pending-messages.ts';
 import type { TriggerHost } from './host.ts';
 import { messageRequest } from './requests.ts';
 import { RunningTrigger, type Owner } from './running.ts';
@@ -175,7 +175,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
 
   /** Reads over one connection until that ends, and returns the reason. */
   async #consume(): Promise<Error> {
-    const held = new HeldMessages(this.host.clock);
+    const pending = new PendingMessages(this.host.clock);
     const consumer = this.#consumer();
     let note: string | undefined;
     const consuming = await this.#sources.consume(consumer, {
@@ -191,7 +191,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
         return this.#reached(position);
       },
       onMessage: (message) => {
-        if (held.add(message)) void this.#enqueue(message, held);
+        if (pending.add(message)) void this.#enqueue(message, pending);
       },
     });
     this.#consuming = consuming;
@@ -200,7 +200,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     this.hasStarted = true;
     const reason = await consuming.ended;
     this.#consuming = undefined;
-    held.clear();
+    pending.clear();
     return reason;
   }
 
@@ -267,39 +267,39 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
    * Enqueues a message, and extends its deadline meanwhile. A large one may wait for its turn at the store
    * for longer than the source waits for its acknowledgement.
    */
-  async #enqueue(message: SourceMessage, held: HeldMessages): Promise<void> {
+  async #enqueue(message: SourceMessage, pending: PendingMessages): Promise<void> {
     const { clock } = this.host;
     const extend = (): void => {
       message.extend();
       timer = clock.after(EXTEND_MS, extend);
     };
     let timer = clock.after(EXTEND_MS, extend);
-    await this.#submitWhileHeld(message, held);
+    await this.#submitWhilePending(message, pending);
     timer.cancel();
   }
 
-  async #submitWhileHeld(message: SourceMessage, held: HeldMessages): Promise<void> {
+  async #submitWhilePending(message: SourceMessage, pending: PendingMessages): Promise<void> {
     const { seq } = message;
     for (
       let pauseMs = FIRST_PAUSE_MS;
-      held.has(seq) && !this.isStopped;
+      pending.has(seq) && !this.isStopped;
       pauseMs = Math.min(2 * pauseMs, LAST_PAUSE_MS.message)
     ) {
       try {
-        if (this.host.isSerial(this.owner.uid)) await held.turn(message);
-        if (!held.has(seq) || this.isStopped) return;
-        if (this.heldBecause === undefined) {
+        if (this.host.isSerial(this.owner.uid)) await pending.turn(message);
+        if (!pending.has(seq) || this.isStopped) return;
+        if (this.suspendedBecause === undefined) {
           const verdict = await this.#submit(message);
           if (verdict === 'ack') message.ack();
           else await message.leave();
-          if (!held.delete(seq)) return;
+          if (!pending.delete(seq)) return;
           this.problem = '';
           if (verdict === 'leave') return;
           this.#ackedSeq = Math.max(this.#ackedSeq, seq);
           return void this.#followAcks();
         }
       } catch (error) {
-        if (held.has(seq)) this.fail(error);
+        if (pending.has(seq)) this.fail(error);
       }
       await sleep(this.host.clock, pauseMs);
     }

@@ -114,7 +114,7 @@ export class Triggers implements LeaderService, TriggerBackend {
       const earlier = running.trigger;
       running.trigger = trigger;
       running.index = index;
-      running.heldBecause = record && holdReason(record, trigger);
+      running.suspendedBecause = record && holdReason(record, trigger);
       if (running instanceof RunningStream && identityOf(earlier) !== identityOf(trigger)) running.refilter();
       return running;
     });
@@ -310,9 +310,9 @@ export class Triggers implements LeaderService, TriggerBackend {
 }
 
 function viewOf(running: RunningTrigger, upcoming: number): TriggerView {
-  const { owner, trigger, heldBecause, lastCall } = running;
+  const { owner, trigger, suspendedBecause, lastCall } = running;
   const next =
-    running instanceof RunningSchedule && heldBecause === undefined ? running.upcoming(upcoming) : [];
+    running instanceof RunningSchedule && suspendedBecause === undefined ? running.upcoming(upcoming) : [];
   return {
     function: owner.name,
     trigger: triggerText(trigger),

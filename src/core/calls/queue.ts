@@ -96,7 +96,7 @@ export class Runner {
   get hasRoom(): boolean {
     const isAvailable =
       this.isLive && this.hasAnswered && !this.isStopping && this.silentRounds < SILENT_ROUNDS;
-    return isAvailable && this.calls.size < limits.callsPerDataPlane && this.bytes < limits.heldCallsBytes;
+    return isAvailable && this.calls.size < limits.callsPerDataPlane && this.bytes < limits.activeCallsBytes;
   }
 
   get hasOrders(): boolean {

@@ -85,7 +85,8 @@ export class CallScheduler {
     this.#options = options;
   }
 
-  // ---- queries ------------------------------------------------------------------------------------------------------
+  // ---- queries
+  // ------------------------------------------------------------------------------------------------------
 
   get size(): number {
     return this.#calls.size;
@@ -126,7 +127,8 @@ export class CallScheduler {
     return this.#timers.first?.wakeMs ?? Number.POSITIVE_INFINITY;
   }
 
-  // ---- the store and the functions ----------------------------------------------------------------------------------
+  // ---- the store and the functions
+  // ----------------------------------------------------------------------------------
 
   /** Call this when all records up to this one were passed to {@link record}. */
   followed(seq: number): void {
@@ -202,7 +204,8 @@ export class CallScheduler {
     return orphans;
   }
 
-  // ---- data planes --------------------------------------------------------------------------------------------------
+  // ---- data planes
+  // --------------------------------------------------------------------------------------------------
 
   /** Begins a roll call. Call this about once a second, and only while the leader can reach the bus. */
   rollCall(live: readonly DataPlaneId[], isLost: (id: DataPlaneId) => boolean = () => false): void {
@@ -241,12 +244,12 @@ export class CallScheduler {
     this.#knowsRunners ||= [...this.#runners.values()].every(({ hasAnswered }) => hasAnswered);
   }
 
-  #reconcile(runner: Runner, held: ReadonlySet<CallId>): void {
+  #reconcile(runner: Runner, present: ReadonlySet<CallId>): void {
     for (const call of runner.calls) {
-      call.misses = held.has(call.head.id) ? 0 : call.misses + 1;
+      call.misses = present.has(call.head.id) ? 0 : call.misses + 1;
       if (call.misses >= MISSES) this.#place(call, undefined);
     }
-    for (const id of held) {
+    for (const id of present) {
       const call = this.#calls.get(id);
       if (call !== undefined && call.runner === undefined) this.#place(call, runner);
       else if (call?.runner !== runner && call?.head.holder !== runner.id) runner.aborted.push(id);
@@ -280,7 +283,8 @@ export class CallScheduler {
     });
   }
 
-  // ---- internals ----------------------------------------------------------------------------------------------------
+  // ---- internals
+  // ----------------------------------------------------------------------------------------------------
 
   /**
    * Assigns due calls. A queue that gets one goes to the end of the set, where this loop meets it again
@@ -295,7 +299,8 @@ export class CallScheduler {
       const fn = this.#options.functionOf(queue.uid);
       const call = fn && queue.next(fn.concurrency);
       if (call === undefined || fn === undefined || this.#paused.has(queue.uid)) continue;
-      if (queue.active.size >= fn.concurrency || queue.activeBytes >= limits.heldFunctionCallsBytes) continue;
+      if (queue.active.size >= fn.concurrency || queue.activeBytes >= limits.activeFunctionCallsBytes)
+        continue;
       const dueMs = Math.max(call.head.dueMs, queue.restsUntilMs);
       if (dueMs > nowMs) {
         this.#timers.delete(queue);

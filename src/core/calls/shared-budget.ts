@@ -7,7 +7,7 @@ import type { FunctionUid } from '../../lib/ids.ts';
 
 export class SharedBudget {
   #free: number;
-  readonly #held = new Map<FunctionUid, number>();
+  readonly #used = new Map<FunctionUid, number>();
 
   /** @param mostPerFunction the most that one function can take, which is half of the whole budget */
   constructor(mostPerFunction: number) {
@@ -16,7 +16,7 @@ export class SharedBudget {
 
   /** Takes an amount for a function. If that would exceed its share, it takes nothing and returns false. */
   take(uid: FunctionUid, amount: number): boolean {
-    if ((this.#held.get(uid) ?? 0) + amount > this.#free - amount) return false;
+    if ((this.#used.get(uid) ?? 0) + amount > this.#free - amount) return false;
     this.#add(uid, amount);
     return true;
   }
@@ -26,9 +26,9 @@ export class SharedBudget {
   }
 
   #add(uid: FunctionUid, amount: number): void {
-    const held = (this.#held.get(uid) ?? 0) + amount;
+    const used = (this.#used.get(uid) ?? 0) + amount;
     this.#free -= amount;
-    if (held === 0) this.#held.delete(uid);
-    else this.#held.set(uid, held);
+    if (used === 0) this.#used.delete(uid);
+    else this.#used.set(uid, used);
   }
 }

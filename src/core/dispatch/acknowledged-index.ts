@@ -13,7 +13,7 @@ import type { SpecReplica, SpecUpdate } from './spec-replica.ts';
 export class AcknowledgedIndex {
   readonly #specs: Pick<SpecReplica, 'specIndex'>;
   /** The index before the first change that may shut callers out and is not in the file yet. */
-  #heldAt: number | undefined = undefined;
+  #pinnedAt: number | undefined = undefined;
   #holds = 0;
 
   constructor(specs: Pick<SpecReplica, 'specIndex'>) {
@@ -21,11 +21,11 @@ export class AcknowledgedIndex {
   }
 
   get specIndex(): number {
-    return Math.min(this.#specs.specIndex, this.#heldAt ?? Number.POSITIVE_INFINITY);
+    return Math.min(this.#specs.specIndex, this.#pinnedAt ?? Number.POSITIVE_INFINITY);
   }
 
-  get isHeld(): boolean {
-    return this.#heldAt !== undefined;
+  get isPinned(): boolean {
+    return this.#pinnedAt !== undefined;
   }
 
   onUpdate({ changes, revokes }: SpecUpdate, indexBefore: number): void {
@@ -33,7 +33,7 @@ export class AcknowledgedIndex {
       ({ before, after }) => before && after && rulesOf(before) !== rulesOf(after),
     );
     if (revokes !== true && !restricts) return;
-    this.#heldAt ??= indexBefore;
+    this.#pinnedAt ??= indexBefore;
     this.#holds++;
   }
 
@@ -45,7 +45,7 @@ export class AcknowledgedIndex {
     const holds = this.#holds;
     const { specIndex } = this.#specs;
     return () => {
-      this.#heldAt = this.#holds === holds ? undefined : specIndex;
+      this.#pinnedAt = this.#holds === holds ? undefined : specIndex;
     };
   }
 }

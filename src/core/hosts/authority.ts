@@ -75,8 +75,8 @@ export function nextPhase(table: HostsView, cluster: HostsCluster): Decision {
  */
 export function renewalMs(
   { authorities, certificateLifetimeMs }: HostsCluster,
-  held: { readonly certificateExpiresMs: number; readonly certificateIssuer: string },
+  certified: { readonly certificateExpiresMs: number; readonly certificateIssuer: string },
 ): number {
-  if (held.certificateIssuer !== authorities.issuer.fingerprint) return 0;
-  return held.certificateExpiresMs - (2 * certificateLifetimeMs) / 3;
+  if (certified.certificateIssuer !== authorities.issuer.fingerprint) return 0;
+  return certified.certificateExpiresMs - (2 * certificateLifetimeMs) / 3;
 }

@@ -87,9 +87,9 @@ export class Steps {
     if (account?.isEnabled !== true)
       return wait('upload', 'ordering is off; run baton https enable, or baton cert set');
     const order = table.orders.get(host);
-    const held = table.orderedFor(host);
+    const present = table.orderedFor(host);
     // A certificate of another authority, such as a staging one, is replaced at once.
-    const renewed = held?.directory === account.directory ? held : undefined;
+    const renewed = present?.directory === account.directory ? present : undefined;
     const isPlaced = order?.placed?.account === account.url;
     const isOpen = isPlaced || order?.isRequested === true;
     if (renewed !== undefined && !isOpen && wallMs < renewalMsOf(renewed, order?.advice, wallMs))

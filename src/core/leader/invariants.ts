@@ -177,7 +177,7 @@ function checkServer(s: LeaderState, placed: Placed): void {
     check(movesFor(s, placed, 'outdated'), 'rollouts/outdated.ts: an outdated sandbox is listed', id);
   // A data plane that has reported a refusal knows the endpoint anyway.
   if (!s.writer.has(id) || s.sandboxes.confirmed.has(placed)) return;
-  check(!node.isHeldBack, 'rollouts/rollout.ts: sandboxes are published together', id);
+  check(!node.isUnpublished, 'rollouts/rollout.ts: sandboxes are published together', id);
   check(!s.sandboxes.withheld.has(placed), 'rollouts/outdated.ts: a withheld sandbox is not published', id);
 }
 

@@ -44,7 +44,7 @@ import type { DataPlaneId, WorkerId } from '../../lib/ids.ts';
 import type { SandboxChange } from '../fleet/worker-view.ts';
 import type { EndpointSync } from '../model/data-plane-report.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
-import { HELD } from '../model/task.ts';
+import { AWAITS_LEADER } from '../model/task.ts';
 import type { WorkerReport } from '../model/worker-report.ts';
 import { decideAfterReport, watchScale } from './agenda/agenda.ts';
 import { admitDataPlane } from './cluster/data-planes.ts';
@@ -73,7 +73,7 @@ import { mark } from './sandboxes/marks.ts';
 import { notePaused, notePauseEnded, noteResumed } from './sandboxes/pausing.ts';
 import { sweepOrphan, withdrawEndpoint } from './sandboxes/withdrawal.ts';
 import { noteDiscarded } from './sandboxes/written.ts';
-import { noteHeld } from './scaling/cpu-limit.ts';
+import { notePostponed } from './scaling/cpu-limit.ts';
 import { hastenRound } from './scaling/rounds.ts';
 import { replaceForeign } from './scaling/scaling.ts';
 import type { LeaderState } from './state.ts';
@@ -165,7 +165,7 @@ function adoptStatus(s: LeaderState, placed: Placed, status: SandboxStatus): voi
   if (!followStatus(s, placed, status)) return;
   if (status.state === 'ready') adoptReady(s, placed, status);
   else if (status.state === 'starting' && status.busyCores !== undefined)
-    noteHeld(s, placed, status.busyCores);
+    notePostponed(s, placed, status.busyCores);
   else if (status.state === 'starting' && status.reason !== '') proceed(s, placed, status.reason);
   // This leader did not order the stop: an earlier leader did, or the worker is shutting down.
   else if (status.state === 'draining' && hadEndpoint) withdrawEndpoint(s, placed);
@@ -202,7 +202,8 @@ function adoptTaskStatus(
   if (!followStatus(s, placed, status)) return;
   const { state, reason } = status;
   if (state === 'ready') noteReady(placed, status, readySinceMs);
-  if (state === 'starting' && reason !== '' && reason !== HELD) s.sandboxEvent('pulling', placed, reason);
+  if (state === 'starting' && reason !== '' && reason !== AWAITS_LEADER)
+    s.sandboxEvent('pulling', placed, reason);
 }
 
 /**

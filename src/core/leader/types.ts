@@ -211,8 +211,8 @@ export interface RunRow {
   readonly worker: WorkerId;
   readonly task: Task;
   readonly request: TaskOrigin;
-  /** held: it has its code, and waits for `begin`. unknown: its worker has not reported its end. */
-  readonly state: 'starting' | 'held' | 'running' | 'stopping' | 'ended' | 'unknown';
+  /** created: it has its code, and waits for `begin`. unknown: its worker has not reported its end. */
+  readonly state: 'starting' | 'created' | 'running' | 'stopping' | 'ended' | 'unknown';
   readonly reason: string;
   /** When the leader saw its end. */
   readonly endedMs?: number;

@@ -12,7 +12,7 @@ export const TASK_KINDS = ['run', 'release', 'process'] as const;
 export type TaskKind = (typeof TASK_KINDS)[number];
 
 /** The `reason` of a run or a release command that has its code, and waits for {@link TaskRequest.begin}. */
-export const HELD = 'waiting for the leader';
+export const AWAITS_LEADER = 'waiting for the leader';
 
 /** The beginning of the line that names the files which a sandbox wrote in vain. */
 export const DISCARDED = 'baton: files that this sandbox wrote are discarded';

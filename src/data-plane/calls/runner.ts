@@ -140,10 +140,10 @@ export class Runner {
 
   /** Sends a report. A `round` other than 0 responds to that roll call, and lists all runs. */
   #report(round: number): void {
-    const held = round === 0 ? [] : [...this.#runs.keys()];
+    const runningIds = round === 0 ? [] : [...this.#runs.keys()];
     const report = {
       round,
-      held,
+      held: runningIds,
       dropped: this.#dropped,
       awaited: this.#awaited,
       isStopping: this.#isStopping,

@@ -74,17 +74,17 @@ export class Submissions {
     const wishes = wishesOf(request.headers, this.#context.clock.wall());
     if (typeof wishes === 'string') return reply.refuse('bad-request', wishes);
     if ((request.contentLength ?? 0) > limits.callBodyBytes) return reply.refuse('too-large', TOO_LARGE);
-    const held = { uid: submission.fn.uid, bytes: 0 };
+    const reserved = { uid: submission.fn.uid, bytes: 0 };
     reply.watch();
     try {
       const body =
-        request.body === undefined ? new Uint8Array(0) : await this.#read(reply, request.body, held);
+        request.body === undefined ? new Uint8Array(0) : await this.#read(reply, request.body, reserved);
       if (body !== undefined)
         await this.#store(reply, submission, wishes, this.#stored(reply, submission, body));
     } catch (error) {
       reply.fail(error, 'the call was not stored, so retry');
     } finally {
-      this.#bodies.release(held.uid, held.bytes);
+      this.#bodies.release(reserved.uid, reserved.bytes);
     }
   }
 
@@ -94,16 +94,16 @@ export class Submissions {
   #read(
     reply: Reply,
     source: ByteSource,
-    held: { readonly uid: FunctionUid; bytes: number },
+    reserved: { readonly uid: FunctionUid; bytes: number },
   ): Promise<Uint8Array | undefined> {
     const chunks: Uint8Array[] = [];
     return new Promise((resolve) => {
       reply.watch(() => resolve(undefined));
       source.start({
         write: (chunk) => {
-          if (held.bytes + chunk.length > limits.callBodyBytes) reply.refuse('too-large', TOO_LARGE);
-          if (!reply.isOver && this.#bodies.take(held.uid, chunk.length)) {
-            held.bytes += chunk.length;
+          if (reserved.bytes + chunk.length > limits.callBodyBytes) reply.refuse('too-large', TOO_LARGE);
+          if (!reply.isOver && this.#bodies.take(reserved.uid, chunk.length)) {
+            reserved.bytes += chunk.length;
             chunks.push(Buffer.from(chunk));
             return true;
           }

@@ -108,8 +108,8 @@ export class CertificateCopy {
     let restMs = 0;
     try {
       while (!this.#isStopped) {
-        const held = certificates.all().map(({ fingerprint }) => fingerprint);
-        const request = encodeCertificatePull({ sealingKey: opener.sealingKey, held });
+        const installed = certificates.all().map(({ fingerprint }) => fingerprint);
+        const request = encodeCertificatePull({ sealingKey: opener.sealingKey, held: installed });
         const page = await this.#link.ask('pull', request, decodeCertificatePage, timeoutMs);
         this.#apply(page);
         if (page.added.length + page.removed.length === 0) break;

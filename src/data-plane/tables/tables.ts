@@ -419,7 +419,7 @@ export class Tables {
    */
   #saveSoon(): void {
     if (this.#stopped) return;
-    if (this.acknowledged.isHeld && this.#saving === undefined) return this.#saveNow();
+    if (this.acknowledged.isPinned && this.#saving === undefined) return this.#saveNow();
     const { clock, saveDelayMs } = this.#options;
     const waitMs = Math.max(saveDelayMs, Math.min(SAVE_REST * this.#saveTookMs, SAVE_REST_MOST_MS));
     this.#saveTimer ??= clock.after(waitMs, () => {
@@ -435,10 +435,10 @@ export class Tables {
     const onWritten = this.acknowledged.onWrite();
     this.#saving = this.#save().finally(() => {
       this.#saving = undefined;
-      if (!this.acknowledged.isHeld) return;
+      if (!this.acknowledged.isPinned) return;
       onWritten();
       this.#options.onApplied();
-      if (this.acknowledged.isHeld) this.#saveSoon();
+      if (this.acknowledged.isPinned) this.#saveSoon();
     });
   }
 

@@ -33,7 +33,7 @@ interface WideSession {
   /**
    * The bytes that were buffered when the last SETTINGS frame was sent, or undefined once it is acknowledged.
    */
-  heldAtChange: number | undefined;
+  unreadAtChange: number | undefined;
 }
 
 export class H2Windows {
@@ -42,7 +42,7 @@ export class H2Windows {
   readonly #fewSessions: number;
   readonly #sessions = new Map<Http2Session, WideSession>();
   #bodies = 0;
-  #heldBytes = 0;
+  #unreadBytes = 0;
   #timer: NodeJS.Timeout | undefined = undefined;
 
   constructor(budgetBytes: number = limits.http2BufferBytes) {
@@ -105,7 +105,7 @@ export class H2Windows {
       bodies: new Set(),
       windowBytes: DEFAULT_WINDOW_BYTES,
       usedMs: performance.now(),
-      heldAtChange: undefined,
+      unreadAtChange: undefined,
     };
     this.#sessions.set(session, wide);
     session.once('close', wide.onClose);
@@ -118,7 +118,7 @@ export class H2Windows {
    * seldom changes.
    */
   #share(): number {
-    const freeBytes = Math.max(1, this.#budgetBytes - this.#heldBytes);
+    const freeBytes = Math.max(1, this.#budgetBytes - this.#unreadBytes);
     const share = 2 ** Math.floor(Math.log2(freeBytes / Math.max(1, this.#bodies, this.#sessions.size)));
     return Math.max(DEFAULT_WINDOW_BYTES, Math.min(share, limits.http2WindowBytes));
   }
@@ -128,17 +128,17 @@ export class H2Windows {
    * than ten unacknowledged changes.
    */
   #resize(session: Http2Session, wide: WideSession, windowBytes: number): void {
-    if (wide.windowBytes === windowBytes || wide.heldAtChange !== undefined || session.destroyed) return;
+    if (wide.windowBytes === windowBytes || wide.unreadAtChange !== undefined || session.destroyed) return;
     wide.windowBytes = windowBytes;
-    wide.heldAtChange = heldBy(wide);
+    wide.unreadAtChange = unreadOf(wide);
     session.settings({ initialWindowSize: windowBytes }, () => {
-      wide.heldAtChange = undefined;
+      wide.unreadAtChange = undefined;
     });
   }
 
   #adjust(): void {
-    this.#heldBytes = 0;
-    for (const wide of this.#sessions.values()) this.#heldBytes += heldBy(wide);
+    this.#unreadBytes = 0;
+    for (const wide of this.#sessions.values()) this.#unreadBytes += unreadOf(wide);
     const share = this.#share();
     const nowMs = performance.now();
     let surplus = this.#sessions.size - this.#fewSessions;
@@ -146,13 +146,13 @@ export class H2Windows {
     for (const [session, wide] of this.#sessions) {
       const isNarrowed = wide.bodies.size === 0 && nowMs - wide.usedMs >= KEPT_MS && surplus-- > 0;
       this.#resize(session, wide, isNarrowed ? DEFAULT_WINDOW_BYTES : share);
-      if (wide.heldAtChange === undefined) {
+      if (wide.unreadAtChange === undefined) {
         if (isNarrowed) this.#sessions.delete(session.off('close', wide.onClose));
         continue;
       }
       isSettled = false;
       // The acknowledgement should follow at most one connection window of data (HW3).
-      if (heldBy(wide) - wide.heldAtChange > 2 * limits.http2WindowBytes) wide.breakOff();
+      if (unreadOf(wide) - wide.unreadAtChange > 2 * limits.http2WindowBytes) wide.breakOff();
     }
     if (!isSettled) return;
     clearInterval(this.#timer);
@@ -161,7 +161,7 @@ export class H2Windows {
 }
 
 /** Returns the unread bytes that the session's large bodies have buffered. */
-function heldBy({ bodies }: WideSession): number {
+function unreadOf({ bodies }: WideSession): number {
   let bytes = 0;
   for (const stream of bodies) bytes += stream.readableLength;
   return bytes;

@@ -12,7 +12,7 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { EMPTY, FRAME, MAX_DATA_BYTES, MuxError, textPayload, type FrameType } from './frames.ts';
-import { HeldBytes } from './held-bytes.ts';
+import { BufferedBytes } from './buffered-bytes.ts';
 import { INITIAL_WINDOW_BYTES, ReceiveWindow, type WindowBudget } from './receive-window.ts';
 
 /** A writer pauses at this size, so a large transfer adds about this much to a turn of the event loop. */
@@ -70,7 +70,7 @@ export class MuxStream {
   #needsDrain = false;
 
   readonly #window: ReceiveWindow;
-  readonly #held = new HeldBytes();
+  readonly #buffered = new BufferedBytes();
   #isPaused = false;
   #peerEnd: 'open' | 'received' | 'delivered' = 'open';
   #abort: Abort | undefined = undefined;
@@ -134,7 +134,7 @@ export class MuxStream {
   resume(): void {
     this.#isPaused = false;
     while (!this.#isPaused) {
-      const bytes = this.#held.take();
+      const bytes = this.#buffered.take();
       if (bytes === undefined) break;
       this.#deliver(bytes);
     }
@@ -152,12 +152,12 @@ export class MuxStream {
   #stop(type: FrameType, payload: Buffer): void {
     if (!this.#isRemoved) this.#carrier.send(type, this.id, payload);
     this.#events = undefined;
-    this.#held.clear();
+    this.#buffered.clear();
     this.#remove();
   }
 
   #remove(): void {
-    if (this.#held.isEmpty) this.#window.release();
+    if (this.#buffered.isEmpty) this.#window.release();
     if (this.#isRemoved) return;
     this.#isRemoved = true;
     this.#queue.length = 0;
@@ -236,7 +236,7 @@ export class MuxStream {
   onAbort(abort: Abort): void {
     this.#abort = abort;
     if (this.#carrier.side === 'worker') {
-      this.#held.clear();
+      this.#buffered.clear();
       this.#peerEnd = 'delivered';
     }
     this.#remove();
@@ -247,7 +247,7 @@ export class MuxStream {
 
   #onData(bytes: Buffer): void {
     this.#window.onReceived(bytes.length);
-    if (this.#isPaused) this.#held.add(bytes);
+    if (this.#isPaused) this.#buffered.add(bytes);
     else this.#deliver(bytes);
   }
 
@@ -267,7 +267,7 @@ export class MuxStream {
 
   /** Delivers the end and the abort, once no data precedes them. */
   #deliverLast(): void {
-    if (!this.#held.isEmpty) return;
+    if (!this.#buffered.isEmpty) return;
     if (this.#isRemoved) this.#window.release();
     if (this.#peerEnd === 'received') {
       this.#peerEnd = 'delivered';

@@ -338,8 +338,8 @@ export class CallerConnection implements Carrier {
   #sendContinue(): void {
     const [inbound] = this.#open;
     const upload = inbound?.upload;
-    if (upload?.isHeldBack !== true || !upload.isWanted || inbound?.answer !== undefined) return;
-    upload.isHeldBack = false;
+    if (upload?.awaitsContinue !== true || !upload.isWanted || inbound?.answer !== undefined) return;
+    upload.awaitsContinue = false;
     this.outbox.add(CONTINUE);
     this.outbox.flush();
   }

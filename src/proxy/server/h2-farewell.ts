@@ -14,7 +14,7 @@ const PAUSE_MS = 50;
 export class H2Farewell {
   readonly #session: ServerHttp2Session;
   readonly #limit = setTimeout(() => this.#end(), LIMIT_MS);
-  #held: (() => void)[] | undefined = [];
+  #deferred: (() => void)[] | undefined = [];
   #isQuiet = false;
   readonly #running: ReadonlySet<unknown>;
 
@@ -28,8 +28,8 @@ export class H2Farewell {
   /** Postpones a new request. `serve` is called after the GOAWAY. */
   onRequest(serve: () => void): void {
     this.#isQuiet = false;
-    if (this.#held === undefined) serve();
-    else this.#held.push(serve);
+    if (this.#deferred === undefined) serve();
+    else this.#deferred.push(serve);
   }
 
   /**
@@ -46,10 +46,10 @@ export class H2Farewell {
   }
 
   #end(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
+    const deferred = this.#deferred ?? [];
+    this.#deferred = undefined;
     clearTimeout(this.#limit);
     this.#session.close();
-    for (const serve of held) serve();
+    for (const serve of deferred) serve();
   }
 }

@@ -107,12 +107,12 @@ export class H2Inbound implements InboundRequest, ByteSink {
 
   #readBody(expectsContinue: boolean, breakOff: () => void): BodyPipe {
     const stream = this.#stream;
-    let isHeldBack = expectsContinue;
+    let awaitsContinue = expectsContinue;
     const pipe = new BodyPipe(
       () => {
         this.#awaitedMs = this.#callers.clock.nowMs;
-        if (isHeldBack && !stream.headersSent) stream.additionalHeaders({ ':status': 100 });
-        isHeldBack = false;
+        if (awaitsContinue && !stream.headersSent) stream.additionalHeaders({ ':status': 100 });
+        awaitsContinue = false;
         stream.resume();
       },
       () => {

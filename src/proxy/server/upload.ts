@@ -17,7 +17,7 @@ export class Upload {
   #left: number;
   readonly #isSmall: boolean;
   /** Whether the caller still waits for `100 Continue`. */
-  isHeldBack: boolean;
+  awaitsContinue: boolean;
   /** Whether the body's reader is waiting for more. */
   isWanted = false;
   readonly #emit = (slice: Buffer): void => {
@@ -35,7 +35,7 @@ export class Upload {
     this.#decoder = head.isChunked ? new ChunkedDecoder() : undefined;
     this.#left = head.contentLength ?? 0;
     this.#isSmall = !head.isChunked && this.#left <= SMALL_BODY_BYTES;
-    this.isHeldBack = head.expectsContinue;
+    this.awaitsContinue = head.expectsContinue;
     this.body = new BodyPipe((flowing) => {
       this.isWanted = flowing;
       if (flowing) resume();
@@ -51,7 +51,7 @@ export class Upload {
    * caller that waits for `100 Continue` may never send it.
    */
   get isWorthReading(): boolean {
-    return this.#isSmall && !this.isHeldBack;
+    return this.#isSmall && !this.awaitsContinue;
   }
 
   /**
@@ -59,7 +59,7 @@ export class Upload {
    * @throws ProtocolError
    */
   read(bytes: Buffer, from: number): number {
-    this.isHeldBack = false;
+    this.awaitsContinue = false;
     let at = from;
     if (this.#decoder !== undefined) at = this.#decoder.read(bytes, from, this.#emit);
     else {

@@ -34,7 +34,7 @@ export interface Forking {
   readonly waitedMs: number;
 }
 
-interface Held {
+interface Entry {
   readonly template: Template;
   /** Resolves with its obstacle, if it has one. */
   readonly loaded: Promise<string | undefined>;
@@ -46,9 +46,9 @@ interface Held {
 
 export class Templates {
   readonly #options: TemplatesOptions;
-  readonly #byRevision = new Map<string, Held>();
+  readonly #byRevision = new Map<string, Entry>();
   /** Until their jails are removed. */
-  readonly #byId = new Map<SandboxId, Held>();
+  readonly #byId = new Map<SandboxId, Entry>();
   /** The oldest first. */
   readonly #obstacles = new Map<string, { readonly reason: string; readonly untilMs: number }>();
   #count = 0;
@@ -68,11 +68,11 @@ export class Templates {
     for (let attempt = 0; attempt < ATTEMPTS && !this.#isClosed && !lifecycle.isEnding; attempt++) {
       const known = this.#obstacles.get(key);
       if (known !== undefined && known.untilMs > clock.now()) return known.reason;
-      const held = this.#held(key, request);
-      this.#join(held, lifecycle);
-      obstacle = await held.loaded;
+      const entry = this.#entryFor(key, request);
+      this.#join(entry, lifecycle);
+      obstacle = await entry.loaded;
       if (obstacle !== undefined) return obstacle;
-      const { template } = held;
+      const { template } = entry;
       const waitedMs = clock.now() - beganMs;
       try {
         for (const { stream, text } of template.takeOutput()) lifecycle.log(stream, text);
@@ -93,8 +93,8 @@ export class Templates {
 
   /** A clone of it is ready, and tells the worker's core of it. @returns false: it has ended */
   announce({ id, isOver }: Template): boolean {
-    const held = this.#byId.get(id);
-    if (held !== undefined) held.isAnnounced = true;
+    const entry = this.#byId.get(id);
+    if (entry !== undefined) entry.isAnnounced = true;
     return !isOver;
   }
 
@@ -115,18 +115,18 @@ export class Templates {
     await Promise.all(all.map(({ closed }) => closed));
   }
 
-  #join(held: Held, lifecycle: SandboxLifecycle): void {
-    held.sandboxes.add(lifecycle);
-    void lifecycle.over.then(() => this.#leave(held, lifecycle));
+  #join(entry: Entry, lifecycle: SandboxLifecycle): void {
+    entry.sandboxes.add(lifecycle);
+    void lifecycle.over.then(() => this.#leave(entry, lifecycle));
   }
 
-  #leave(held: Held, lifecycle: SandboxLifecycle): void {
-    held.sandboxes.delete(lifecycle);
-    if (held.sandboxes.size > 0 || held.isAnnounced) return;
-    held.template.end('no sandbox waits for it');
+  #leave(entry: Entry, lifecycle: SandboxLifecycle): void {
+    entry.sandboxes.delete(lifecycle);
+    if (entry.sandboxes.size > 0 || entry.isAnnounced) return;
+    entry.template.end('no sandbox waits for it');
   }
 
-  #held(key: string, request: StartRequest): Held {
+  #entryFor(key: string, request: StartRequest): Entry {
     const present = this.#byRevision.get(key);
     if (present?.template.isOver === false) return present;
     const suffix = `${SUFFIX}${++this.#count}`;
@@ -135,12 +135,12 @@ export class Templates {
     const sandboxes = new Set<SandboxLifecycle>();
     const onHint = (text: string): void => [...sandboxes].at(-1)?.log('stderr', text);
     const template = new Template(id, request, { ...this.#options, onHint });
-    const held = { template, loaded: this.#load(key, template, sandboxes), sandboxes, isAnnounced: false };
-    this.#byRevision.set(key, held);
-    this.#byId.set(id, held);
-    void template.ended.then((reason) => this.#onEnded(key, held, reason));
+    const entry = { template, loaded: this.#load(key, template, sandboxes), sandboxes, isAnnounced: false };
+    this.#byRevision.set(key, entry);
+    this.#byId.set(id, entry);
+    void template.ended.then((reason) => this.#onEnded(key, entry, reason));
     void template.closed.then(() => this.#byId.delete(id));
-    return held;
+    return entry;
   }
 
   async #load(key: string, template: Template, waiting: ReadonlySet<unknown>): Promise<string | undefined> {
@@ -171,10 +171,10 @@ export class Templates {
     if (this.#obstacles.size > limits.sandboxesPerWorker) this.#obstacles.delete(oldest);
   }
 
-  #onEnded(key: string, held: Held, reason: string): void {
-    if (this.#byRevision.get(key) === held) this.#byRevision.delete(key);
-    if (held.isAnnounced)
-      this.#options.onExit({ sandbox: held.template.id, reason, exit: { cause: 'stopped' }, log: '' });
+  #onEnded(key: string, entry: Entry, reason: string): void {
+    if (this.#byRevision.get(key) === entry) this.#byRevision.delete(key);
+    if (entry.isAnnounced)
+      this.#options.onExit({ sandbox: entry.template.id, reason, exit: { cause: 'stopped' }, log: '' });
   }
 }
 

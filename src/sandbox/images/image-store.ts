@@ -94,7 +94,7 @@ export class ImageStore {
       if (name.startsWith(UNFINISHED)) rm(join(directory, name), { recursive: true }).catch(() => undefined);
   }
 
-  held(): readonly Digest[] {
+  digests(): readonly Digest[] {
     return this.cached()
       .toSorted((a, b) => a.usedMs - b.usedMs)
       .map(({ digest }) => digest);

@@ -74,7 +74,7 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
   const first = around.isGvisor ? JAIL_USERS.first : 0;
   // Without a user namespace, capabilities would apply to the host's files.
   const bounding = around.isGvisor ? [] : CAPABILITIES;
-  const held = uid === 0 ? bounding : [];
+  const granted = uid === 0 ? bounding : [];
   return {
     ociVersion: '1.0.2',
     process: {
@@ -83,7 +83,7 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
       env: Object.entries(process.env).map(([name, value]) => `${name}=${value}`),
       cwd: process.cwd,
       ...(terminal && { terminal: true, consoleSize: { width: terminal.columns, height: terminal.rows } }),
-      capabilities: { bounding, effective: held, permitted: held, inheritable: [], ambient: [] },
+      capabilities: { bounding, effective: granted, permitted: granted, inheritable: [], ambient: [] },
       oomScoreAdj: KILLED_FIRST,
       noNewPrivileges: around.isGvisor || !around.isRootWritable,
       rlimits: [{ type: 'RLIMIT_NOFILE', hard: openFiles, soft: openFiles }],

@@ -1,13 +1,19 @@
-/** Holds starts back until the worker's queue (core/worker/start-queue.ts) admits them, and samples the sandboxes for it. */
+/**
+ * Holds starts back until the worker's queue (core/worker/start-queue.ts) admits them, and samples the
+ * sandboxes for it.
+ */
 import type { MemoryProbe } from '../../core/worker/start-memory.ts';
 import { StartQueue, type Start as QueuedStart } from '../../core/worker/start-queue.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 
-/** Only while starts are queued. Held ones may stay for as long as an overload lasts. */
-const SAMPLE_EVERY_MS = { queued: 50, held: 250 } as const;
-/** The search for starts that lack memory measures a sandbox of each queued revision, which is too dear for every sample. */
+/** Only while starts are queued. Postponed ones may stay for as long as an overload lasts. */
+const SAMPLE_EVERY_MS = { queued: 50, postponed: 250 } as const;
+/**
+ * The search for starts that lack memory measures a sandbox of each queued revision, which is too dear for
+ * every sample.
+ */
 const MEMORY_EVERY_MS = 250;
 /** Well below the 30 s for which a leader waits for a trial's next report. */
 const REPORT_EVERY_MS = 5_000;
@@ -27,14 +33,14 @@ export class StartGate {
   readonly #queue: StartQueue;
   readonly #starts = new Map<SandboxId, Start>();
   readonly #threadCounts = new Map<SandboxId, (most: number) => number>();
-  /** The starts that were last reported as held. */
-  #held = new Set<SandboxId>();
-  /** Those that were reported as held for memory. */
+  /** The starts that were last reported as postponed. */
+  #postponed = new Set<SandboxId>();
+  /** Those that were reported as postponed for memory. */
   readonly #lackingMemory = new Set<SandboxId>();
   #memoryReportedMs = Number.NEGATIVE_INFINITY;
   #isSamplePlanned = false;
 
-  /** @param memory undefined: no start is held for memory */
+  /** @param memory undefined: no start is postponed for memory */
   constructor(clock: Clock, cores: number, memory?: MemoryProbe) {
     this.#clock = clock;
     this.#cores = cores;
@@ -69,7 +75,7 @@ export class StartGate {
     if (start !== undefined && onQueued !== undefined) this.#keepReporting(start);
     await admitted;
     start?.report?.cancel();
-    if (this.#held.delete(sandbox)) request.onBusyCores?.(undefined);
+    if (this.#postponed.delete(sandbox)) request.onBusyCores?.(undefined);
     if (this.#lackingMemory.delete(sandbox)) request.onLacksMemory?.(false);
     onQueued?.();
     return this.#clock.now() - queuedMs;
@@ -85,7 +91,10 @@ export class StartGate {
     this.#admit();
   }
 
-  /** The sandbox takes requests. @param countThreads counts those that use a core or wait for one, up to a number */
+  /**
+   * The sandbox takes requests.
+   * @param countThreads counts those that use a core or wait for one, up to a number
+   */
   addServing(request: GatedRequest, countThreads: (most: number) => number): void {
     this.#threadCounts.set(request.sandbox, countThreads);
     this.#queue.addServing(request);
@@ -106,7 +115,8 @@ export class StartGate {
     for (const sandbox of admitted) this.#starts.get(sandbox)?.begin();
     if (!this.#queue.isEmpty && !this.#isSamplePlanned) {
       this.#isSamplePlanned = true;
-      const everyMs = this.#held.size === this.#starts.size ? SAMPLE_EVERY_MS.held : SAMPLE_EVERY_MS.queued;
+      const everyMs =
+        this.#postponed.size === this.#starts.size ? SAMPLE_EVERY_MS.postponed : SAMPLE_EVERY_MS.queued;
       this.#clock.after(everyMs, () => this.#sample());
     }
     return admitted;
@@ -117,7 +127,7 @@ export class StartGate {
     for (const sandbox of this.#queue.toSample)
       this.#queue.onSample(sandbox, this.#starts.get(sandbox)?.isRunnable() ?? true);
     this.#queue.sampleServing(this.#clock.now());
-    this.#reportHeld();
+    this.#reportPostponed();
     this.#reportLackingMemory();
     this.#admit();
   }
@@ -132,12 +142,12 @@ export class StartGate {
     }
   }
 
-  #reportHeld(): void {
-    const before = this.#held;
-    this.#held = new Set(this.#queue.held(this.#clock.now()));
+  #reportPostponed(): void {
+    const before = this.#postponed;
+    this.#postponed = new Set(this.#queue.postponed(this.#clock.now()));
     for (const sandbox of before)
-      if (!this.#held.has(sandbox)) this.#starts.get(sandbox)?.request.onBusyCores?.(undefined);
-    for (const sandbox of this.#held)
+      if (!this.#postponed.has(sandbox)) this.#starts.get(sandbox)?.request.onBusyCores?.(undefined);
+    for (const sandbox of this.#postponed)
       if (!before.has(sandbox)) this.#starts.get(sandbox)?.request.onBusyCores?.(this.#cores);
   }
 }

@@ -85,7 +85,7 @@ describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`,
     first = await unpack(system, one);
   });
   afterEach(async () => {
-    for (const image of store.held()) await store.forget(image);
+    for (const image of store.digests()) await store.forget(image);
     await expect.poll(() => readdirSync(folder.path), PATIENCE).toEqual([]);
     folder.remove();
   });

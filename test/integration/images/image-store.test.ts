@@ -90,7 +90,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     expect(readdirSync(directory)).toEqual([image]);
     const file = join(directory, image, 'rootfs/srv/says');
     expect([readFileSync(file, 'utf8'), statSync(file).uid]).toEqual(['one', JAIL_USERS.first]);
-    expect(store.held()).toEqual([image]);
+    expect(store.digests()).toEqual([image]);
   });
 
   it('of release 8021aab lose their directories of the host’s root, once', async () => {
@@ -175,7 +175,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     await store.ensure(image, [], wanted(image));
     const size = () => readFileSync(join(directory, image, 'bytes'), 'utf8');
     await expect.poll(size, { timeout: 60_000 }).not.toBe('');
-    expect(open().held()).toEqual([image]);
+    expect(open().digests()).toEqual([image]);
   });
 
   it('are refused in one line, and nothing is left', async () => {
@@ -239,7 +239,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
     await store.ensure(image, [], wanted(image));
     expect(store.cached()[0]?.bytes).toBeGreaterThan(0);
-    expect(open().held()).toEqual([]);
+    expect(open().digests()).toEqual([]);
     await expect.poll(() => readdirSync(directory), { timeout: 20_000 }).toEqual(['sync']);
   });
 

@@ -6,7 +6,7 @@ import { WorkerView } from '../../../src/core/fleet/worker-view.ts';
 import type { Incarnation } from '../../../src/core/model/fence.ts';
 import type { SandboxState, SandboxStatus } from '../../../src/core/model/sandbox.ts';
 import type { RevisionCounts, WorkerHeartbeat, WorkerReport } from '../../../src/core/model/worker-report.ts';
-import { HeldArtifacts } from '../../../src/core/worker/held-artifacts.ts';
+import { CachedArtifacts } from '../../../src/core/worker/cached-artifacts.ts';
 import { sandboxId, workerId, type Digest } from '../../../src/lib/ids.ts';
 import { heartbeat, inventory, status } from '../../unit/fleet/fixtures.ts';
 
@@ -29,7 +29,7 @@ class Truth {
   readonly alive = new Map<string, SandboxStatus>();
   /** Of this incarnation, in the order of versions. */
   history: SandboxStatus[] = [];
-  artifacts = new HeldArtifacts([]);
+  artifacts = new CachedArtifacts([]);
 
   change(id: string, state: SandboxState): void {
     const now = status(id, ++this.version, state);
@@ -104,7 +104,7 @@ class Truth {
     this.seq = 0;
     this.alive.clear();
     this.history = [];
-    this.artifacts = new HeldArtifacts([]);
+    this.artifacts = new CachedArtifacts([]);
   }
 
   /** As it was when the counter stood at `version`. */

@@ -80,7 +80,7 @@ describe('cached code', () => {
       [c, 2],
     ]);
     await worker.trim();
-    expect([worker.removed, worker.cache.held()]).toEqual([[b], [a, c]]);
+    expect([worker.removed, worker.cache.digests()]).toEqual([[b], [a, c]]);
   });
 
   it('that was used last stays, although it is larger than the budget', async () => {
@@ -89,7 +89,7 @@ describe('cached code', () => {
       [b, 2],
     ]);
     await worker.trim();
-    expect(worker.cache.held()).toEqual([b]);
+    expect(worker.cache.digests()).toEqual([b]);
   });
 
   it('gives way when another program fills the disk, as far as that is needed', async () => {
@@ -110,10 +110,14 @@ describe('cached code', () => {
     worker.disk.otherGiB = 20;
     await worker.trim();
     await worker.cache.forget(artifact);
-    expect([worker.removed, worker.cache.held()]).toEqual([[], [artifact]]);
+    expect([worker.removed, worker.cache.digests()]).toEqual([[], [artifact]]);
     stop();
     await worker.trim();
-    expect([worker.removed, worker.cache.held(), readdirSync(worker.archives)]).toEqual([[artifact], [], []]);
+    expect([worker.removed, worker.cache.digests(), readdirSync(worker.archives)]).toEqual([
+      [artifact],
+      [],
+      [],
+    ]);
   });
 
   it('makes room before a fetch, and once for two fetches', async () => {
@@ -134,7 +138,7 @@ describe('cached code', () => {
     const worker = onDisk(20, [[a, usedGiB]]);
     expect(await worker.prefetch('one', bytes)).toBe(isKept);
     await worker.trim();
-    expect([worker.removed, worker.cache.held().length]).toEqual([[], isKept ? 2 : 1]);
+    expect([worker.removed, worker.cache.digests().length]).toEqual([[], isKept ? 2 : 1]);
   });
 
   it('that cannot be unpacked leaves no archive', async () => {

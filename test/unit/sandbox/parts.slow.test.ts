@@ -166,7 +166,7 @@ describe('revisions with the same code', () => {
       [1, true],
     ]);
     expect([await cache.forgetCopy(digest), await cache.forgetCopy(digest)]).toEqual([true, false]);
-    expect([fs.existsSync(idle), fs.existsSync(used), cache.held()]).toEqual([false, true, [digest]]);
+    expect([fs.existsSync(idle), fs.existsSync(used), cache.digests()]).toEqual([false, true, [digest]]);
   });
 
   it('take over a prefetched tree, also while it is fetched', async () => {
@@ -273,7 +273,7 @@ describe('after a restart, the parts of a tree', () => {
     const tree = await worker({ isReadOnly: true }).start(library, app('one'));
     if (isSynced) await syncAndMark(tree);
     const { cache, start } = worker({ isReadOnly });
-    expect(cache.held()).toHaveLength(isFetched ? 0 : 1);
+    expect(cache.digests()).toHaveLength(isFetched ? 0 : 1);
     await start(library, app('two'));
     expect(replicas.fetched.includes(library)).toBe(isFetched);
   });

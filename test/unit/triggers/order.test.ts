@@ -1,6 +1,6 @@
 /** The order of a stream's messages, for a function that runs one call at a time. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { HeldMessages } from '../../../src/control-plane/triggers/held-messages.ts';
+import { PendingMessages } from '../../../src/control-plane/triggers/pending-messages.ts';
 import { CallScheduler } from '../../../src/core/calls/scheduler.ts';
 import {
   afterAttempt,
@@ -13,7 +13,7 @@ import { dataPlaneId, functionName } from '../../../src/lib/ids.ts';
 import type { SourceMessage } from '../../../src/ports/message-sources.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
 
-let held: HeldMessages;
+let held: PendingMessages;
 /** The messages that the source has delivered to any reader, and that are not acknowledged. */
 let unacknowledged: Set<number>;
 let enqueued: number[];
@@ -21,7 +21,7 @@ let questions: number;
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
-  held = new HeldMessages(systemClock);
+  held = new PendingMessages(systemClock);
   unacknowledged = new Set();
   enqueued = [];
   questions = 0;

@@ -84,7 +84,7 @@ beforeEach(async () => {
       bus: broker.connect('w1'),
       driver,
       artifacts: {
-        held: () => [],
+        digests: () => [],
         ensure: () => Promise.resolve(''),
         onSandbox: () => undefined,
         forget: () => Promise.resolve(),

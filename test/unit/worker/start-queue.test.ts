@@ -164,7 +164,7 @@ describe('an optional start on two cores', () => {
     (threads) => {
       const { queue, admitWithin } = beside(threads);
       expect(admitWithin(100)).toEqual([]);
-      expect([queue.held(499), queue.held(500)]).toEqual([[], ['optional']]);
+      expect([queue.postponed(499), queue.postponed(500)]).toEqual([[], ['optional']]);
     },
   );
 

@@ -85,7 +85,7 @@ function whyStopped(s: LeaderState, need: Need, list: ListName, placed: Placed):
   const { kind, quota, taker } = need;
   const room = quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`;
   switch (list) {
-    case 'held':
+    case 'postponed':
       return `${placed.worker.id} has no free CPU for it`;
     case 'replaced':
     case 'predecessors':

@@ -10,7 +10,7 @@
  * on one worker or in the quota. No need takes the sandboxes of another function's `min`. ranks.ts has the
  * exact test of each rank:
  *
- *   held          a start that its worker holds back for lack of CPU
+ *   postponed     a start that its worker postpones for lack of CPU
  *   kept          long idle, and kept only by the default grace period
  *   replaced      of the revision that the waiting one replaces, except its last
  *   idle          without requests, the longest idle first
@@ -30,7 +30,7 @@ import type { Placed, QuotaNode, RevisionNode, WorkerNode } from '../nodes.ts';
 
 /** The kinds of victims, the cheapest first. The header describes each. */
 export type RankName =
-  | 'held'
+  | 'postponed'
   | 'kept'
   | 'replaced'
   | 'idle'
@@ -65,27 +65,30 @@ export const NEEDS: Readonly<Record<NeedKind, readonly RankName[]>> = {
    * A revision's minimum in a quota. Deployments are refused unless all minimums fit, so it may take any
    * other sandbox.
    */
-  guarantee: ['held', 'kept', 'replaced', 'idle', 'spare', 'surplus', 'further', 'last'],
+  guarantee: ['postponed', 'kept', 'replaced', 'idle', 'spare', 'surplus', 'further', 'last'],
   /**
    * Requests that have queued for half a second. Asynchronous calls count only if their revision has no
    * sandbox.
    */
-  requests: ['held', 'kept', 'replaced', 'idle', 'spare', 'excess', 'surplus', 'turn'],
+  requests: ['postponed', 'kept', 'replaced', 'idle', 'spare', 'excess', 'surplus', 'turn'],
   /** A backlog of asynchronous calls in a quota, which may get an equal share. */
-  calls: ['held', 'kept', 'replaced', 'idle', 'equal', 'surplus'],
+  calls: ['postponed', 'kept', 'replaced', 'idle', 'equal', 'surplus'],
   /** A minimum on the workers, or the first sandbox of a deployment, even if no request waits. */
-  minimum: ['held', 'kept', 'replaced', 'idle', 'backlog', 'surplus'],
+  minimum: ['postponed', 'kept', 'replaced', 'idle', 'backlog', 'surplus'],
   /** Any other queue. */
-  queue: ['held', 'kept', 'replaced', 'idle'],
+  queue: ['postponed', 'kept', 'replaced', 'idle'],
   /** The sandbox that tests a deployment. It can be skipped, so it takes nothing that is in use. */
-  trial: ['held', 'kept', 'idle'],
+  trial: ['postponed', 'kept', 'idle'],
   /** A run, a release command, or an instance of a background process. */
-  command: ['held', 'kept', 'idle', 'surplus'],
+  command: ['postponed', 'kept', 'idle', 'surplus'],
   /** Running sandboxes have grown into the memory that their host keeps in reserve (full-host.ts). */
   host: ['kept', 'idle', 'surplus'],
   /** A start that no request waits for, such as a move. */
-  start: ['held', 'kept', 'replaced'],
-  /** A start that replaces its function's sandboxes, if the rows above give it no room. last-sandbox.ts decides. */
+  start: ['postponed', 'kept', 'replaced'],
+  /**
+   * A start that replaces its function's sandboxes, if the rows above give it no room. last-sandbox.ts
+   * decides.
+   */
   successor: ['predecessor'],
 };
 
@@ -95,8 +98,8 @@ export interface Need {
   /** The requirements of the start. Its size is the expected one, which may be a guess. */
   readonly request: FitRequest;
   /**
-   * The part of that size that is measured or declared. For the rest, which is a guess, only the ranks `held`
-   * and `kept` are taken.
+   * The part of that size that is measured or declared. For the rest, which is a guess, only the ranks
+   * `postponed` and `kept` are taken.
    */
   readonly knownMiB: number;
   /**

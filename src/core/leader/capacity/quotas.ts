@@ -219,7 +219,7 @@ function isReplacing(s: LeaderState, placed: Sandbox): boolean {
  * before the rollout is listed as open, so it also counts that its sandboxes wait to be published together.
  */
 export const takesOver = (s: LeaderState, node: RevisionNode): boolean =>
-  node.rolloutFloor > 0 && (node.isHeldBack || s.rollouts.open.has(node.record.uid)) && node.percent > 0;
+  node.rolloutFloor > 0 && (node.isUnpublished || s.rollouts.open.has(node.record.uid)) && node.percent > 0;
 
 /**
  * Orders the quota's sandboxes for withdrawal, the highest tier first: 4 has a replacement, 3 is needed by no

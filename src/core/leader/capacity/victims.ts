@@ -89,7 +89,7 @@ export function chooseVictims(
  */
 function requestsOf(s: LeaderState, need: Need, rank: RankName): FitRequest[] {
   const { request, knownMiB, leastMiB, quota, host } = need;
-  if (rank === 'held' || rank === 'kept' || quota !== undefined) return [request];
+  if (rank === 'postponed' || rank === 'kept' || quota !== undefined) return [request];
   const hasMemory = ({ freeMiB, allocated }: WorkerNode): boolean =>
     (request.sizeMiB ?? 0) + (allocated.expectedMiB ?? 0) <= freeMiB;
   if (host === undefined && s.cluster.roster.every(hasMemory)) return [request];
@@ -217,7 +217,10 @@ function mayGo(
   if (need.isSpared?.(placed) === true) return false;
   if (need.predecessors?.includes(placed) !== true && isInGrace(s, placed)) return false;
   const keepsLast =
-    rank !== 'held' && rank !== 'kept' && rank !== 'surplus' && need.isDeploying?.(giver.record.uid) === true;
+    rank !== 'postponed' &&
+    rank !== 'kept' &&
+    rank !== 'surplus' &&
+    need.isDeploying?.(giver.record.uid) === true;
   const allowed =
     most.get(giver) ?? Math.min(mostOf(s, giver, need), keepsLast ? scaleOf(s, giver).ready - 1 : Infinity);
   most.set(giver, allowed);

@@ -3,10 +3,10 @@
  * revision has one such value, `node.rollout`. The functions here compute the next value, and rollout.ts,
  * handover.ts and fallback.ts store it.
  *
- *   steady → held-back → growing → steady      the revision gains traffic
+ *   steady → unpublished → growing → steady    the revision gains traffic
  *   any → replaced → retired → steady          the revision loses its traffic
  *
- * A revision that already has endpoints skips `held-back`. One with a tag can still be called under that
+ * A revision that already has endpoints skips `unpublished`. One with a tag can still be called under that
  * name, so it skips `retired`.
  *
  * Two numbers go with the phase. The floor is the scale that the revision gets regardless of its load,
@@ -33,9 +33,9 @@ export type Rollout =
 
 interface Gaining {
   /**
-   * `held-back`: its ready sandboxes wait to be published together. `growing`: they are published at once.
+   * `unpublished`: its ready sandboxes wait to be published together. `growing`: they are published at once.
    */
-  readonly phase: 'held-back' | 'growing';
+  readonly phase: 'unpublished' | 'growing';
   /** Sandboxes that it gets regardless of the load, until they are ready. */
   readonly floor: number;
   /** Sandboxes beyond its share of the traffic, until it is scaled down. */
@@ -49,7 +49,7 @@ export const STEADY: Rollout = { phase: 'steady', surplus: 0 };
 
 /** Whether the revision is gaining traffic. */
 export const isGaining = (rollout: Rollout): rollout is Gaining =>
-  rollout.phase === 'held-back' || rollout.phase === 'growing';
+  rollout.phase === 'unpublished' || rollout.phase === 'growing';
 
 /** Returns the scale that the phase requires regardless of the load. */
 export const floorOf = (rollout: Rollout): number =>
@@ -72,12 +72,12 @@ export function gaining(before: Rollout, changes: Partial<Gaining>): Rollout {
 }
 
 /**
- * Returns the phase of a revision that has lost its traffic. Sandboxes that are held back stay so until all
+ * Returns the phase of a revision that has lost its traffic. Sandboxes that are unpublished stay so until all
  * have started.
  */
 export function replaced(before: Rollout, floor: number): Rollout {
   if (before.phase === 'retired') return before;
-  if (before.phase === 'held-back' || before.phase === 'replaced') return { ...before, floor };
+  if (before.phase === 'unpublished' || before.phase === 'replaced') return { ...before, floor };
   return { phase: 'replaced', floor, queueUntilMs: undefined };
 }
 

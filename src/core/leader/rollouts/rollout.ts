@@ -105,8 +105,8 @@ export function gainTraffic(s: LeaderState, node: RevisionNode, scale: number): 
   node.watchAnew(s.nowMs);
   node.size.renewLeast(s.nowMs);
   const floor = reachable(node, Math.max(scale, node.rolloutFloor));
-  const isHeldBack = scale > 0 && !isPublished(s, node);
-  edit(node).rollout = gaining(node.rollout, { phase: isHeldBack ? 'held-back' : 'growing', floor });
+  const isUnpublished = scale > 0 && !isPublished(s, node);
+  edit(node).rollout = gaining(node.rollout, { phase: isUnpublished ? 'unpublished' : 'growing', floor });
   watchScale(s, node.id);
 }
 
@@ -218,9 +218,9 @@ function isWaitedFor(s: LeaderState, node: RevisionNode, live: readonly DataPlan
   const knownMs = node.rollout.phase === 'replaced' ? node.rollout.queueUntilMs : undefined;
   const startWaitMs = scaleOf(s, node).ready === 0 ? (startWaitOf(node.spec) ?? 0) : 0;
   const queueUntilMs = knownMs ?? s.nowMs + node.spec.routing.queueTimeoutMs + startWaitMs;
-  const { isHeldBack, rolloutFloor: floor } = node;
+  const { isUnpublished, rolloutFloor: floor } = node;
   edit(node).rollout = { phase: 'replaced', floor, queueUntilMs };
-  if (isHeldBack) publishReady(s, node);
+  if (isUnpublished) publishReady(s, node);
   return s.nowMs < queueUntilMs;
 }
 

@@ -58,6 +58,6 @@ function isDownloading(s: LeaderState, uid: FunctionUid): boolean {
   const record = s.revisions.function(uid);
   const nodes = record === undefined ? [] : s.revisions.touchedOf(record);
   return nodes.some(
-    (node) => node.isHeldBack && [...node.placed].some((placed) => awaitsDownload(node, placed)),
+    (node) => node.isUnpublished && [...node.placed].some((placed) => awaitsDownload(node, placed)),
   );
 }

@@ -18,7 +18,7 @@
  */
 import { assert, AssertionError } from '../../../lib/assert.ts';
 import { bootMsOf, type SandboxOwner, type SandboxStatus } from '../../model/sandbox.ts';
-import { HELD, type Task } from '../../model/task.ts';
+import { AWAITS_LEADER, type Task } from '../../model/task.ts';
 import { decideAfterReport, watchScale } from '../agenda/agenda.ts';
 import { isEnding, type Placed, type PlacedTask, type RevisionNode, type Sandbox } from '../nodes.ts';
 import { take } from '../room.ts';
@@ -74,7 +74,7 @@ export function followStatus(
 ): boolean {
   const { worker } = placed;
   edit(worker).unseen.delete(placed);
-  if (state === 'starting' && reason !== HELD) edit(worker).starting.add(placed);
+  if (state === 'starting' && reason !== AWAITS_LEADER) edit(worker).starting.add(placed);
   else edit(worker).starting.delete(placed);
   if (state !== 'starting') worker.hostStarts.delete(placed);
   edit(placed).pid = pid;

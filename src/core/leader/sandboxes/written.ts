@@ -52,7 +52,7 @@ const isMounted = (path: string, sandbox: SandboxSpec): boolean =>
   mountsOf(sandbox).some((mount) => isMountedAt(path, mount));
 
 /** Lists the databases outside a volume whose rows exist only in a running or paused sandbox of the revision. */
-export function heldDatabases(s: LeaderState, { id, spec }: Revision): WrittenFile[] {
+export function unsavedDatabases(s: LeaderState, { id, spec }: Revision): WrittenFile[] {
   const running = [...(s.revisions.peek(id)?.placed ?? [])].filter((placed) => !isEnding(placed));
   const paused = [...s.sandboxes.paused.of(id).values()].filter((one) => !one.isEnding);
   return [...running, ...paused]

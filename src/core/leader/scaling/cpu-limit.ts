@@ -4,28 +4,28 @@
  * (docs/internals/adr/0072-overload.md).
  *
  * The worker detects this. It holds an optional start back in its queue, and reports that
- * (core/worker/start-queue.ts). `noteHeld` then records the worker as saturated, and the revision has a CPU
- * limit. At each decision, evaluate.ts calls `reviewCpuLimit`, and takes `cpuCeiling` as a bound of the
- * scale. starting.ts asks where optional starts may go. One held start stays as a probe: the worker begins it
- * as soon as it has CPU.
+ * (core/worker/start-queue.ts). `notePostponed` then records the worker as saturated, and the revision has a
+ * CPU limit. At each decision, evaluate.ts calls `reviewCpuLimit`, and takes `cpuCeiling` as a bound of the
+ * scale. starting.ts asks where optional starts may go. One postponed start stays as a probe: the worker
+ * begins it as soon as it has CPU.
  *
  *   CL1  Only a start for load is optional. One for the first sandbox, the minimum, the smallest scale above
- *        zero (`activation`), a rollout, a replacement or a spare is never held for lack of CPU.
- *   CL2  A saturated worker has at most one optional start of the revision, because a held start takes room.
- *        It has none while another worker has room for it.
- *   CL3  A held start gives its room to any other revision. No sandbox is stopped to make room on a saturated
- *        worker, where the start would only be held.
- *   CL4  If requests are so long that the queue hardly moves, further starts are not held as long as the
+ *        zero (`activation`), a rollout, a replacement or a spare is never postponed for lack of CPU.
+ *   CL2  A saturated worker has at most one optional start of the revision, because a postponed start takes
+ *        room. It has none while another worker has room for it.
+ *   CL3  A postponed start gives its room to any other revision. No sandbox is stopped to make room on a
+ *        saturated worker, where the start would only be postponed.
+ *   CL4  If requests are so long that the queue hardly moves, further starts are not postponed as long as the
  *        callers wait. If they all give up, the scale falls to one sandbox for each core (long-requests.ts).
- *   CL5  When the limit ends, its held starts are canceled and its past load is forgotten, as at the end of
- *        any queue (queue-end.ts). That load showed a lack of CPU, and not of sandboxes.
+ *   CL5  When the limit ends, its postponed starts are canceled and its past load is forgotten, as at the end
+ *        of any queue (queue-end.ts). That load showed a lack of CPU, and not of sandboxes.
  *   CL6  When an overload begins, in which many callers give up (cpu-use.ts), the optional starts on
  *        saturated workers are canceled, even those that have begun.
  */
 import { fits, type FitRequest } from '../../placement/filter.ts';
 import {
   fitRequestOf,
-  isHeld,
+  isPostponed,
   isStarting,
   type Placed,
   type RevisionNode,
@@ -44,7 +44,10 @@ import { forgetQueue, isQueueGone } from './queue-end.ts';
 import { hasLongBacklog } from './start-backlog.ts';
 import type { CpuLimit } from './tables.ts';
 
-/** A worker stays saturated for this long after its held start has ended: enough for it to hold the next one. */
+/**
+ * A worker stays saturated for this long after its postponed start has ended: enough for it to postpone the
+ * next one.
+ */
 const SATURATED_MS = 5_000;
 /**
  * For this long after a queue has begun, it is not known whether workers will hold the revision's starts
@@ -67,7 +70,7 @@ function countOf(s: LeaderState, node: RevisionNode): number {
  * Records that a worker holds this start for lack of CPU, which begins or extends the revision's limit.
  * @param cores of that worker
  */
-export function noteHeld(s: LeaderState, start: Placed, cores: number): void {
+export function notePostponed(s: LeaderState, start: Placed, cores: number): void {
   const node = s.revisions.get(start.revision);
   if (node === undefined) return;
   const limit: CpuLimit = s.scaling.cpuLimits.get(node.id) ?? {
@@ -86,25 +89,25 @@ export function requiredScale(s: LeaderState, node: RevisionNode): number {
 }
 
 /**
- * Cancels the held starts that should not stay, and ends the limit when its cause is gone (CL2, CL5, CL6).
- * Call this before each decision.
+ * Cancels the postponed starts that should not stay, and ends the limit when its cause is gone (CL2, CL5,
+ * CL6). Call this before each decision.
  * @param isMoving some of the revision's sandboxes must be replaced
  */
 export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boolean): void {
   const limit = s.scaling.cpuLimits.get(node.id);
   if (limit === undefined || !s.isReconstructed) return;
-  const held = [...node.placed].filter(isHeld);
+  const postponed = [...node.placed].filter(isPostponed);
   const { ready, starting } = scaleOf(s, node);
-  const running = ready + starting - held.length;
+  const running = ready + starting - postponed.length;
   limit.longRequests.review(node, coresOf(limit), s.nowMs);
   // While long requests run, the limit stays even without a queue. It holds `longRequests.floor`, the scale
-  // up to which no start is held back, so a cheap request that comes next still gets a sandbox.
+  // up to which no start is postponed, so a cheap request that comes next still gets a sandbox.
   const isLong = limit.longRequests.isStalled && isComputing(node);
   const isCapped = limit.longRequests.isCapped(s.nowMs);
-  // A held start must not stand in for a replacement, or for a required one.
+  // A postponed start must not stand in for a replacement, or for a required one.
   const isInterrupted = isMoving || running < Math.min(node.desired, requiredScale(s, node));
   for (const [worker, saturation] of limit.workers) {
-    const start = held.find((one) => one.worker === worker) ?? saturation.start;
+    const start = postponed.find((one) => one.worker === worker) ?? saturation.start;
     const isOpen = node.placed.has(start) && isStarting(start);
     if (isOpen || isInterrupted || isLong || isCapped)
       edit(limit).workers.set(worker, { ...saturation, start, seenMs: s.nowMs });
@@ -114,7 +117,7 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
   const request = fitRequestOf(node);
   const keepsOne =
     !isOver && !isInterrupted && !freeWorkers(s, node, limit).some((one) => fits(one, request));
-  for (const placed of held)
+  for (const placed of postponed)
     if (!keepsOne || placed !== limit.workers.get(placed.worker)?.start) cancel(s, placed);
   if (!isMoving) cancelStartsAtOverload(s, node, limit);
   if (!isOver || isLong) return;
@@ -199,7 +202,7 @@ export function roomRequestOf(s: LeaderState, node: RevisionNode): FitRequest {
 
 /**
  * Returns for how many of its missing sandboxes a revision may stop others (CL3). While its starts may be
- * held, that is only enough to double its ready ones.
+ * postponed, that is only enough to double its ready ones.
  */
 export function claimableOf(s: LeaderState, node: RevisionNode, missing: number): number {
   const isUntested = s.nowMs - (node.queuedSinceMs ?? s.nowMs) < UNTESTED_MS;

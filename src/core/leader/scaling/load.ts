@@ -90,7 +90,7 @@ export function observe(s: LeaderState, id: RevisionId): void {
   // still start a sandbox, so that load is forgotten.
   if (total === 0 && node.placed.size === 0) node.forgetLoad(s.nowMs);
   watchScale(s, id);
-  if (total > 0 && node.isHeldBack) publishReady(s, node);
+  if (total > 0 && node.isUnpublished) publishReady(s, node);
   if (total > 0 && !mayServe(node, total)) evaluate(s, node);
 }
 

@@ -4,9 +4,9 @@
  * hardly move the queue, and the best reaction then depends on the callers:
  *
  * - If they wait, each needs a sandbox, or it would time out in the queue. So `floor` rises, and starts up to
- *   that scale are not held. This happens if a review finds fewer responses than cores, or a batch that would
- *   outlast `queueTimeout`. It does not if eight callers, or a fifth of them, have given up since the last
- *   review.
+ *   that scale are not postponed. This happens if a review finds fewer responses than cores, or a batch that
+ *   would outlast `queueTimeout`. It does not if eight callers, or a fifth of them, have given up since the
+ *   last review.
  * - If they give up, fewer sandboxes are better, because requests that share a core all finish too late.
  *   After nine seconds of that without any response, a revision with a concurrency limit is capped at one
  *   sandbox per core, for one window of the autoscaler (`stableWindow`).
@@ -42,7 +42,7 @@ function progressOf({ history, load }: RevisionNode, atMs: number): Progress {
 
 /** The reviews of one revision's progress, and their results. */
 export class LongRequests {
-  /** The scale up to which the revision's starts must not be held. */
+  /** The scale up to which the revision's starts must not be postponed. */
   floor = 0;
   /** Whether the last review found open requests, and fewer responses than cores. */
   isStalled = false;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { HeldArtifacts } from '../../../src/core/worker/held-artifacts.ts';
+import { CachedArtifacts } from '../../../src/core/worker/cached-artifacts.ts';
 import type { Digest } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 
@@ -8,7 +8,7 @@ const [a, b] = [named('a'), named('b')];
 
 describe('artifacts that a worker holds', () => {
   it('are news once, and again after they were gone', () => {
-    const held = new HeldArtifacts([a]);
+    const held = new CachedArtifacts([a]);
     expect([held.use(a), held.use(b), held.use(b)]).toEqual([false, true, false]);
     expect(held.takeChanges()).toEqual({ added: [b], removed: [] });
     expect(held.takeChanges()).toEqual({ added: [], removed: [] });
@@ -22,7 +22,7 @@ describe('artifacts that a worker holds', () => {
 
   it('are reported as far as the bound goes: those used last', () => {
     const many = Array.from({ length: limits.artifactsPerWorker + 10 }, (_, i) => named(i));
-    const held = new HeldArtifacts(many);
+    const held = new CachedArtifacts(many);
     expect(held.list).toEqual(many.slice(10));
     held.use(named(10));
     held.use(a);
@@ -33,7 +33,7 @@ describe('artifacts that a worker holds', () => {
 
   it('are at least as many as its sandboxes, also after a restart', () => {
     const many = Array.from({ length: 256 }, (_, i) => named(i));
-    const held = new HeldArtifacts(many, 256);
+    const held = new CachedArtifacts(many, 256);
     expect(held.hasSuperfluous).toBe(false);
     for (const digest of many.toReversed()) held.use(digest);
     expect([held.hasSuperfluous, held.list.length]).toEqual([false, limits.artifactsPerWorker]);
@@ -43,7 +43,7 @@ describe('artifacts that a worker holds', () => {
 
   it('go from the disk beyond the bound, when nothing runs from them any more', () => {
     const many = Array.from({ length: limits.artifactsPerWorker + 2 }, (_, i) => named(i));
-    const held = new HeldArtifacts(many);
+    const held = new CachedArtifacts(many);
     expect(held.takeSuperfluous(new Set([named(1)]))).toEqual([named(0)]);
     held.use(a);
     expect(held.takeSuperfluous(new Set())).toEqual([named(1), named(2)]);

@@ -16,10 +16,10 @@ const GAP_POLL_MS = 250;
  */
 const GAP_MS = 40_000;
 
-export class HeldMessages {
+export class PendingMessages {
   readonly #clock: Clock;
   /** The messages, by sequence number. The value ends the message's wait for its turn. */
-  readonly #held = new Map<number, (() => void) | undefined>();
+  readonly #pending = new Map<number, (() => void) | undefined>();
   /** The number of gaps in the deliveries so far, and how many of them are known to be filled. */
   #gaps = 0;
   #filledGaps = 0;
@@ -29,37 +29,37 @@ export class HeldMessages {
   }
 
   has(seq: number): boolean {
-    return this.#held.has(seq);
+    return this.#pending.has(seq);
   }
 
   /** Adds a message, and returns false if it is already in the set. */
   add({ seq, followsGap }: SourceMessage): boolean {
     if (followsGap) this.#gaps++;
-    if (this.#held.has(seq)) return false;
-    this.#held.set(seq, undefined);
+    if (this.#pending.has(seq)) return false;
+    this.#pending.set(seq, undefined);
     return true;
   }
 
   /** Removes a message and wakes the next one. It returns false if the message was no longer in the set. */
   delete(seq: number): boolean {
-    const wasHeld = this.#held.delete(seq);
-    this.#held.get(this.#firstSeq())?.();
-    return wasHeld;
+    const wasPending = this.#pending.delete(seq);
+    this.#pending.get(this.#firstSeq())?.();
+    return wasPending;
   }
 
   /**
    * Drops all messages. Call this when the connection has ended, because the next one receives them again.
    */
   clear(): void {
-    for (const endWait of this.#held.values()) endWait?.();
-    this.#held.clear();
+    for (const endWait of this.#pending.values()) endWait?.();
+    this.#pending.clear();
   }
 
   /** Resolves at the message's turn, or when it has left the set. It rejects if the source fails. */
   async turn(message: SourceMessage): Promise<void> {
     const { seq } = message;
-    while (this.#held.has(seq)) {
-      if (seq !== this.#firstSeq()) await new Promise<void>((resolve) => this.#held.set(seq, resolve));
+    while (this.#pending.has(seq)) {
+      if (seq !== this.#firstSeq()) await new Promise<void>((resolve) => this.#pending.set(seq, resolve));
       else if (this.#filledGaps < this.#gaps) await this.#untilNoneIsMissing(message);
       else return;
     }
@@ -68,9 +68,9 @@ export class HeldMessages {
   async #untilNoneIsMissing(message: SourceMessage): Promise<void> {
     const gaps = this.#gaps;
     const endMs = this.#clock.now() + GAP_MS;
-    while (this.#held.has(message.seq) && this.#clock.now() < endMs) {
+    while (this.#pending.has(message.seq) && this.#clock.now() < endMs) {
       const { count, lastSeq } = await message.unacknowledged();
-      if (count <= [...this.#held.keys()].filter((seq) => seq <= lastSeq).length) break;
+      if (count <= [...this.#pending.keys()].filter((seq) => seq <= lastSeq).length) break;
       await sleep(this.#clock, GAP_POLL_MS);
     }
     this.#filledGaps = Math.max(this.#filledGaps, gaps);
@@ -78,7 +78,7 @@ export class HeldMessages {
 
   #firstSeq(): number {
     let first = Number.POSITIVE_INFINITY;
-    for (const seq of this.#held.keys()) first = Math.min(first, seq);
+    for (const seq of this.#pending.keys()) first = Math.min(first, seq);
     return first;
   }
 }

@@ -13,43 +13,43 @@ export interface ArtifactChanges {
 
 export const NO_ARTIFACT_CHANGES: ArtifactChanges = { added: [], removed: [] };
 
-export class HeldArtifacts {
+export class CachedArtifacts {
   readonly #maxKept: number;
   /** The artifacts that stay on the disk, the least recently used first. */
   readonly #kept: Set<Digest>;
   /** The artifacts that are reported, in the same order. */
-  readonly #held: Set<Digest>;
+  readonly #cached: Set<Digest>;
   /** The changes since the last report. */
   #unsent = new Map<Digest, 'added' | 'removed'>();
   /** The artifacts that were given up, and are still on the disk. */
   readonly #superfluous: Set<Digest>;
 
   /**
-   * @param held the artifacts on the disk, the most recently used last
+   * @param cached the artifacts on the disk, the most recently used last
    * @param sandboxes the number of sandboxes that the worker can run
    */
-  constructor(held: readonly Digest[], sandboxes = 0) {
+  constructor(cached: readonly Digest[], sandboxes = 0) {
     this.#maxKept = Math.max(limits.artifactsPerWorker, sandboxes);
-    this.#held = new Set(held.slice(-limits.artifactsPerWorker));
-    this.#kept = new Set(held.slice(-this.#maxKept));
-    this.#superfluous = new Set(held.slice(0, -this.#maxKept));
+    this.#cached = new Set(cached.slice(-limits.artifactsPerWorker));
+    this.#kept = new Set(cached.slice(-this.#maxKept));
+    this.#superfluous = new Set(cached.slice(0, -this.#maxKept));
   }
 
   get list(): readonly Digest[] {
-    return [...this.#held];
+    return [...this.#cached];
   }
 
   /** Marks an artifact as just used, and returns whether there is something to report. */
   use(digest: Digest): boolean {
-    const isNew = !this.#held.delete(digest);
-    this.#held.add(digest);
+    const isNew = !this.#cached.delete(digest);
+    this.#cached.add(digest);
     this.#kept.delete(digest);
     this.#kept.add(digest);
     this.#superfluous.delete(digest);
     if (!isNew) return false;
     this.#unsent.set(digest, 'added');
-    const [oldest] = this.#held;
-    if (this.#held.size > limits.artifactsPerWorker && oldest !== undefined) this.#unlist(oldest);
+    const [oldest] = this.#cached;
+    if (this.#cached.size > limits.artifactsPerWorker && oldest !== undefined) this.#unlist(oldest);
     const [oldestKept] = this.#kept;
     if (this.#kept.size > this.#maxKept && oldestKept !== undefined) this.giveUp(oldestKept);
     return true;
@@ -82,7 +82,7 @@ export class HeldArtifacts {
   }
 
   #unlist(digest: Digest): boolean {
-    if (!this.#held.delete(digest)) return false;
+    if (!this.#cached.delete(digest)) return false;
     this.#unsent.set(digest, 'removed');
     return true;
   }

@@ -6,7 +6,7 @@
 
 const BLOCK_BYTES = 16_384;
 
-export class HeldBytes {
+export class BufferedBytes {
   readonly #blocks: Buffer[] = [];
   /** The number of bytes in the last block. */
   #usedBytes = 0;
