@@ -69,7 +69,7 @@ export class CodeCache implements UnpackedArtifacts {
   ): Promise<boolean> {
     const { artifacts, images, space } = this.#parts;
     if (this.digests().includes(digest)) return true;
-    const newBytes = Math.max(0, (wanted.bytes ?? 0) - artifacts.claim(wanted.parts ?? []));
+    const newBytes = Math.max(0, (wanted.bytes ?? 0) - artifacts.markUsed(wanted.parts ?? []));
     if (!fitsBudget(this.#cached(), space(), UNPACKED_FACTOR * newBytes)) return false;
     const directory = await ('name' in wanted
       ? images.ensure(digest, sources, { isBackground: true, ...wanted })

@@ -1,4 +1,6 @@
-/** Codecs for tasks: their descriptions, their input and output, and their claims in the replicated state. */
+/**
+ * Codecs for tasks: their descriptions, their input and output, and their commands in the replicated state.
+ */
 import type { ClaimTask, OpenRelease, RequestId } from '../core/model/metadata.ts';
 import { TASK_KINDS, type Task, type TaskReply, type TaskRequest } from '../core/model/task.ts';
 import { functionName, functionUid, sandboxId, workerId } from '../lib/ids.ts';
@@ -52,7 +54,7 @@ export function decodeTaskReply(bytes: Uint8Array): TaskReply {
   }));
 }
 
-export function claimFrom(message: metadata.ClaimTask, requestId: RequestId): ClaimTask {
+export function claimTaskFrom(message: metadata.ClaimTask, requestId: RequestId): ClaimTask {
   return {
     kind: 'claim-task',
     requestId,
@@ -68,7 +70,9 @@ export function openReleaseFrom({ name, sandbox, worker, untilMs }: metadata.Ope
   return { name: functionName(name), sandbox: sandboxId(sandbox), worker: workerId(worker), untilMs };
 }
 
-/** The contexts under which the two directions are sealed. No sandbox id, the context of secrets, has a space. */
+/**
+ * The contexts under which the two directions are sealed. No sandbox id, the context of secrets, has a space.
+ */
 export const SEALED = {
   request: 'task request',
   reply: (sandbox: string): string => `task reply ${sandbox}`,

@@ -24,8 +24,8 @@ export const calls: readonly Mutant[] = [
   ),
   mutant('sent-after-lost-claim', 'a call is sent although its claim lost to a cancel or to another claim', {
     file: 'src/data-plane/calls/run.ts',
-    find: "if (written?.kind === 'written') this.#claim = written.head;",
-    replace: "this.#claim = written?.kind === 'written' ? written.head : head;",
+    find: "if (written?.kind === 'written') this.#acquisition = written.head;",
+    replace: "this.#acquisition = written?.kind === 'written' ? written.head : head;",
   }),
   mutant('outcome-sent-twice', 'a new leader sends an outcome to onSuccess again, under another id', {
     file: 'src/control-plane/calls/settlement.ts',

@@ -22,7 +22,7 @@ import {
 } from '../../core/model/volume.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Replica } from '../replica.ts';
-import { untilReconstructed } from '../tasks/claims.ts';
+import { untilReconstructed } from '../tasks/start-once.ts';
 
 export interface Writes {
   readonly writer: 'trial' | 'release command' | 'serving sandbox';

@@ -16,7 +16,7 @@ import type { Timer } from '../../ports/system.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { FOLLOW_TIMEOUT_MS } from '../leader/new-leader.ts';
 import type { LeaderService } from '../leader/service.ts';
-import { inTurn } from '../tasks/claims.ts';
+import { inTurn } from '../tasks/start-once.ts';
 import { replacedError, roomError } from './room-error.ts';
 
 /** The interval of the polls for sandboxes that no live data plane waits for. */

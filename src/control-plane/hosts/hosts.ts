@@ -16,7 +16,7 @@ import {
   decideJoin,
   decideRevocation,
   decideToken,
-  demandClaimedReplicas,
+  demandAdoptedReplicas,
   hostWithSecret,
   isSpent,
   joinedBefore,
@@ -345,7 +345,7 @@ export class Hosts implements HostsBackend {
   async rotateAuthority(by: ApiToken): Promise<api.AuthorityState> {
     const driver = this.#lead();
     const { term } = driver;
-    demandClaimedReplicas(term.table, 'replace the authority');
+    demandAdoptedReplicas(term.table, 'replace the authority');
     await driver.replaceAuthority(by);
     driver.tickNow();
     return authorityView(term);
@@ -355,7 +355,7 @@ export class Hosts implements HostsBackend {
     if (this.#managed === undefined) return;
     const { term } = this.#lead();
     if (term.table.cluster === undefined) return;
-    demandClaimedReplicas(term.table, 'distribute a new key');
+    demandAdoptedReplicas(term.table, 'distribute a new key');
     await addSecretsKey(term, requestId, by);
   }
 }

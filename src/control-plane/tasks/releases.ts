@@ -1,8 +1,8 @@
 /**
  * Runs the release command of a deployment, such as a migration, for preparation.ts. Its effect cannot be
- * undone, so it runs at most once (claims.ts), and only after the function's previous one has ended. It also
- * waits for the results of later commands, which may still overtake its deployment. Each step is committed
- * under an id that derives from the deployment's `releaseId`, so a retry finds how far it got.
+ * undone, so it runs at most once (start-once.ts), and only after the function's previous one has ended. It
+ * also waits for the results of later commands, which may still overtake its deployment. Each step is
+ * committed under an id that derives from the deployment's `releaseId`, so a retry finds how far it got.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import type { ReleaseStart, StartedRun } from '../../api/server/runs-backend.ts';
@@ -20,7 +20,7 @@ import { shortened } from '../../lib/text.ts';
 import { until } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { spend } from '../raft/spend.ts';
-import { startOnce, untilReconstructed, type Claimer, type Wanted } from './claims.ts';
+import { startOnce, untilReconstructed, type Claimer, type Wanted } from './start-once.ts';
 import { exchange } from './exchange.ts';
 import { argvOf } from '../../core/model/procfile.ts';
 
@@ -30,7 +30,9 @@ const WAIT_EVERY_MS = 250;
  * for the clocks of two leaders.
  */
 const OVERRUN_MS = 2 * limits.runClientMs + limits.runGraceMs;
-/** After a release command has succeeded, the next one waits this long for its client to send the deployment. */
+/**
+ * After a release command has succeeded, the next one waits this long for its client to send the deployment.
+ */
 const HANDOVER_MS = 5_000;
 
 type Deployment = Pick<PutRequest, 'name' | 'requestId' | 'releaseId'>;
@@ -98,9 +100,9 @@ export class Releases {
 
   /** Keeps the release command from beginning, and returns its sandbox if it has already begun. */
   async cancel(name: FunctionName, releaseId: RequestId, by: ApiToken): Promise<SandboxId | undefined> {
-    const claim = { name, requestId: idFor(releaseId, 'release') };
-    await spend(this.#replica, claim, by);
-    const outcome = this.#replica.driver().state.outcomeOf(claim.requestId);
+    const claimTask = { name, requestId: idFor(releaseId, 'release') };
+    await spend(this.#replica, claimTask, by);
+    const outcome = this.#replica.driver().state.outcomeOf(claimTask.requestId);
     return outcome?.kind === 'claimed' ? outcome.sandbox : undefined;
   }
 

@@ -1,7 +1,7 @@
 /**
  * The part of the API's backend for runs and restarts, on the leader. A run is a one-off command in a new
- * sandbox of a function, which claims.ts starts at most once. Release commands are listed, read and stopped
- * here too. A restart has the leader replace a function's sandboxes, and waits for that.
+ * sandbox of a function, which start-once.ts starts at most once. Release commands are listed, read and
+ * stopped here too. A restart has the leader replace a function's sandboxes, and waits for that.
  */
 import { unknownFunction } from '../../api/errors.ts';
 import type { RunRequest, RunsBackend, StartedRun } from '../../api/server/runs-backend.ts';
@@ -21,7 +21,7 @@ import type { Leadership } from '../leader/leadership.ts';
 import { refusal } from '../raft/refusals.ts';
 import type { Replica } from '../replica.ts';
 import { failureText, remainingOutdated } from '../secrets/rollout.ts';
-import { inTurn, startOnce, untilReconstructed } from './claims.ts';
+import { inTurn, startOnce, untilReconstructed } from './start-once.ts';
 import { exchange } from './exchange.ts';
 import type { Releases } from './releases.ts';
 import { argvOf } from '../../core/model/procfile.ts';

@@ -88,7 +88,7 @@ function afterLoss(head: CallHead): CallHead {
  * Begins an attempt on this data plane. It also takes over a running call whose data plane the leader has
  * given up.
  */
-export function claimed(head: CallHead, holder: DataPlaneId): CallHead {
+export function acquired(head: CallHead, holder: DataPlaneId): CallHead {
   return { ...afterLoss(head), state: 'running', holder, attempts: head.attempts + 1 };
 }
 

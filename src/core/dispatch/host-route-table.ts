@@ -1,7 +1,7 @@
 /**
  * A data plane's index of host routes, which lead a host name and a path prefix to a function
  * (host-route.ts). spec-replica.ts updates it, and data-plane/reception/routing.ts matches requests against
- * it. A `Claim` is the entry of one function for one route.
+ * it. A `Binding` is the entry of one function for one route.
  *
  *   HR1  A route of the exact host goes before a route of its wildcard. Then the longest prefix of whole
  *        segments wins.
@@ -32,25 +32,25 @@ export type HostMatch =
   | { readonly kind: 'no-route' }
   | { readonly kind: 'ambiguous-path' };
 
-interface Claim {
+interface Binding {
   readonly fn: RoutedFunction;
   readonly path: string;
   readonly stripPrefix: boolean;
   readonly isAsync: boolean;
   readonly isHttp: boolean;
   /** The entry of an earlier record for the same route (HR3). */
-  readonly earlier: Claim | undefined;
+  readonly earlier: Binding | undefined;
 }
 
 /**
  * The routes of one host, by path. A host with one path has no map, because the garbage collector must trace
  * every object of 100,000 routes.
  */
-type HostClaims = Claim | Map<string, Claim>;
+type HostBindings = Binding | Map<string, Binding>;
 
 export class HostRouteTable {
   /** The routes of each host name or wildcard. */
-  readonly #hosts = new Map<string, HostClaims>();
+  readonly #hosts = new Map<string, HostBindings>();
 
   get isEmpty(): boolean {
     return this.#hosts.size === 0;
@@ -60,7 +60,7 @@ export class HostRouteTable {
     for (const route of fn.settings?.routes ?? []) {
       const { host, path, stripPrefix, isAsync, isHttp } = splitRoute(route);
       this.#change(host, path, (first) =>
-        withClaim(first, { fn, path, stripPrefix, isAsync, isHttp, earlier: undefined }),
+        withBinding(first, { fn, path, stripPrefix, isAsync, isHttp, earlier: undefined }),
       );
     }
   }
@@ -69,13 +69,13 @@ export class HostRouteTable {
   remove(fn: RoutedFunction): void {
     for (const route of fn.settings?.routes ?? []) {
       const { host, path } = splitRoute(route);
-      this.#change(host, path, (first) => withoutClaimOf(first, fn));
+      this.#change(host, path, (first) => withoutBindingOf(first, fn));
     }
   }
 
-  #change(host: string, path: string, change: (first: Claim | undefined) => Claim | undefined): void {
+  #change(host: string, path: string, change: (first: Binding | undefined) => Binding | undefined): void {
     const known = this.#hosts.get(host);
-    const paths = known instanceof Map ? known : new Map<string, Claim>(known && [[known.path, known]]);
+    const paths = known instanceof Map ? known : new Map<string, Binding>(known && [[known.path, known]]);
     const first = change(paths.get(path));
     if (first === undefined) paths.delete(path);
     else paths.set(path, first);
@@ -97,64 +97,64 @@ export class HostRouteTable {
     const isPlain = isPlainPath(given);
     const path = isPlain ? given : normalizePath(given);
     if (path === undefined) return { kind: 'ambiguous-path' };
-    const claim = this.#find(exact, host, path);
+    const binding = this.#find(exact, host, path);
     // Reject a path that a lenient server would read as that of another route (HR2).
     if (
       !isPlain &&
-      lenientReadings(path)?.every((reading) => this.#find(exact, host, reading) === claim) !== true
+      lenientReadings(path)?.every((reading) => this.#find(exact, host, reading) === binding) !== true
     )
       return { kind: 'ambiguous-path' };
-    if (claim === undefined) return { kind: 'no-route' };
-    const prefix = claim.stripPrefix ? claim.path : '';
-    const sent = isPlain ? given : pathAsSent(given, claim.path);
+    if (binding === undefined) return { kind: 'no-route' };
+    const prefix = binding.stripPrefix ? binding.path : '';
+    const sent = isPlain ? given : pathAsSent(given, binding.path);
     const rest = prefix === '' ? sent : withOneSlash(sent.slice(prefix.length));
     return {
       kind: 'function',
-      address: claim.fn.name,
+      address: binding.fn.name,
       target: mark === -1 ? rest : rest + target.slice(mark),
       prefix,
-      isAsync: claim.isAsync || undefined,
-      isHttp: claim.isHttp || undefined,
+      isAsync: binding.isAsync || undefined,
+      isHttp: binding.isHttp || undefined,
     };
   }
 
   /**
    * Finds the route with the longest prefix. Routes of the exact host go before those of its wildcard (HR1).
    */
-  #find(exact: HostClaims | undefined, host: string, path: string): Claim | undefined {
+  #find(exact: HostBindings | undefined, host: string, path: string): Binding | undefined {
     return longest(exact, path) ?? longest(this.#ofWildcard(host), path);
   }
 
-  #ofWildcard(host: string): HostClaims | undefined {
+  #ofWildcard(host: string): HostBindings | undefined {
     const wildcard = wildcardOf(host);
     return wildcard === undefined ? undefined : this.#hosts.get(wildcard);
   }
 }
 
-function longest(claims: HostClaims | undefined, path: string): Claim | undefined {
-  if (claims === undefined) return undefined;
-  if (!(claims instanceof Map)) {
-    const { length } = claims.path;
-    return path.startsWith(claims.path) && (path.length === length || path[length] === '/')
-      ? claims
+function longest(bindings: HostBindings | undefined, path: string): Binding | undefined {
+  if (bindings === undefined) return undefined;
+  if (!(bindings instanceof Map)) {
+    const { length } = bindings.path;
+    return path.startsWith(bindings.path) && (path.length === length || path[length] === '/')
+      ? bindings
       : undefined;
   }
   let end = path.length <= limits.routePathChars ? path.length : path.lastIndexOf('/', limits.routePathChars);
   for (; end > 0; end = path.lastIndexOf('/', end - 1)) {
-    const claim = claims.get(path.slice(0, end));
-    if (claim !== undefined) return claim;
+    const binding = bindings.get(path.slice(0, end));
+    if (binding !== undefined) return binding;
   }
-  return claims.get('');
+  return bindings.get('');
 }
 
-function withClaim(first: Claim | undefined, added: Claim): Claim {
+function withBinding(first: Binding | undefined, added: Binding): Binding {
   if (first === undefined) return added;
   return added.fn.specIndex >= first.fn.specIndex
     ? { ...added, earlier: first }
-    : { ...first, earlier: withClaim(first.earlier, added) };
+    : { ...first, earlier: withBinding(first.earlier, added) };
 }
 
-function withoutClaimOf(first: Claim | undefined, fn: RoutedFunction): Claim | undefined {
+function withoutBindingOf(first: Binding | undefined, fn: RoutedFunction): Binding | undefined {
   if (first === undefined) return undefined;
-  return first.fn === fn ? first.earlier : { ...first, earlier: withoutClaimOf(first.earlier, fn) };
+  return first.fn === fn ? first.earlier : { ...first, earlier: withoutBindingOf(first.earlier, fn) };
 }

@@ -257,7 +257,7 @@ export class WorkerView {
   }
 
   /** Returns how many sandboxes of a revision the worker has reported in its hello. */
-  claimed(id: RevisionId): number {
+  countOf(id: RevisionId): number {
     const count = this.counts.find(({ revision }) => revision === id);
     return count === undefined ? 0 : count.starting + count.ready;
   }

@@ -171,10 +171,10 @@ export function validToken(
  * Refuses a change while a replica host has no agent, because that host would not apply it.
  * @param action the text that completes "cannot …"
  */
-export function demandClaimedReplicas(table: HostsView, action: string): void {
-  const unclaimed = table.list().filter(({ isReplica, secretHash }) => isReplica && secretHash === '');
-  if (unclaimed.length === 0) return;
-  throw new BatonError('conflict', `cannot ${action}: no agent runs on ${addressesOf(unclaimed)} yet`, {
+export function demandAdoptedReplicas(table: HostsView, action: string): void {
+  const unadopted = table.list().filter(({ isReplica, secretHash }) => isReplica && secretHash === '');
+  if (unadopted.length === 0) return;
+  throw new BatonError('conflict', `cannot ${action}: no agent runs on ${addressesOf(unadopted)} yet`, {
     hint: 'first adopt or remove every replica host (deploy/systemd/README.md#adopt-baton-host)',
   });
 }
@@ -200,7 +200,7 @@ export function placeFor(
       fields: { path: 'address', ...(isEphemeral(present) && { reason: 'ephemeral' }) },
       hint: `to replace it, first run baton host remove ${address}; otherwise pass another --address`,
     });
-  demandClaimedReplicas(table, `add ${address}`);
+  demandAdoptedReplicas(table, `add ${address}`);
   demandOwnName(table, address, '--address');
   const own = keys === undefined ? [] : keyHashesOf(keys);
   const holder = hosts.find((host) => keyHashesOf(host.keys).some((hash) => own.includes(hash)));
@@ -245,7 +245,7 @@ export function decideAddress(
       hint: `first change that host’s address, or run baton host remove ${address}`,
     });
   demandOwnName(table, address, 'baton host set-address');
-  demandClaimedReplicas(table, `change the address of ${host.address}`);
+  demandAdoptedReplicas(table, `change the address of ${host.address}`);
   const message =
     host.address === address
       ? `its public address was ${before || 'not set'}`
@@ -267,7 +267,7 @@ export function decideDataPlanes(table: HostsView, host: Host, dataPlanes: numbe
     throw new BatonError('conflict', `cannot ${action}: it is ${host.state}`, {
       hint: 'wait until baton host list shows it as active',
     });
-  demandClaimedReplicas(table, action);
+  demandAdoptedReplicas(table, action);
   // The edit concerns all hosts, because every NATS server needs a user for each data plane.
   return { edit: { isShared: true, hosts: [{ ...host, dataPlanes }] } };
 }
@@ -296,11 +296,11 @@ export function decideJoin(
   const { address, publicAddress, isReplica, secretHash, keys } = applicant;
   const outside = publicAddress === undefined ? {} : { publicAddress };
   const tokens = [{ ...token, used: token.used + 1 }];
-  const claimed = placeFor(table, applicant, keys);
-  if (claimed !== undefined)
+  const adopted = placeFor(table, applicant, keys);
+  if (adopted !== undefined)
     return {
-      edit: { tokens, hosts: [{ ...claimed, ...outside, secretHash }] },
-      event: { kind: 'host-joined', subject: address, message: `adopted as host ${claimed.number}` },
+      edit: { tokens, hosts: [{ ...adopted, ...outside, secretHash }] },
+      event: { kind: 'host-joined', subject: address, message: `adopted as host ${adopted.number}` },
     };
   const number = table.lastNumber + 1;
   const state = isReplica ? 'queued' : 'admitting';

@@ -25,7 +25,7 @@ import {
   type Host,
   type HostState,
 } from '../model/host.ts';
-import { demandClaimedReplicas, roleOf } from './admission.ts';
+import { demandAdoptedReplicas, roleOf } from './admission.ts';
 import { addressesOf, type Decision, type Facts } from './facts.ts';
 
 export interface Wait {
@@ -211,7 +211,7 @@ export function drainWait(drain: DrainRow | undefined): Wait | undefined {
 export function decideRemoval(facts: Facts, host: Host, isForced: boolean): Decision | undefined {
   if (isLeaving(host))
     return isForced && host.state === 'draining' ? stopped(facts, host, 'stopping') : undefined;
-  if (host.secretHash !== '') demandClaimedReplicas(facts.table, `remove ${host.address}`);
+  if (host.secretHash !== '') demandAdoptedReplicas(facts.table, `remove ${host.address}`);
   if (isWaiting(host)) return removed(host);
   if (host.isReplica) demandMajority(facts, host);
   const { restart: _restart, ...rest } = host;

@@ -192,7 +192,7 @@ function checkWorker(s: LeaderState, worker: WorkerNode, sandboxes: readonly San
   );
   checkPromises(s, worker, id);
   check(worker.state !== 'dead' || sandboxes.length === 0, 'a dead worker has no sandboxes', id);
-  check(!view.hasInventory || worker.claimed === undefined, 'an inventory replaces the claims', id);
+  check(!view.hasInventory || worker.countedRoom === undefined, 'an inventory replaces the counts', id);
   for (const placed of sandboxes) {
     const isExpected = unseen.has(placed) || placed.state === 'unconfirmed' || !view.hasInventory;
     check(
@@ -210,10 +210,10 @@ function checkRevision(s: LeaderState, node: RevisionNode, sandboxes: readonly P
   check(isSame(node.placed, sandboxes), 'the index of a revision’s sandboxes', name);
   check(record === s.revisions.function(record.uid), 'a revision has its function’s present record', name);
   check(isSame(node.quotas, s.quotasOf(name)), 'the quotas of a revision', name);
-  const claimants = s.cluster.roster.filter(
+  const reporters = s.cluster.roster.filter(
     ({ view }) => !view.hasInventory && view.counts.some(({ revision }) => revision === id),
   );
-  check(isSame(s.cluster.claims.of(id), claimants), 'the index of claims', name);
+  check(isSame(s.cluster.counted.of(id), reporters), 'the index of counts', name);
   check(
     node.percent === 0 || (rollout.phase !== 'replaced' && rollout.phase !== 'retired'),
     'rollouts/rollout.ts: a replaced revision has no traffic',
@@ -266,8 +266,8 @@ function checkQuota(s: LeaderState, quota: QuotaNode, sandboxes: readonly Sandbo
 }
 
 function checkPromises(s: LeaderState, pool: Pool, subject: string): void {
-  const promises = [...s.capacity.preemptions].flatMap(([{ spec }, claims]) =>
-    claims.filter((claim) => claim.pool === pool).map(() => spec.sandbox),
+  const promises = [...s.capacity.preemptions].flatMap(([{ spec }, preemptions]) =>
+    preemptions.filter((preemption) => preemption.pool === pool).map(() => spec.sandbox),
   );
   const { allocated, used } = pool;
   const promised = {
@@ -275,7 +275,7 @@ function checkPromises(s: LeaderState, pool: Pool, subject: string): void {
     memoryMiB: allocated.memoryMiB - used.memoryMiB,
     sandboxes: allocated.sandboxes - used.sandboxes,
   };
-  check(isSum(promised, promises), 'capacity/claims.ts: the promised room', subject);
+  check(isSum(promised, promises), 'capacity/seek-room.ts: the promised room', subject);
 }
 
 function checkReconstruction(s: LeaderState, all: readonly Sandbox[]): void {
@@ -285,7 +285,10 @@ function checkReconstruction(s: LeaderState, all: readonly Sandbox[]): void {
       'rollouts/outdated.ts: nothing is withheld after reconstruction',
     );
   check(s.sandboxes.moves.size === 0, 'scaling/draining.ts: nothing moves during reconstruction');
-  check(s.capacity.preemptions.size === 0, 'capacity/claims.ts: nothing is preempted during reconstruction');
+  check(
+    s.capacity.preemptions.size === 0,
+    'capacity/seek-room.ts: nothing is preempted during reconstruction',
+  );
   for (const { id, isEnding } of [...s.sandboxes.paused.all(), ...s.sandboxes.templates.all()])
     check(!isEnding, 'sandboxes/pausing.ts: nothing is evicted during reconstruction', id);
   for (const placed of all) {

@@ -32,7 +32,7 @@ import { canonical } from './canonical.ts';
 import { deploy, reroute } from './changes.ts';
 import type { QuotaTable } from './quota-table.ts';
 import { backupEntries, withRestored } from './restore.ts';
-import { RouteClaims } from './route-claims.ts';
+import { RouteOwners } from './route-owners.ts';
 import { afterOutcome, afterServing, inheritSettled } from './settled-routes.ts';
 import type { Executed, MetadataLimits, ReplicatedTable } from './table.ts';
 
@@ -63,7 +63,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   readonly #hashes = new Map<FunctionUid, Lanes>();
   readonly #artifacts = new ArtifactIndex();
   readonly #restoring = new Map<FunctionName, FunctionRecord>();
-  readonly #claims = new RouteClaims();
+  readonly #routeOwners = new RouteOwners();
   /** The sorted list, cached for clients that poll it. */
   #sorted: readonly FunctionRecord[] | undefined = undefined;
   #specIndex = 0;
@@ -81,7 +81,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
    * against.
    */
   usePrefixRule(rule: PrefixRule): void {
-    this.#claims.prefixRule = rule;
+    this.#routeOwners.prefixRule = rule;
     this.#quotas.usePrefixRule(rule);
   }
 
@@ -114,7 +114,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
 
   /** Whether a function outside the prefix has a route on this host or wildcard. */
   isHostClosed(host: string, prefix: string): boolean {
-    return this.#claims.isClosed(host, prefix);
+    return this.#routeOwners.isClosed(host, prefix);
   }
 
   /** Returns all functions, in no particular order. */
@@ -156,7 +156,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   ): RouteRefusal | undefined {
     if (settings?.routes === undefined) return undefined;
     const has = this.#byName.get(name)?.settings?.routes ?? [];
-    return this.#claims.refusal({ name, has, wanted: settings.routes, prefix }, hostRoutes);
+    return this.#routeOwners.refusal({ name, has, wanted: settings.routes, prefix }, hostRoutes);
   }
 
   /** Call this when another table has changed something that data planes receive with the functions. */
@@ -350,7 +350,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     this.#byName.set(record.name, record);
     this.#byUid.set(record.uid, record);
     this.#quotas.onFunction(record, 1);
-    this.#claims.add(record.name, record.settings?.routes ?? []);
+    this.#routeOwners.add(record.name, record.settings?.routes ?? []);
     for (const { spec } of record.revisions) this.#artifacts.count(spec.sandbox, 1);
     const hash = hashOf(record);
     this.#hashes.set(record.uid, hash);
@@ -363,7 +363,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     this.#byName.delete(record.name);
     this.#byUid.delete(record.uid);
     this.#quotas.onFunction(record, -1);
-    this.#claims.remove(record.name, record.settings?.routes ?? []);
+    this.#routeOwners.remove(record.name, record.settings?.routes ?? []);
     for (const { spec } of record.revisions) this.#artifacts.count(spec.sandbox, -1);
     const hash = this.#hashes.get(record.uid);
     assert(hash !== undefined, 'a removed function has a hash');

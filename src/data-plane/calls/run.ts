@@ -1,22 +1,22 @@
 /**
  * Runs one asynchronous call that the leader has assigned to this data plane. runner.ts creates a `CallRun`
  * for each assignment. It reads the call from the store, waits for a slot at a sandbox like any request,
- * writes a claim, sends the request, and writes the outcome.
+ * writes an acquisition, sends the request, and writes the outcome.
  *
- * The claim is a record which shows that this data plane runs the call. It is written by compare-and-set, so
- * of two data planes with the same assignment only one sends the request (ADR 37).
+ * The acquisition is a record which shows that this data plane runs the call. It is written by
+ * compare-and-set, so of two data planes with the same assignment only one sends the request (ADR 37).
  *
- *   RU1  A request is sent only after its claim was written, and once per claim.
- *   RU2  The claim is written only when the call has a slot, so it stays `waiting` and uses no attempt until
- *        then. A call that is forwarded to another data plane gets its claim before, and the claim is undone
- *        if it finds no slot there.
+ *   RU1  A request is sent only after its acquisition was written, and once per acquisition.
+ *   RU2  The acquisition is written only when the call has a slot, so it stays `waiting` and uses no attempt
+ *        until then. A call that is forwarded to another data plane gets its acquisition before, and the
+ *        acquisition is undone if it finds no slot there.
  */
 import type { Patience } from '../../calls/records.ts';
 import {
   abandoned,
   abandonReason,
   afterAttempt,
-  claimed,
+  acquired,
   isTooOld,
   postponed,
   withAttempt,
@@ -42,7 +42,7 @@ import { StoredRequest } from './stored-request.ts';
 
 /** After this long without a slot the call returns to the leader, which may choose another data plane. */
 const QUEUE_MS = 30_000;
-/** A claim that takes longer frees its slot for synchronous requests, and queues again afterwards. */
+/** An acquisition that takes longer frees its slot for synchronous requests, and queues again afterwards. */
 const SLOT_MS = 1_000;
 /** The interval at which a call is checked for its `maxAge` while its response does not end. */
 const AGE_CHECK_MS = 1_000;
@@ -79,8 +79,8 @@ export class CallRun {
   onOutput: ((lines: readonly string[] | undefined) => void) | undefined;
   readonly #context: CallsContext;
   readonly #isPatient: Patience = () => this.#ending !== 'aborted';
-  #claim: CallHead | undefined;
-  #claimedMs = 0;
+  #acquisition: CallHead | undefined;
+  #acquiredMs = 0;
   #timeoutMs = 0;
   #isClaiming = false;
   #ending: 'withdrawn' | 'interrupted' | 'aborted' | undefined;
@@ -96,18 +96,18 @@ export class CallRun {
 
   /** The sequence number of the call's latest record that this run knows. */
   get seq(): number {
-    return this.#claim?.seq ?? this.assigned.seq;
+    return this.#acquisition?.seq ?? this.assigned.seq;
   }
 
-  /** The time until the attempt reaches the function's timeout. It is 0 before the claim has begun. */
+  /** The time until the attempt reaches the function's timeout. It is 0 before the acquisition has begun. */
   get leftMs(): number {
-    if (this.#claim === undefined) return this.#isClaiming ? this.#timeoutMs : 0;
-    return this.#claimedMs + this.#timeoutMs - this.#context.clock.wall();
+    if (this.#acquisition === undefined) return this.#isClaiming ? this.#timeoutMs : 0;
+    return this.#acquiredMs + this.#timeoutMs - this.#context.clock.wall();
   }
 
   /** Keeps the call from starting. If it has started, it continues. */
   withdraw(): void {
-    if (this.#claim === undefined && !this.#isClaiming) this.#end('withdrawn');
+    if (this.#acquisition === undefined && !this.#isClaiming) this.#end('withdrawn');
   }
 
   /** Breaks the attempt off, and returns the call to the queue. */
@@ -116,8 +116,8 @@ export class CallRun {
   }
 
   /**
-   * Stops the run, because the call has ended or runs elsewhere. A claim in flight is left to the store's
-   * compare-and-set.
+   * Stops the run, because the call has ended or runs elsewhere. An acquisition in flight is left to the
+   * store's compare-and-set.
    */
   abort(): void {
     if (!this.#isClaiming) this.#end('aborted');
@@ -149,9 +149,9 @@ export class CallRun {
       this.#invoke(head, request, able);
     });
     this.#drain?.cancel();
-    if (this.#claim === undefined || this.#ending === 'aborted') return 'dropped';
+    if (this.#acquisition === undefined || this.#ending === 'aborted') return 'dropped';
     const nowMs = clock.wall();
-    const attempted = withAttempt(this.#claim, outcome, this.#claimedMs, nowMs);
+    const attempted = withAttempt(this.#acquisition, outcome, this.#acquiredMs, nowMs);
     const next = afterAttempt(attempted, outcome, this.#policy(), { nowMs, fraction: random.float() });
     const output =
       next.state === 'failed' && this.#context.link.heardLately ? await this.#output(head) : undefined;
@@ -182,7 +182,7 @@ export class CallRun {
       id,
       sandbox: deliveryOf(this.#observed?.sends ?? []).sandbox,
       // The period must not reach back to the previous attempt.
-      fromMs: Math.max(this.#claimedMs - CLOCK_SLACK_MS, (startedMs + durationMs + this.#claimedMs) / 2),
+      fromMs: Math.max(this.#acquiredMs - CLOCK_SLACK_MS, (startedMs + durationMs + this.#acquiredMs) / 2),
       toMs: clock.wall() + CLOCK_SLACK_MS,
     };
     link.tell(
@@ -279,8 +279,8 @@ export class CallRun {
       affinity: undefined,
       onRerouted: () => this.#settle(NO_CAPACITY),
       holds: (resume) => {
-        if (this.#claim !== undefined) return false;
-        void this.#claimAndSend(head, stored, revision, resume);
+        if (this.#acquisition !== undefined) return false;
+        void this.#acquireAndSend(head, stored, revision, resume);
         return true;
       },
     });
@@ -302,10 +302,10 @@ export class CallRun {
   }
 
   /**
-   * Writes the claim, and then has the request sent (RU1). `resume` sends it, or frees its slot if the
+   * Writes the acquisition, and then has the request sent (RU1). `resume` sends it, or frees its slot if the
    * invocation was left.
    */
-  async #claimAndSend(
+  async #acquireAndSend(
     head: CallHead,
     request: CallRequest,
     revision: RoutedRevision,
@@ -322,13 +322,13 @@ export class CallRun {
     const timer = clock.after(SLOT_MS, freeSlot);
     this.#isClaiming = true;
     const written = await records
-      .write(claimed(head, config.id), { request }, this.#isPatient)
+      .write(acquired(head, config.id), { request }, this.#isPatient)
       .catch(() => undefined);
     this.#isClaiming = false;
     timer.cancel();
-    if (written?.kind === 'written') this.#claim = written.head;
-    this.#claimedMs = clock.wall();
-    if (this.#claim === undefined || this.#ending !== undefined) {
+    if (written?.kind === 'written') this.#acquisition = written.head;
+    this.#acquiredMs = clock.wall();
+    if (this.#acquisition === undefined || this.#ending !== undefined) {
       freeSlot();
       this.#settle(NO_CAPACITY);
     } else if (hasSlot) resume();

@@ -43,7 +43,7 @@ export class Runner {
     this.#isAsked = true;
     for (const id of aborted) {
       const run = this.#runs.get(id);
-      // A run whose claim is later than the records that the leader has seen is not aborted.
+      // A run whose acquisition is later than the records that the leader has seen is not aborted.
       if (run !== undefined && run.seq <= backlogs.seq) run.abort();
     }
     for (const call of assigned) this.#begin(call);

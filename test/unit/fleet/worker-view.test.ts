@@ -128,13 +128,13 @@ describe('a hello', () => {
     view.merge(heartbeat(9, 10, [status('s-1', 10)], { seq: 2 }));
     expect(view.isKnown).toBe(false);
     view.merge({ kind: 'hello', heartbeat: heartbeat(9, 9, [], { seq: 1 }), counts, artifacts: [] });
-    expect([view.isKnown, view.claimed(revisionId(7))]).toEqual([true, 4]);
+    expect([view.isKnown, view.countOf(revisionId(7))]).toEqual([true, 4]);
   });
 
   it('is evidence of scale until the inventory is here', () => {
     const counts = [{ revision: revisionId(7), starting: 1, ready: 3 }];
     view.merge({ kind: 'hello', heartbeat: heartbeat(9, 9), counts, artifacts: [] });
-    expect([view.claimed(revisionId(7)), view.claimed(revisionId(8))]).toEqual([4, 0]);
+    expect([view.countOf(revisionId(7)), view.countOf(revisionId(8))]).toEqual([4, 0]);
     expect(view.hasInventory).toBe(false);
   });
 });

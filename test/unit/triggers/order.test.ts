@@ -4,7 +4,7 @@ import { PendingMessages } from '../../../src/control-plane/triggers/pending-mes
 import { CallScheduler } from '../../../src/core/calls/scheduler.ts';
 import {
   afterAttempt,
-  claimed,
+  acquired,
   submitted,
   type AttemptOutcome,
 } from '../../../src/core/calls/transitions.ts';
@@ -96,7 +96,7 @@ it.each<[string, number, AttemptOutcome, number]>([
   scheduler.rollCall([plane]);
   scheduler.report(plane, { round: 1, held: [], dropped: [], awaited: [], isStopping: false }, 0);
   const callOf = (n: number) => submitted({ id: `1-${`${n}`.repeat(32)}`, name, dueMs: n, bytes: 0 }, n);
-  const returned = afterAttempt(claimed(callOf(1), plane), outcome, asyncPolicy(), {
+  const returned = afterAttempt(acquired(callOf(1), plane), outcome, asyncPolicy(), {
     nowMs: 10,
     fraction: 0,
   });

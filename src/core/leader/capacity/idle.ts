@@ -8,18 +8,18 @@
  * file that they name.
  *
  *   ID1  A revision keeps its minimum, and a sandbox for each request that it has. During a rollout it keeps
- *        all, unless that rollout is stalled (sandboxes/stalled.ts) or itself waits for room. Without that exception,
- *        a full worker whose functions were all deployed again would never change.
+ *        all, unless that rollout is stalled (sandboxes/stalled.ts) or itself waits for room. Without that
+ *        exception, a full worker whose functions were all deployed again would never change.
  *   ID2  The sandboxes that have been idle longest go first, and only if the taker then fits on their worker
  *        or in their quota (victims.ts).
  *   ID3  A giver forgets its past load, because its average would start the sandbox again (make-room.ts).
- *   ID4  A sandbox that was used lately goes only after the request has waited for 250 ms (claims.ts).
+ *   ID4  A sandbox that was used lately goes only after the request has waited for 250 ms (seek-room.ts).
  *        Otherwise functions in light use would evict each other at every request.
  *   ID5  A taker that has sandboxes takes none that the giver would soon take back. For asynchronous calls,
  *        it takes none that was used lately. A giver in use keeps its last one. A giver for which busy
  *        sandboxes were stopped in the last minute keeps as many as the taker has.
  *   ID6  The first sandbox of a rollout may take idle ones without a waiting request, because its requests
- *        still go to the previous revision. So may the sandboxes of a minimum (claims.ts).
+ *        still go to the previous revision. So may the sandboxes of a minimum (seek-room.ts).
  *   ID7  Idle sandboxes also stop when their host is short of memory (full-host.ts). The last one of a
  *        revision in use stays, because its next request would start it again.
  *   ID8  Any other start takes only the idle sandboxes that the default grace period alone keeps (kept.ts).
@@ -69,7 +69,8 @@ export function spareOf(s: LeaderState, node: RevisionNode | undefined, takerHas
   const needed =
     load > 0 ? Math.max(Math.ceil(load / Math.min(1, capacityOf(spec).target)), spec.scaling.activation) : 0;
   const isInUse = s.nowMs - node.busyMs < LATELY_MS;
-  const share = s.nowMs - node.claims.preemptedMs < WON_MS ? takerHas : Math.min(takerHas, isInUse ? 1 : 0);
+  const share =
+    s.nowMs - node.roomAttempts.preemptedMs < WON_MS ? takerHas : Math.min(takerHas, isInUse ? 1 : 0);
   const kept = Math.max(min, rolloutFloor, irreplaceable, needed - finishing, share);
   return Math.max(0, ready - kept);
 }

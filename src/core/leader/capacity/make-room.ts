@@ -1,7 +1,8 @@
 /**
- * Stops sandboxes to make room. A caller states a need (needs.ts): room for a revision's start (claims.ts),
- * for the test start of a deployment, for a command, or on a host that is short of memory. `makeRoom` has
- * victims.ts choose the sandboxes that give way, and withdraws them with an event that explains why.
+ * Stops sandboxes to make room. A caller states a need (needs.ts): room for a revision's start
+ * (seek-room.ts), for the test start of a deployment, for a command, or on a host that is short of memory.
+ * `makeRoom` has victims.ts choose the sandboxes that give way, and withdraws them with an event that
+ * explains why.
  *
  * The room is not free when the call returns. A victim ends like any other sandbox: it gets no new requests,
  * finishes those that it has, and then exits or is paused. So a waiting request is served only if that

@@ -3,7 +3,7 @@
  *
  * A need is a request for room that is not free: for one start on full workers or in a full quota, or for a
  * host that is short of memory. Its kind says how urgent it is. A rank is a kind of sandbox that can be
- * stopped for it, a victim. claims.ts states the needs of revisions. The others come from trials (the test
+ * stopped for it, a victim. seek-room.ts states the needs of revisions. The others come from trials (the test
  * starts of deployments), tasks (sandboxes that run a command), full-host.ts and last-sandbox.ts.
  *
  * victims.ts tries the ranks of the need's row from left to right, and takes the first that gives enough room

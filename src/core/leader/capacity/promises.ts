@@ -4,7 +4,7 @@
  * Kubernetes does the same with a nominated pod.
  *
  * A promise counts as allocated in its pool, which is a worker or a quota, so no other start fits there.
- * claims.ts and last-sandbox.ts make promises. scaling/starting.ts redeems one when it starts the sandbox,
+ * seek-room.ts and last-sandbox.ts make promises. scaling/starting.ts redeems one when it starts the sandbox,
  * and the leader's tick ends those that are no longer needed. Promises are not stored, so a new leader
  * decides again.
  */
@@ -19,29 +19,33 @@ import {
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 
-/** Reserves room for one start of the revision in the pool of the claim. */
-export function promiseRoom(s: LeaderState, node: RevisionNode, claim: Preemption): void {
-  edit(s.capacity).preemptions.set(node, [...(s.capacity.preemptions.get(node) ?? []), claim]);
-  promise(claim, 1);
+/** Reserves room for one start of the revision in the pool of the preemption. */
+export function promiseRoom(s: LeaderState, node: RevisionNode, preemption: Preemption): void {
+  edit(s.capacity).preemptions.set(node, [...(s.capacity.preemptions.get(node) ?? []), preemption]);
+  promise(preemption, 1);
 }
 
 /** Returns the revision's open promises in this quota, or without a quota those on workers. */
 export function promisesTo(s: LeaderState, node: RevisionNode, quota: QuotaNode | undefined): Preemption[] {
   const all = s.capacity.preemptions.get(node) ?? [];
-  return all.filter((claim) => (quota === undefined ? isOnWorker(claim) : claim.pool === quota));
+  return all.filter((preemption) =>
+    quota === undefined ? isOnWorker(preemption) : preemption.pool === quota,
+  );
 }
 
-const isOnWorker = (claim: Preemption): claim is Preemption & { readonly pool: WorkerNode } =>
-  claim.pool instanceof WorkerNode;
+const isOnWorker = (preemption: Preemption): preemption is Preemption & { readonly pool: WorkerNode } =>
+  preemption.pool instanceof WorkerNode;
 
 /**
  * Redeems a promise whose room is free now.
  * @returns the worker on which the caller must start the sandbox, or undefined if there is no such promise
  */
 export function takePromisedRoom(s: LeaderState, node: RevisionNode): WorkerNode | undefined {
-  const claims = s.capacity.preemptions.get(node);
-  if (claims === undefined) return undefined;
-  const free = claims.filter(isOnWorker).filter(({ pool, request }) => pool.wouldFit(request, pool.used));
+  const preemptions = s.capacity.preemptions.get(node);
+  if (preemptions === undefined) return undefined;
+  const free = preemptions
+    .filter(isOnWorker)
+    .filter(({ pool, request }) => pool.wouldFit(request, pool.used));
   return takeOneOf(s, node, free)?.pool;
 }
 
@@ -51,19 +55,19 @@ export function takePromisedQuota(s: LeaderState, node: RevisionNode): void {
     takeOneOf(s, node, s.capacity.preemptions.get(node)?.filter(({ pool }) => pool === quota) ?? []);
 }
 
-function takeOneOf<Claim extends Preemption>(
+function takeOneOf<Promised extends Preemption>(
   s: LeaderState,
   node: RevisionNode,
-  free: readonly Claim[],
-): Claim | undefined {
-  const claim = free.find(({ sandboxes }) => haveExited(s, sandboxes)) ?? free[0];
-  if (claim === undefined) return undefined;
+  free: readonly Promised[],
+): Promised | undefined {
+  const preemption = free.find(({ sandboxes }) => haveExited(s, sandboxes)) ?? free[0];
+  if (preemption === undefined) return undefined;
   edit(s.capacity).preemptions.set(
     node,
-    s.capacity.preemptions.get(node)?.filter((other) => other !== claim) ?? [],
+    s.capacity.preemptions.get(node)?.filter((other) => other !== preemption) ?? [],
   );
-  promise(claim, -1);
-  return claim;
+  promise(preemption, -1);
+  return preemption;
 }
 
 function promise({ pool, request }: Preemption, times: 1 | -1): void {
@@ -76,13 +80,13 @@ function promise({ pool, request }: Preemption, times: 1 | -1): void {
  * that decision.
  */
 export function endPromises(s: LeaderState): void {
-  for (const [node, claims] of s.capacity.preemptions) {
+  for (const [node, preemptions] of s.capacity.preemptions) {
     if (s.scaling.postponed.has(node.id) || s.agenda.arrived.has(node.id)) continue;
     const isWaiting = s.revisions.peek(node.id) === node && node.obstacle?.kind === 'room';
-    const open = claims.filter(
+    const open = preemptions.filter(
       ({ sandboxes }) => isWaiting && sandboxes.every(isEnding) && !haveExited(s, sandboxes),
     );
-    for (const claim of claims) if (!open.includes(claim)) promise(claim, -1);
+    for (const preemption of preemptions) if (!open.includes(preemption)) promise(preemption, -1);
     if (open.length === 0) edit(s.capacity).preemptions.delete(node);
     else edit(s.capacity).preemptions.set(node, open);
   }

@@ -3,9 +3,9 @@
  * sandboxes, memory and CPU of all functions whose names begin with its prefix, and a function may be under
  * several. The limits are replicated, but the use is not: the leader counts it from its records of sandboxes.
  *
- * Every start first asks `quotaLack`. If the quota is full, claims.ts makes room in it as on a full worker.
- * The leader's tick calls `trimQuotas`, which withdraws sandboxes while a quota is exceeded. That happens
- * when it was lowered, after the exceptions below, or when a worker that counted as dead returns.
+ * Every start first asks `quotaLack`. If the quota is full, seek-room.ts makes room in it as on a full
+ * worker. The leader's tick calls `trimQuotas`, which withdraws sandboxes while a quota is exceeded. That
+ * happens when it was lowered, after the exceptions below, or when a worker that counted as dead returns.
  *
  *   QT1  A sandbox counts from its create command until it has exited or is paused. It starts only if all
  *        quotas of its function have room.

@@ -16,18 +16,20 @@ import { victimsOf } from './make-room.ts';
 import { isRoomToCome } from './successors.ts';
 
 /**
- * How long a start waits for other room. `usual` is longer than the half second after which claims.ts takes
- * busy sandboxes. `whileWithdrawing` applies while withdrawn sandboxes finish their requests.
+ * How long a start waits for other room. `usual` is longer than the half second after which seek-room.ts
+ * takes busy sandboxes. `whileWithdrawing` applies while withdrawn sandboxes finish their requests.
  */
 const PATIENCE_MS = { usual: 750, whileWithdrawing: 3_000 } as const;
-/** A revision that lacks room is decided several times a second. After a longer pause, its wait begins again. */
+/**
+ * A revision that lacks room is decided several times a second. After a longer pause, its wait begins again.
+ */
 const LACK_ENDS_MS = 1_000;
 
 /** Records that an essential start has found no room. @returns for how long it has found none */
-export function noteLack(s: LeaderState, { claims }: RevisionNode): number {
-  const isLasting = claims.lack !== undefined && s.nowMs - claims.lack.seenMs < LACK_ENDS_MS;
-  const sinceMs = isLasting ? claims.lack.sinceMs : s.nowMs;
-  edit(claims).lack = { sinceMs, seenMs: s.nowMs };
+export function noteLack(s: LeaderState, { roomAttempts }: RevisionNode): number {
+  const isLasting = roomAttempts.lack !== undefined && s.nowMs - roomAttempts.lack.seenMs < LACK_ENDS_MS;
+  const sinceMs = isLasting ? roomAttempts.lack.sinceMs : s.nowMs;
+  edit(roomAttempts).lack = { sinceMs, seenMs: s.nowMs };
   return s.nowMs - sinceMs;
 }
 
@@ -46,7 +48,7 @@ export function mayUseReserve(s: LeaderState, node: RevisionNode): boolean {
   // reconstruction.
   if (ready + starting >= kept || !s.isReconstructed) return true;
   const lackedMs = noteLack(s, node);
-  const isEvicting = node.claims.evictions.some(({ sandboxes }) =>
+  const isEvicting = node.roomAttempts.evictions.some(({ sandboxes }) =>
     sandboxes.some(({ id }) => s.sandboxes.placed.has(id)),
   );
   if (isEvicting || s.capacity.preemptions.has(node) || isRoomToCome(s, node))

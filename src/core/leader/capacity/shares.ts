@@ -1,20 +1,20 @@
 /**
- * The arithmetic of fair shares, for when there is not enough room for all busy revisions. claims.ts asks how
- * many sandboxes a waiting revision, the taker, may claim. ranks.ts asks how many another revision, the
+ * The arithmetic of fair shares, for when there is not enough room for all busy revisions. seek-room.ts asks
+ * how many sandboxes a waiting revision, the taker, may take. ranks.ts asks how many another revision, the
  * giver, must give up for it. The rules count sandboxes, whatever their sizes, so they hold for workers and
  * quotas alike.
  *
  *   SH1  A revision keeps its minimum, and one sandbox at least.
- *   SH2  A revision claims its first sandbox for any waiting request. It claims further ones only as far as
+ *   SH2  A revision takes its first sandbox for any waiting request. It takes further ones only as far as
  *        its synchronous requests need them, because asynchronous calls can wait.
  *   SH3  Sandboxes that a revision's synchronous requests do not need, such as those of a backlog of calls,
  *        go first.
- *   SH4  Beyond those, the giver keeps at least as many as the taker gets. So the giver cannot claim them
+ *   SH4  Beyond those, the giver keeps at least as many as the taker gets. So the giver cannot take them
  *        back, and the two do not take from each other for ever.
  *
  * A quota may be small, and stay full for good. So there the rules go further:
  *
- *   SH5  Load claims its share even if no request is queued, and a backlog claims an equal share of the
+ *   SH5  Load takes its share even if no request is queued, and a backlog takes an equal share of the
  *        sandboxes that no synchronous request needs.
  *   SH6  A minimum takes any sandbox above another minimum, because deployments are refused unless all
  *        minimums fit.
@@ -44,7 +44,7 @@ export function holdingOf(node: RevisionNode, ready: number): Holding {
 
 /**
  * Returns how many sandboxes the giver must give up at most (SH3, SH4).
- * @param takerHas the taker's sandboxes, including the one that it claims
+ * @param takerHas the taker's sandboxes, including the one that it takes
  */
 export function yieldOf({ ready, kept, needed }: Holding, takerHas: number): number {
   return Math.max(0, ready - Math.min(needed, Math.max(kept, takerHas)));
@@ -56,15 +56,15 @@ export function compareGivers(a: Holding, b: Holding): number {
 }
 
 /**
- * Returns how many further sandboxes a revision may claim on the workers (SH2).
+ * Returns how many further sandboxes a revision may take on the workers (SH2).
  * @param has its ready and starting sandboxes
  */
-export function claimOf(node: RevisionNode, has: number): number {
+export function entitlementOf(node: RevisionNode, has: number): number {
   return Math.max(1, node.requestsSinceMs === undefined ? 0 : neededBy(node)) - has;
 }
 
 /**
- * Like {@link claimOf}, in a quota (SH5).
+ * Like {@link entitlementOf}, in a quota (SH5).
  * @param kind `calls` counts its asynchronous calls too
  */
 export function shareOf(node: RevisionNode, has: number, kind: 'requests' | 'calls'): number {

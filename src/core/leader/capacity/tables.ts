@@ -4,7 +4,7 @@
  *
  * When a start fits on no worker or not into its quota, scaling, trials and tasks call this folder. It
  * chooses other sandboxes to stop, and keeps the capacity that they free, the room, for that start. To follow
- * that, begin with needs.ts, then read claims.ts and victims.ts. Only the limits of the quotas are
+ * that, begin with needs.ts, then read seek-room.ts and victims.ts. Only the limits of the quotas are
  * replicated. A new leader computes everything else again.
  */
 import type { FunctionUid } from '../../../lib/ids.ts';

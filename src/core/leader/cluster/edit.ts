@@ -18,7 +18,7 @@ export function edit(
   | 'view'
   | 'session'
   | 'state'
-  | 'claimed'
+  | 'countedRoom'
   | 'heardMs'
   | 'hiddenUntilMs'
   | 'heard'

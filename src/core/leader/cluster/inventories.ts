@@ -60,7 +60,7 @@ function hasLoad(s: LeaderState, { view }: WorkerNode): boolean {
 
 /** Moves the revision's workers to the front of the queue (IW2). Call this when the revision gets load. */
 export function hastenInventories(s: LeaderState, revision: RevisionId): void {
-  for (const node of s.cluster.claims.of(revision))
+  for (const node of s.cluster.counted.of(revision))
     if (s.cluster.wantedInventories.has(node)) edit(s.cluster).urgentInventories.add(node);
 }
 

@@ -3,8 +3,8 @@
  * sandboxes. A new leader has no list of workers: ../reconstruction.ts calls `workerNode` to add one when it
  * first reports, or when a data plane names it. The roster (`s.cluster.roster`) has those that have reported.
  *
- * A worker's first report has only its number of sandboxes for each revision, its claims. workers.ts calls
- * `updateClaims` after each report, which turns them into used room, so that placement can begin before the
+ * A worker's first report has only its number of sandboxes for each revision, its counts. workers.ts calls
+ * `updateCounts` after each report, which turns them into used room, so that placement can begin before the
  * inventory, the full list, arrives. The file also has a few helpers on these records for other files.
  */
 import type { WorkerId } from '../../../lib/ids.ts';
@@ -36,28 +36,28 @@ export function isAwaitingWorkers(s: LeaderState): boolean {
 }
 
 /**
- * Computes the room that the worker claims to use. Without it, a new leader would take a full worker for an
- * empty one.
+ * Computes the room that the worker uses according to its counts. Without it, a new leader would take a full
+ * worker for an empty one.
  */
-export function updateClaims(s: LeaderState, worker: WorkerNode): void {
-  if (!edit(s.cluster).claims.update(worker)) return;
+export function updateCounts(s: LeaderState, worker: WorkerNode): void {
+  if (!edit(s.cluster).counted.update(worker)) return;
   const { hasInventory, counts } = worker.view;
-  edit(worker).claimed = undefined;
+  edit(worker).countedRoom = undefined;
   if (hasInventory || counts.length === 0) return;
-  const claimed = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
+  const countedRoom = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
   for (const { revision, starting, ready } of counts) {
     const resources = s.revisions.get(revision)?.spec.sandbox.resources ?? NO_RESOURCES;
-    take(claimed, resources, starting + ready);
+    take(countedRoom, resources, starting + ready);
   }
-  // Add the sandboxes that this leader has just created. If the claims include them, they count twice until
+  // Add the sandboxes that this leader has just created. If the counts include them, they count twice until
   // the inventory arrives.
-  for (const placed of worker.unseen.keys()) take(claimed, placed.resources, 1);
-  edit(worker).claimed = claimed;
+  for (const placed of worker.unseen.keys()) take(countedRoom, placed.resources, 1);
+  edit(worker).countedRoom = countedRoom;
 }
 
-/** Adds a sandbox that the leader creates now to the room that the worker claims. */
-export function claimCreated(worker: WorkerNode, resources: ResourceSpec): void {
-  if (worker.claimed !== undefined) take(worker.claimed, resources, 1);
+/** Adds a sandbox that the leader creates now to the room of the worker's counts. */
+export function countCreated(worker: WorkerNode, resources: ResourceSpec): void {
+  if (worker.countedRoom !== undefined) take(worker.countedRoom, resources, 1);
 }
 
 /**

@@ -41,7 +41,7 @@ import { noteDraining } from './drains.ts';
 import { edit } from './edit.ts';
 import { forgetLeft, isListed } from './forgetting.ts';
 import { checkSince } from './reachability.ts';
-import { updateClaims } from './roster.ts';
+import { updateCounts } from './roster.ts';
 import { forgetAll } from './ended-sandboxes.ts';
 
 /** A new leader handles the first reports of up to this many workers at once. With more, they queue. */
@@ -217,7 +217,7 @@ function markDead(s: LeaderState, node: WorkerNode, why: string): void {
   node.session?.giveUp();
   // If it comes back, in this incarnation or another, it is asked for its inventory.
   edit(node).view = new WorkerView(node.id);
-  updateClaims(s, node);
+  updateCounts(s, node);
   edit(s.cluster).holders.update(node);
   noteDraining(s, node);
   hastenRound(s);

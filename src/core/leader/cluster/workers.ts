@@ -25,7 +25,7 @@ import { noteDraining } from './drains.ts';
 import { edit } from './edit.ts';
 import { noteInventory, wantInventory } from './inventories.ts';
 import { noteReturn } from './returns.ts';
-import { refusedEvent, updateClaims } from './roster.ts';
+import { refusedEvent, updateCounts } from './roster.ts';
 import { applyInventory, forgetPending } from './ended-sandboxes.ts';
 import { answerDraining, answerStopping } from './stopping.ts';
 import { noteVolumes } from './volumes.ts';
@@ -63,7 +63,7 @@ export function mergeReport(
   noteDomains(s, node, result.restarted);
   noteReturn(s, node);
   heard(s, node, isNew);
-  updateClaims(s, node);
+  updateCounts(s, node);
   if (node.view.isKnown) edit(s.cluster).isAnyKnown = true;
   edit(s.cluster).holders.update(node);
   if (heartbeat !== undefined) acknowledge(s, node, heartbeat);

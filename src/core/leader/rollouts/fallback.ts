@@ -19,7 +19,7 @@
  *        gets no first sandbox until they serve or are stuck again. Otherwise data planes would fall back for
  *        no reason.
  *   FB3  If a new revision is stuck, its queued requests count as load of each last good one that has no
- *        endpoint. So that starts, and claims room, like any revision with requests. It also gets its minimum.
+ *        endpoint. So that starts, and seeks room, like any revision with requests. It also gets its minimum.
  *   FB4  A slow start of a rollback or a change of traffic is not stuck, because its command succeeds.
  *   FB5  A failed revision is retried only in free room, and only for as many sandboxes as serve in its place.
  */

@@ -91,10 +91,10 @@ function waitOf(s: LeaderState, node: RevisionNode): RoomWait | undefined {
 }
 
 /** Whether the revision's start has taken so long that its command should not wait for the result. */
-function isSlow(s: LeaderState, { claims, lastPacedMs, placed, spec }: RevisionNode): boolean {
+function isSlow(s: LeaderState, { roomAttempts, lastPacedMs, placed, spec }: RevisionNode): boolean {
   const { startTimeoutMs = USUAL_START_MS } = spec.sandbox;
   const endsSoon = placed.size > 0 && startTimeoutMs <= USUAL_START_MS;
-  const beganMs = Math.max(claims.lack?.seenMs ?? Number.NEGATIVE_INFINITY, lastPacedMs);
+  const beganMs = Math.max(roomAttempts.lack?.seenMs ?? Number.NEGATIVE_INFINITY, lastPacedMs);
   return s.nowMs - beganMs >= (endsSoon ? startTimeoutMs + REPORT_MS : SLOW_MS);
 }
 

@@ -31,12 +31,12 @@ export function scaleOf(s: LeaderState, node: RevisionNode): CurrentScale {
     else if (placed.state === 'pending' || placed.state === 'starting') starting++;
   }
   if (s.isReconstructed) return { ready, starting };
-  const claimants = s.cluster.claims.of(node.id);
-  if (claimants.length === 0) return { ready, starting };
+  const reporters = s.cluster.counted.of(node.id);
+  if (reporters.length === 0) return { ready, starting };
   const known = new Map<WorkerNode, number>();
   for (const { worker } of node.placed) known.set(worker, (known.get(worker) ?? 0) + 1);
-  for (const worker of claimants)
-    ready += Math.max(0, worker.view.claimed(node.id) - (known.get(worker) ?? 0));
+  for (const worker of reporters)
+    ready += Math.max(0, worker.view.countOf(node.id) - (known.get(worker) ?? 0));
   return { ready, starting };
 }
 

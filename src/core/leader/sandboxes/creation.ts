@@ -11,7 +11,7 @@ import { revisionId, type SandboxId } from '../../../lib/ids.ts';
 import type { CreateSandbox } from '../../model/command.ts';
 import type { Task } from '../../model/task.ts';
 import { sourcesFor } from '../cluster/code-sources.ts';
-import { claimCreated } from '../cluster/roster.ts';
+import { countCreated } from '../cluster/roster.ts';
 import type { Placed, PlacedTask, RevisionNode, Sandbox, WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
@@ -103,7 +103,7 @@ export function createSandbox(
   // An unmeasured start counts with its reservation, so that a guess does not hold back many small functions.
   if (worker.view.readings.room !== undefined) worker.hostStarts.add(placed, sizeMiB ?? resources.memoryMiB);
   edit(worker).unseen.set(placed, { seq, version: undefined });
-  claimCreated(worker, resources);
+  countCreated(worker, resources);
   return placed;
 }
 

@@ -125,7 +125,7 @@ function appoint(s: LeaderState, dataPlane: DataPlaneNode, node: RevisionNode): 
  * Accepts a data plane as the owner of the revisions that it reports as its own, unless they have an owner
  * (OW3).
  */
-export function acceptClaims(s: LeaderState, dataPlane: DataPlaneNode): void {
+export function acceptOwnership(s: LeaderState, dataPlane: DataPlaneNode): void {
   for (const id of dataPlane.owned) {
     const node = s.revisions.get(id);
     if (node?.isLimited !== true) continue;

@@ -2,7 +2,7 @@
  * Turns the reports of data planes into a revision's load: the number of its requests that are in flight or
  * queued. Each data plane knows only its own requests, so this file adds them up, and passes the sum to the
  * revision's autoscaler. It also records since when requests have been queued: in a full cluster, a longer
- * wait may stop busier sandboxes of other functions (capacity/claims.ts).
+ * wait may stop busier sandboxes of other functions (capacity/seek-room.ts).
  *
  * cluster/data-planes.ts calls `observe` for each revision in a report, or in the message that a data plane
  * sends when a request finds no sandbox. If there are more requests than sandboxes, the revision is decided

@@ -4,7 +4,7 @@
  * connection and soon times out, while an asynchronous call can wait in its queue.
  *
  * evaluate.ts calls `decideThoseAhead` before it decides a revision, which first decides the waiting
- * revisions with a better claim. It calls `noteWaiting` afterwards, which keeps the two lists of waiting
+ * revisions with a better right. It calls `noteWaiting` afterwards, which keeps the two lists of waiting
  * revisions.
  *
  *   PQ1  A revision that a synchronous caller waits for goes before those that have only queued calls.

@@ -9,12 +9,13 @@
  * if other functions are blocked in calls to this one.
  *
  * The result is the new sandbox, or a `Lack` that names the missing room, or undefined if the start has to
- * wait for something else. After a lack, `claim` stops other sandboxes, and a later decision uses their room.
+ * wait for something else. After a lack, `seekMissingRoom` stops other sandboxes, and a later decision uses
+ * their room.
  */
 import type { FunctionName } from '../../../lib/ids.ts';
 import type { SandboxOwner } from '../../model/sandbox.ts';
 import { blockedBy, mayExceed, workerToExceed } from '../capacity/chains.ts';
-import { claimRoom, type Shortage } from '../capacity/claims.ts';
+import { seekRoom, type Shortage } from '../capacity/seek-room.ts';
 import { yieldToRollout } from '../capacity/last-sandbox.ts';
 import { takePromisedQuota, takePromisedRoom } from '../capacity/promises.ts';
 import { quotaLack } from '../capacity/quotas.ts';
@@ -57,7 +58,7 @@ export function start(
   const started = tryStart(s, node, urgency, chosen, owner);
   if (started === undefined || !('why' in started) || isGivingRoom(s, node)) return started;
   const staying = [...node.placed].filter((placed) => !isEnding(placed) && !isToMove(s, placed));
-  claim(s, node, started, node.desired - staying.length, 'start');
+  seekMissingRoom(s, node, started, node.desired - staying.length, 'start');
   return started;
 }
 
@@ -66,7 +67,7 @@ export function start(
  * own last sandbox may (capacity/last-sandbox.ts).
  * @param atMost limits which sandboxes may stop (capacity/needs.ts)
  */
-export function claim(
+export function seekMissingRoom(
   s: LeaderState,
   node: RevisionNode,
   { quota }: Lack,
@@ -79,7 +80,7 @@ export function claim(
     if (isServed || node.queuedSinceMs === undefined) return;
   }
   const starts = claimableOf(s, node, missing);
-  const victims = claimRoom(s, node, { request: roomRequestOf(s, node), quota, starts, atMost });
+  const victims = seekRoom(s, node, { request: roomRequestOf(s, node), quota, starts, atMost });
   if (quota !== undefined) return;
   const yielding = victims.length === 0 ? yieldToRollout(s, node) : undefined;
   noteRoomGiven(s, node, yielding === undefined ? victims : [yielding]);

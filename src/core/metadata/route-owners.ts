@@ -31,7 +31,7 @@ class HostUsers {
   }
 }
 
-export class RouteClaims {
+export class RouteOwners {
   prefixRule: PrefixRule = prefixRuleAt(0);
   readonly #owners = new Map<string, FunctionName>();
   readonly #users = new HostUsers();
@@ -61,7 +61,7 @@ export class RouteClaims {
   /**
    * Returns why a function may not have `wanted` instead of the routes that it `has`, or undefined if it may.
    */
-  refusal({ name, has, wanted, prefix }: Claim, maxRoutes: number): RouteRefusal | undefined {
+  refusal({ name, has, wanted, prefix }: RouteChange, maxRoutes: number): RouteRefusal | undefined {
     const openHosts = new Set<string>();
     for (const route of wanted) {
       const pattern = patternOf(route);
@@ -87,7 +87,7 @@ export class RouteClaims {
   }
 }
 
-interface Claim {
+interface RouteChange {
   readonly name: FunctionName;
   readonly has: readonly HostRoute[];
   readonly wanted: readonly HostRoute[];

@@ -72,8 +72,15 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
     drop();
     throw error;
   }
-  const claim = { kind: 'claim-task', requestId, name, digest: hashLane(content), sandbox, worker } as const;
-  const outcome = await replica.commit({ ...claim, ...(release && { release }) }, by);
+  const claimTask = {
+    kind: 'claim-task',
+    requestId,
+    name,
+    digest: hashLane(content),
+    sandbox,
+    worker,
+  } as const;
+  const outcome = await replica.commit({ ...claimTask, ...(release && { release }) }, by);
   if (outcome.kind !== 'claimed' || outcome.sandbox !== sandbox) drop();
   if (outcome.kind === 'out-of-order')
     throw new BatonError('conflict', `another release command of ${name} has begun`, {

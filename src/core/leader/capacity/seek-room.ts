@@ -1,6 +1,6 @@
 /**
  * Stops other sandboxes, the victims, for a revision whose starts do not fit on any worker, or in a quota (a
- * limit that several functions share). Each decision about the revision's scale calls `claimRoom` for as long
+ * limit that several functions share). Each decision about the revision's scale calls `seekRoom` for as long
  * as room is lacking, and gets the victims.
  *
  * This file decides how urgent each missing start is, and describes that as a `Need` (needs.ts). Any start
@@ -10,14 +10,14 @@
  * queue.
  *
  * make-room.ts chooses the victims for a need, idle ones first, and stops them. They take time to exit, so
- * the revision remembers the room that is on its way, and does not claim it again at the next decision.
+ * the revision remembers the room that is on its way, and does not seek it again at the next decision.
  *
  *   PR1  Nothing is taken during reconstruction, when a new leader does not know all sandboxes and loads yet.
  *        No busy sandbox is taken from a function in a rollout, which is changing its revisions.
  *   PR2  No busy sandbox goes while idle victims of this revision are still exiting.
  *   PR3  The room of busy sandboxes is promised to the waiting revision: no other start may use it
  *        (promises.ts). Their own revision still has load, and would otherwise take it back.
- *   PR4  A victim with a long request exits late. So a revision without any sandbox claims a further one each
+ *   PR4  A victim with a long request exits late. So a revision without any sandbox takes a further one each
  *        second, and uses the first room that is free. While one is exiting, further surplus sandboxes are
  *        spared for most of `queueTimeout`, because each of them would lose its streams at once.
  *   PR5  No busy sandbox stops for requests that have queued for less than half a second, because that queue
@@ -36,7 +36,7 @@ import type { Need, NeedKind } from './needs.ts';
 import { haveExited, promiseRoom, promisesTo } from './promises.ts';
 import { takesOver } from './quotas.ts';
 import { RANKS } from './ranks.ts';
-import { claimOf, shareOf } from './shares.ts';
+import { entitlementOf, shareOf } from './shares.ts';
 import { isRoomToCome } from './successors.ts';
 import { noteLoans } from './turns.ts';
 import { MAX_STARTS, type Victims } from './victims.ts';
@@ -68,9 +68,9 @@ interface Entitlement {
  * Withdraws sandboxes until enough room is on its way for the shortage, or nothing more may be taken.
  * @returns the groups of victims that this call has withdrawn
  */
-export function claimRoom(s: LeaderState, node: RevisionNode, shortage: Shortage): Victims[] {
-  const claims = edit(node.claims);
-  claims.evictions = claims.evictions.filter(
+export function seekRoom(s: LeaderState, node: RevisionNode, shortage: Shortage): Victims[] {
+  const roomAttempts = edit(node.roomAttempts);
+  roomAttempts.evictions = roomAttempts.evictions.filter(
     ({ atMs, sandboxes }) => s.nowMs - atMs < EVICTION_MS && !haveExited(s, sandboxes),
   );
   const all: Victims[] = [];
@@ -86,8 +86,8 @@ export function claimRoom(s: LeaderState, node: RevisionNode, shortage: Shortage
     if (rank === 'turn' && shortage.quota === undefined) noteLoans(s, sandboxes);
     if (RANKS[rank].list === 'busy' || rank === 'surplus') {
       promiseRoom(s, node, { atMs: s.nowMs, pool, sandboxes, request });
-      claims.preemptedMs = s.nowMs;
-    } else claims.evictions = [...claims.evictions, { atMs: s.nowMs, starts, sandboxes }];
+      roomAttempts.preemptedMs = s.nowMs;
+    } else roomAttempts.evictions = [...roomAttempts.evictions, { atMs: s.nowMs, starts, sandboxes }];
   }
   return all;
 }
@@ -95,7 +95,7 @@ export function claimRoom(s: LeaderState, node: RevisionNode, shortage: Shortage
 /** Returns the need of the next start that has no room on its way, or undefined if there is no such start. */
 function nextNeed(s: LeaderState, node: RevisionNode, shortage: Shortage): Need | undefined {
   const { request, quota, starts, atMost } = shortage;
-  const coming = node.claims.evictions.reduce((sum, one) => sum + one.starts, 0);
+  const coming = node.roomAttempts.evictions.reduce((sum, one) => sum + one.starts, 0);
   if (coming >= Math.max(1, Math.min(starts, MAX_STARTS))) return undefined;
   const { ready, starting } = scaleOf(s, node);
   const has = ready + starting;
@@ -157,7 +157,7 @@ function lastUseMs(s: LeaderState, node: RevisionNode, has: number): number {
 function entitlementOnWorkers(s: LeaderState, node: RevisionNode, has: number): Entitlement | undefined {
   const sinceMs = has === 0 ? node.queuedSinceMs : node.requestsSinceMs;
   if (sinceMs !== undefined && s.nowMs - sinceMs >= PATIENCE_MS.busy)
-    return { kind: 'requests', sandboxes: claimOf(node, has) };
+    return { kind: 'requests', sandboxes: entitlementOf(node, has) };
   return owedTo(node, has);
 }
 
