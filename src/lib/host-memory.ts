@@ -15,8 +15,8 @@ export const DATA_PLANE_MIB = 128;
 /** Further data planes must fit into the quarter that the worker does not offer. On a replica host of the size above, that is full. */
 export function dataPlanesWithin(hostMiB: number, isReplica: boolean): number {
   if (hostMiB < SMALL_HOST_MIB) return 1;
-  const spareMiB = (hostMiB - SMALL_HOST_MIB) / 4 + neighborsMiB(true) - neighborsMiB(isReplica);
-  return 1 + Math.floor(spareMiB / DATA_PLANE_MIB);
+  const availableMiB = (hostMiB - SMALL_HOST_MIB) / 4 + neighborsMiB(true) - neighborsMiB(isReplica);
+  return 1 + Math.floor(availableMiB / DATA_PLANE_MIB);
 }
 
 /** The default of deploy/run-nats.sh (docs/operate/repairs.md#the-memory-of-nats). */

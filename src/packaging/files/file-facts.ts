@@ -21,7 +21,7 @@ const COARSE_MS = 10;
  * The bytes of facts that stay although this deployment has not used them, because the functions of one
  * directory share their facts.
  */
-const SPARE_BYTES = 1_048_576;
+const EXTRA_BYTES = 1_048_576;
 
 export type FileVersion = Pick<Stats, 'ino' | 'size' | 'mtimeMs' | 'ctimeMs'>;
 
@@ -63,11 +63,11 @@ export class Facts {
   toKeep(): FactList | undefined {
     if (!this.#hasNew) return undefined;
     const kept = [...this.#used];
-    let spareBytes = SPARE_BYTES;
+    let extraBytes = EXTRA_BYTES;
     for (const fact of this.#earlier) {
       if (this.#used.has(fact[0])) continue;
-      spareBytes -= JSON.stringify(fact).length;
-      if (spareBytes < 0) break;
+      extraBytes -= JSON.stringify(fact).length;
+      if (extraBytes < 0) break;
       kept.push(fact);
     }
     return kept;

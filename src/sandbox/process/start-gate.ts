@@ -51,8 +51,8 @@ export class StartGate {
     return this.#queue.begun;
   }
 
-  hasSpareCore(): boolean {
-    return this.#queue.hasSpareCore();
+  hasFreeCore(): boolean {
+    return this.#queue.hasFreeCore();
   }
 
   /** Whether an older sandbox of its revision serves. */

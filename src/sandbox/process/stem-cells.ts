@@ -58,7 +58,7 @@ export interface StemCellOptions {
   readonly shim: string;
   readonly open: () => Promise<Place>;
   /** False: starts need the cores. The end of each calls {@link StemCells.refill}. */
-  readonly hasSpareCore: () => boolean;
+  readonly hasFreeCore: () => boolean;
 }
 
 /** Of a process for one function. Its variables may name its files, which Node reads before the shim runs. */
@@ -128,7 +128,7 @@ export class StemCells {
   }
 
   #growTo(count: number): void {
-    while (this.#booting < BOOTS_AT_ONCE && this.#lacking(count) > 0 && this.#options.hasSpareCore())
+    while (this.#booting < BOOTS_AT_ONCE && this.#lacking(count) > 0 && this.#options.hasFreeCore())
       void this.#add().then((hasBooted) => hasBooted && this.#growTo(count));
   }
 

@@ -132,11 +132,11 @@ describe('the queue of starts', () => {
     const { queue, admit, remove } = queueOf('a1 a2 a3');
     admit();
     remove('a1');
-    expect(queue.hasSpareCore()).toBe(false);
+    expect(queue.hasFreeCore()).toBe(false);
     admit();
-    expect(queue.hasSpareCore()).toBe(false);
+    expect(queue.hasFreeCore()).toBe(false);
     remove('a2');
-    expect(queue.hasSpareCore()).toBe(true);
+    expect(queue.hasFreeCore()).toBe(true);
   });
 });
 

@@ -48,7 +48,7 @@ export function relieveHost(s: LeaderState, host: WorkerNode): void {
     // goes only for a start that the worker has frozen for lack of memory.
     has: hasFrozenStart ? 0 : 1,
     isDeploying: (uid) => deploying.has(uid),
-    isSpared: (placed) => lastMiB >= 0 && isNearlyAlone(placed),
+    isExempt: (placed) => lastMiB >= 0 && isNearlyAlone(placed),
   });
 }
 

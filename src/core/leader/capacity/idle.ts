@@ -1,6 +1,6 @@
 /**
  * Decides how many idle sandboxes a revision can give up when something else needs their room. candidates.ts
- * and ranks.ts call `spareOf` for that number, and `idleSinceMs` for the order. The revision that loses a
+ * and ranks.ts call `evictableOf` for that number, and `idleSinceMs` for the order. The revision that loses a
  * sandbox is the giver, and the one that gets the room is the taker.
  *
  * Data planes report load by revision, and not by sandbox. So "idle" means that the revision has more ready
@@ -45,7 +45,7 @@ const WON_MS = 60_000;
  * Returns the number of sandboxes that a revision can give up as idle (ID1, ID5).
  * @param takerHas the taker's ready and starting sandboxes
  */
-export function spareOf(s: LeaderState, node: RevisionNode | undefined, takerHas: number): number {
+export function evictableOf(s: LeaderState, node: RevisionNode | undefined, takerHas: number): number {
   if (node === undefined || node.queuedSinceMs !== undefined) return 0;
   const isRollout = s.rollouts.open.has(node.record.uid);
   if (

@@ -14,9 +14,9 @@
  *   kept          long idle, and kept only by the default grace period
  *   replaced      of the revision that the waiting one replaces, except its last
  *   idle          without requests, the longest idle first
- *   spare         busy, but no synchronous caller needs it, and it is not its revision's last
- *   backlog       spare, and its revision has asynchronous calls
- *   equal         spare, and its revision keeps at least as many sandboxes as the waiting one gets
+ *   unneeded      busy, but no synchronous caller needs it, and it is not its revision's last
+ *   backlog       unneeded, and its revision has asynchronous calls
+ *   equal         unneeded, and its revision keeps at least as many sandboxes as the waiting one gets
  *   excess        busy, and its revision keeps at least as many sandboxes as the waiting one gets
  *   surplus       scaled away, and still running for long responses or sessions
  *   further       busy, and not its revision's last
@@ -36,7 +36,7 @@ export type RankName =
   | 'idle'
   | 'backlog'
   | 'equal'
-  | 'spare'
+  | 'unneeded'
   | 'excess'
   | 'surplus'
   | 'further'
@@ -65,12 +65,12 @@ export const NEEDS: Readonly<Record<NeedKind, readonly RankName[]>> = {
    * A revision's minimum in a quota. Deployments are refused unless all minimums fit, so it may take any
    * other sandbox.
    */
-  guarantee: ['postponed', 'kept', 'replaced', 'idle', 'spare', 'surplus', 'further', 'last'],
+  guarantee: ['postponed', 'kept', 'replaced', 'idle', 'unneeded', 'surplus', 'further', 'last'],
   /**
    * Requests that have queued for half a second. Asynchronous calls count only if their revision has no
    * sandbox.
    */
-  requests: ['postponed', 'kept', 'replaced', 'idle', 'spare', 'excess', 'surplus', 'turn'],
+  requests: ['postponed', 'kept', 'replaced', 'idle', 'unneeded', 'excess', 'surplus', 'turn'],
   /** A backlog of asynchronous calls in a quota, which may get an equal share. */
   calls: ['postponed', 'kept', 'replaced', 'idle', 'equal', 'surplus'],
   /** A minimum on the workers, or the first sandbox of a deployment, even if no request waits. */
@@ -132,5 +132,5 @@ export interface Need {
   /** Set only for the kind `successor`: the function's ready sandboxes. The first in the list stops last. */
   readonly predecessors?: readonly Placed[];
   /** Selects sandboxes that must not stop for this need. */
-  readonly isSpared?: (placed: Placed) => boolean;
+  readonly isExempt?: (placed: Placed) => boolean;
 }

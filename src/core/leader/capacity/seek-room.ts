@@ -124,7 +124,7 @@ function nextNeed(s: LeaderState, node: RevisionNode, shortage: Shortage): Need 
   const isLate = kind === 'requests' && has === 0 && promised.every(({ atMs }) => s.nowMs - atMs >= LATE_MS);
   if (!isLate) return need;
   const isExiting = promised.some((one) => mayExitInTime(s, node, one));
-  return { isRepeated: true, isSpared: ({ state }) => isExiting && state === 'surplus', ...need, kind };
+  return { isRepeated: true, isExempt: ({ state }) => isExiting && state === 'surplus', ...need, kind };
 }
 
 /** Whether the victims have got SIGTERM, and the revision's requests can still wait for their exit (PR4). */

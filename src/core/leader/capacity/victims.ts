@@ -214,7 +214,7 @@ function mayGo(
   const { includes, mostOf } = RANKS[rank];
   const giver = s.revisions.peek(placed.revision);
   if (giver === undefined || !giver.placed.has(placed) || !includes(s, placed, need)) return false;
-  if (need.isSpared?.(placed) === true) return false;
+  if (need.isExempt?.(placed) === true) return false;
   if (need.predecessors?.includes(placed) !== true && isInGrace(s, placed)) return false;
   const keepsLast =
     rank !== 'postponed' &&

@@ -245,12 +245,13 @@ function replace(
   count: number,
 ): void {
   const isSettled = (one: PlacedTask): boolean => upMs(s, one) >= SETTLED_MS;
-  let spare = alive.filter(isSettled).length - Math.floor(count / 2);
+  let replaceable = alive.filter(isSettled).length - Math.floor(count / 2);
   let hasMoved = alive.length < count;
   for (const placed of alive) {
     const { worker } = placed;
     const outdated = whyOutdated(node, placed, plan);
-    if ((outdated === undefined && !worker.view.draining) || (isSettled(placed) && spare <= 0)) continue;
+    if ((outdated === undefined && !worker.view.draining) || (isSettled(placed) && replaceable <= 0))
+      continue;
     if (outdated === undefined) {
       // Instances leave a drained worker one at a time, because the room elsewhere is not reserved.
       if (hasMoved) continue;
@@ -262,7 +263,7 @@ function replace(
       }
     }
     if (isSettled(placed)) {
-      spare--;
+      replaceable--;
       hostRecordOf(s, node.name).workedOn = worker;
     }
     stopTask(s, placed, outdated ?? `worker ${worker.id} is draining`);

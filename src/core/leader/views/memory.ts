@@ -54,7 +54,7 @@ interface Kept {
 }
 
 /** The memory that the sandboxes of minimums could get if all others stopped. */
-interface Spare {
+interface FreeMemory {
   /** The real memory, by host. Infinite: its workers do not measure it. */
   readonly measured: ReadonlyMap<string, number>;
   /** The memory that can be reserved, by worker. */
@@ -98,10 +98,14 @@ function worstHostLoss(s: LeaderState, isShown: (name: FunctionName) => boolean)
  * Returns the lost host's sandboxes that fit nowhere else, by first fit with the largest first. A function
  * that no other host suits anyway, as because of its volumes, lacks no memory and is left out.
  */
-function homelessAfterLoss(lost: string, kept: readonly Kept[], { measured, reservable }: Spare): Kept[] {
+function homelessAfterLoss(
+  lost: string,
+  kept: readonly Kept[],
+  { measured, reservable }: FreeMemory,
+): Kept[] {
   const taken = new Map<string | WorkerNode, number>();
-  const leftOf = <Key extends string | WorkerNode>(spare: ReadonlyMap<Key, number>, key: Key): number =>
-    (spare.get(key) ?? 0) - (taken.get(key) ?? 0);
+  const leftOf = <Key extends string | WorkerNode>(free: ReadonlyMap<Key, number>, key: Key): number =>
+    (free.get(key) ?? 0) - (taken.get(key) ?? 0);
   const isHomeless = ({ node, placed }: Kept): boolean => {
     const request = fitRequestOf(node);
     let isSuited = false;
