@@ -97,8 +97,8 @@ export function toGrpc(error: unknown): Partial<StatusObject> {
  */
 function shortened(text: string, most: number): string {
   const half = Math.floor(most / 2);
-  const kept = text.length <= most ? text : `${text.slice(0, half)} […] ${text.slice(text.length - half)}`;
-  return kept.replaceAll(/\p{Surrogate}/gu, '');
+  const clipped = text.length <= most ? text : `${text.slice(0, half)} […] ${text.slice(text.length - half)}`;
+  return clipped.replaceAll(/\p{Surrogate}/gu, '');
 }
 
 /** Rebuilds the error that the replica threw. A status without baton's detail comes from gRPC itself. */

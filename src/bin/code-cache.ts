@@ -24,7 +24,7 @@ import { cachedDataVersionTag } from 'node:v8';
 import zlib from 'node:zlib';
 
 /** For each bundle: two releases, each with and without the flags of services, and some spare. */
-const KEPT_FILES = 6;
+const MAX_FILES = 6;
 const CHECKSUM_BYTES = 4;
 const WRITABLE_BY_OTHERS = 0o022;
 
@@ -108,7 +108,7 @@ export class CodeCache {
       .map((name) => join(directory, name))
       .map((path) => ({ path, writtenMs: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
       .toSorted((a, b) => b.writtenMs - a.writtenMs);
-    for (const { path } of files.slice(KEPT_FILES - 1)) rmSync(path, { force: true });
+    for (const { path } of files.slice(MAX_FILES - 1)) rmSync(path, { force: true });
   }
 }
 

@@ -876,7 +876,7 @@ export const limits = {
   /** Data planes on a host. @exceeded Rejected with `invalid-argument`. */
   dataPlanesPerHost: 16,
   /** Time for which a host’s ports stay open without a data plane. @exceeded They close. */
-  keptPortsMs: 15_000,
+  agentPortsMs: 15_000,
   /** Log of a process in a local cluster, or on a host without systemd. @exceeded It is moved to `log.1`. */
   hostLogBytes: 67_108_864,
   /** Duration of an interrupted `baton host upgrade`. @exceeded Other hosts may restart, and the drain of its worker ends. */

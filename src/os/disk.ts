@@ -61,7 +61,7 @@ async function openUnnamed(directory: string): Promise<FileHandle> {
 /** A test allocates a block, which fails on a full disk. It also overwrites and syncs another, which needs no commit of a journal. */
 export class DiskTester {
   readonly #directory: string;
-  #kept: FileHandle | undefined;
+  #openFile: FileHandle | undefined;
   #room: Omit<DiskState, 'failure'> | undefined;
 
   constructor(directory: string) {
@@ -81,8 +81,8 @@ export class DiskTester {
   };
 
   async close(): Promise<void> {
-    await this.#kept?.close().catch(() => undefined);
-    this.#kept = undefined;
+    await this.#openFile?.close().catch(() => undefined);
+    this.#openFile = undefined;
   }
 
   async #allocate(): Promise<void> {
@@ -92,7 +92,7 @@ export class DiskTester {
   }
 
   async #sync(): Promise<void> {
-    const file = (this.#kept ??= await openUnnamed(this.#directory));
+    const file = (this.#openFile ??= await openUnnamed(this.#directory));
     await file.write(BLOCK, 0, BLOCK.length, 0);
     await file.datasync();
   }

@@ -9,7 +9,7 @@ import { lookup } from 'node:dns/promises';
 import type { LookupFunction } from 'node:net';
 
 /** Short, because the address of a host that has left may soon be another's. */
-const KEPT_MS = 5_000;
+const CACHED_MS = 5_000;
 const MOST_NAMES = 10_000;
 
 interface Known {
@@ -46,7 +46,7 @@ export class HostNames {
     const asked: Known = { untilMs: Infinity, addresses: this.#ask(name) };
     this.#known.set(name, asked);
     asked.addresses.then(
-      () => (asked.untilMs = nowMs + KEPT_MS),
+      () => (asked.untilMs = nowMs + CACHED_MS),
       () => this.#known.delete(name),
     );
     return asked.addresses;

@@ -10,7 +10,7 @@ import { BatonError } from '../lib/errors.ts';
 
 /** An annotation of a layer: the SHA-256 of its cuts and of each piece, separated by commas. */
 export const PIECES = 'baton.pieces';
-export const MAX_KEPT_BYTES = 1_048_576;
+export const MAX_RETAINED_BYTES = 1_048_576;
 export const MAX_CUT_BYTES = 65_535;
 const RECORD_BYTES = 6;
 /** Bounds the work of a join. A tar needs at most two records for 512 bytes. */
@@ -22,9 +22,9 @@ export interface Layer {
   readonly annotations?: Readonly<Record<string, string>> | null | undefined;
 }
 
-export function cutRecord(keptBytes: number, cut: Buffer): Buffer {
+export function cutRecord(retainedBytes: number, cut: Buffer): Buffer {
   const record = Buffer.allocUnsafe(RECORD_BYTES + cut.length);
-  record.writeUInt32BE(keptBytes, 0);
+  record.writeUInt32BE(retainedBytes, 0);
   record.writeUInt16BE(cut.length, 4);
   cut.copy(record, RECORD_BYTES);
   return record;
@@ -61,11 +61,11 @@ async function* joined(cuts: ByteReader, pieces: ByteReader, size: number): Asyn
   try {
     for (let count = 0; count < size / MIN_MEAN_BYTES; count++) {
       const record = await cuts.read(RECORD_BYTES);
-      if (record.length < RECORD_BYTES || record.readUInt32BE(0) > MAX_KEPT_BYTES) return;
-      const kept = await pieces.read(record.readUInt32BE(0));
+      if (record.length < RECORD_BYTES || record.readUInt32BE(0) > MAX_RETAINED_BYTES) return;
+      const retained = await pieces.read(record.readUInt32BE(0));
       const cut = await cuts.read(record.readUInt16BE(4));
-      if (kept.length + cut.length === 0) return;
-      yield kept;
+      if (retained.length + cut.length === 0) return;
+      yield retained;
       yield cut;
     }
   } finally {
@@ -109,7 +109,7 @@ export class ByteReader {
 }
 
 async function* chunksOf(files: readonly string[]): AsyncGenerator<Buffer> {
-  for (const file of files) yield* createReadStream(file, { highWaterMark: MAX_KEPT_BYTES });
+  for (const file of files) yield* createReadStream(file, { highWaterMark: MAX_RETAINED_BYTES });
 }
 
 /** Bounds the time between two turns of the event loop during many small writes. */
@@ -121,7 +121,7 @@ export class BlobWriter {
   size = 0;
   readonly #hash = createHash('sha256');
   /** One buffer serves all writes, because the kernel would have to map and clear each new one. */
-  readonly #pending = Buffer.allocUnsafe(MAX_KEPT_BYTES);
+  readonly #pending = Buffer.allocUnsafe(MAX_RETAINED_BYTES);
   #pendingWrites = 0;
   #written = 0;
 

@@ -12,7 +12,7 @@ import {
 import { Server as NetServer, type Socket } from 'node:net';
 
 /** Longer than any data plane keeps an idle connection (`sandboxIdleMs`). */
-const KEPT_MS = 900_000;
+const KEEP_ALIVE_MS = 900_000;
 
 /** @param head what has come behind the request */
 type UpgradeListener = (incoming: IncomingMessage, response: ServerResponse, head: Buffer) => void;
@@ -31,7 +31,7 @@ export class DrainingServer {
   constructor(onRequest: RequestListener, isLimited: boolean, onUpgrade?: UpgradeListener) {
     // The data plane in front has its own, configured limits; a pooled connection must not be closed under it. It is told this time.
     const options = {
-      keepAliveTimeout: KEPT_MS,
+      keepAliveTimeout: KEEP_ALIVE_MS,
       requestTimeout: 0,
       headersTimeout: 0,
       maxHeaderSize: 65_536,

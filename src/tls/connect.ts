@@ -16,8 +16,8 @@ const ALL_TRIED_MS = 400;
 /** Once an address has refused, the silent ones get this long. The host is up then, and callers react sooner to a refusal than to silence. */
 const AFTER_REFUSAL_MS = 1_500;
 /** For this long, further connections use a chosen address without a trial. */
-const KEPT_MS = 5_000;
-const MOST_KEPT = 10_000;
+const CACHED_MS = 5_000;
+const MAX_CACHED = 10_000;
 
 /** The address that last accepted a connection, by `host:port`. */
 const chosen = new Map<string, { readonly address: string; readonly untilMs: number }>();
@@ -65,8 +65,8 @@ export async function workingAddress(
   if (preferred[0] !== undefined && performance.now() < (last?.untilMs ?? 0)) return preferred[0];
   signal.throwIfAborted();
   const winner = await firstToAccept([...new Set([...preferred, ...all])], port, signal);
-  if (chosen.size >= MOST_KEPT) chosen.clear();
-  chosen.set(key, { address: winner.address, untilMs: performance.now() + KEPT_MS });
+  if (chosen.size >= MAX_CACHED) chosen.clear();
+  chosen.set(key, { address: winner.address, untilMs: performance.now() + CACHED_MS });
   return winner;
 }
 

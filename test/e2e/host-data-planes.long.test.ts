@@ -157,7 +157,7 @@ describe('the only data plane', { timeout: LONG_MS }, () => {
     await untilServes(1);
     writeFileSync(file, 'broken: true');
     process.kill(pidAt(1), 'SIGKILL');
-    await until('closed ports', async () => !(await open()).includes(true), limits.keptPortsMs + 3_000);
+    await until('closed ports', async () => !(await open()).includes(true), limits.agentPortsMs + 3_000);
     writeFileSync(file, valid);
     await untilServes(1);
     expect(await open()).not.toContain(false);

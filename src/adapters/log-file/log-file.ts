@@ -75,7 +75,7 @@ export class FileLogStore implements LogStore {
   #segment = 0;
   #segmentBytes = 0;
   /** Size of the segment's first record, which has all entries that were kept. */
-  #keptBytes = 0;
+  #retainedBytes = 0;
   #chain = 0;
   #hard: HardState = { term: 0, vote: '', commit: 0 };
   #entries: StoredEntry[] = [];
@@ -117,7 +117,7 @@ export class FileLogStore implements LogStore {
     this.#entries = entries;
     this.#segment = end.segment;
     this.#segmentBytes = end.bytes;
-    this.#keptBytes = end.keptBytes;
+    this.#retainedBytes = end.retainedBytes;
     this.#chain = end.chain;
     await this.#guard(() => this.#settle(found));
     const isEmpty = snapshot === undefined && entries.length === 0;
@@ -284,7 +284,7 @@ export class FileLogStore implements LogStore {
     await writeRecords();
     await this.#file?.datasync();
     // The limit grows with what was kept, so that a long log is not rewritten with every batch.
-    if (this.#segmentBytes > SEGMENT_BYTES + 2 * this.#keptBytes) await this.#rewriteLog();
+    if (this.#segmentBytes > SEGMENT_BYTES + 2 * this.#retainedBytes) await this.#rewriteLog();
   }
 
   /** The next record of the chain, which the caller has to write. */
@@ -311,7 +311,7 @@ export class FileLogStore implements LogStore {
     this.#segmentBytes = 0;
     this.#chain = chainSeed(segment);
     await this.#writeOut(this.#encode(this.#entries, true));
-    this.#keptBytes = this.#segmentBytes;
+    this.#retainedBytes = this.#segmentBytes;
     await this.#file.datasync();
     await this.#files.syncFolder(this.#directory);
   }

@@ -29,7 +29,7 @@ export interface LogEnd {
   readonly readFrom: number;
   readonly bytes: number;
   /** Size of the segment's first record. */
-  readonly keptBytes: number;
+  readonly retainedBytes: number;
   readonly chain: number;
   readonly tornBytes: number;
 }
@@ -248,7 +248,7 @@ function readLog(segments: readonly number[], read: (name: string) => Buffer | u
       segment: newest,
       readFrom: begun.segment,
       bytes: begun.goodBytes,
-      keptBytes: begun.payloads[0]?.length ?? 0,
+      retainedBytes: begun.payloads[0]?.length ?? 0,
       chain: begun.chain,
       tornBytes:
         begun.bytes.length - begun.goodBytes + later.reduce((sum, { bytes }) => sum + bytes.length, 0),
@@ -266,8 +266,8 @@ export function merged(log: StoredEntry[], added: readonly StoredEntry[]): Store
   if (first === undefined) return log;
   const base = log[0]?.index ?? first.index;
   // Entries before a gap are covered by a snapshot.
-  const kept = first.index - base > log.length ? [] : log;
-  kept.length = Math.min(kept.length, Math.max(0, first.index - base));
-  for (const { index, term, data } of added) kept.push({ index, term, data });
-  return kept;
+  const remaining = first.index - base > log.length ? [] : log;
+  remaining.length = Math.min(remaining.length, Math.max(0, first.index - base));
+  for (const { index, term, data } of added) remaining.push({ index, term, data });
+  return remaining;
 }

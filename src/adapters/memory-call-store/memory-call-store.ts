@@ -16,21 +16,21 @@ const KEY = /^[a-z0-9-]+(?:\.[a-z0-9-]+)+$/;
 /** Expired records are hidden at once, and their memory is freed at most this often. */
 const SWEEP_MS = 10_000;
 
-interface Kept extends StoredRecord {
+interface Entry extends StoredRecord {
   readonly expiresMs: number;
 }
 
 const groupOf = (key: string): string => key.slice(0, key.lastIndexOf('.'));
-const sizeOf = ({ key, meta, body }: RecordWrite | Kept): number => key.length + meta.length + body.length;
+const sizeOf = ({ key, meta, body }: RecordWrite | Entry): number => key.length + meta.length + body.length;
 
 export class MemoryCallStore implements CallStore {
   readonly #clock: Clock;
   readonly #identity: string;
   readonly #maxBytes: number;
   /** In the order of `seq`. */
-  readonly #records = new Map<number, Kept>();
-  readonly #groups = new Map<string, Kept[]>();
-  readonly #followers = new Set<(record: Kept) => void>();
+  readonly #records = new Map<number, Entry>();
+  readonly #groups = new Map<string, Entry[]>();
+  readonly #followers = new Set<(record: Entry) => void>();
   #lastSeq = 0;
   #bytes = 0;
   #sweptMs = 0;
@@ -93,7 +93,7 @@ export class MemoryCallStore implements CallStore {
       this.#clock.soon(() => {
         if (this.#followers.has(deliver)) run();
       });
-    const deliver = (record: Kept): void => {
+    const deliver = (record: Entry): void => {
       const { key, seq, meta } = record;
       if (seq > afterSeq && subjectMatches(pattern, key.split('.')))
         later(() => follower.onRecord({ key, seq, meta, bytes: sizeOf(record) }));
@@ -108,7 +108,7 @@ export class MemoryCallStore implements CallStore {
   /** The roles share one store, so the records stay. */
   async close(): Promise<void> {}
 
-  #group(name: string): readonly Kept[] {
+  #group(name: string): readonly Entry[] {
     for (const record of this.#groups.get(name) ?? [])
       if (record.expiresMs <= this.#clock.now()) this.#drop(record);
     return this.#groups.get(name) ?? [];
@@ -119,7 +119,7 @@ export class MemoryCallStore implements CallStore {
     for (const record of this.#records.values()) if (record.expiresMs <= this.#sweptMs) this.#drop(record);
   }
 
-  #drop(record: Kept | undefined): void {
+  #drop(record: Entry | undefined): void {
     if (record === undefined) return;
     const name = groupOf(record.key);
     const rest = (this.#groups.get(name) ?? []).filter((other) => other !== record);

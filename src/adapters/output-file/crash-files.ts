@@ -15,7 +15,7 @@ const LISTED = /^([a-z\d](?:[a-z\d-]{0,61}[a-z\d])?) ([1-9]\d*) (\S+) (\d+)\n/gm
 /** If the machine crashed, saved lines are lost too: by default, Linux writes them to the disk within this time. */
 const PAGE_CACHE_MS = 35_000;
 /** Beyond this, the oldest periods are joined. */
-const KEPT_CRASHES = 32;
+const MAX_CRASHES = 32;
 
 type Period = Pick<DiscardedLines, 'fromMs' | 'toMs' | 'cursor'>;
 
@@ -50,7 +50,7 @@ export class CrashFiles implements CrashMarker {
       await rename(this.#marker, this.#pathOf(period));
     }
     const [oldest, next] = this.#periods;
-    if (this.#periods.length > KEPT_CRASHES && oldest !== undefined && next !== undefined) {
+    if (this.#periods.length > MAX_CRASHES && oldest !== undefined && next !== undefined) {
       const joined = { ...next, fromMs: Math.min(oldest.fromMs, next.fromMs) };
       this.#periods.splice(0, 2, joined);
       await rename(this.#pathOf(next), this.#pathOf(joined));

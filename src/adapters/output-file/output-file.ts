@@ -147,8 +147,8 @@ export class OutputFiles implements OutputFile {
     if (disk === undefined || disk.blocks === 0) return;
     const reserve = Math.min(limits.logDiskReserveBytes, (disk.blocks * disk.bsize) / 4);
     const available = this.#bytes + disk.bavail * disk.bsize - reserve;
-    const kept = Math.max(MIB, Math.min(this.#peakBytes, this.#maxBytes / 16));
-    this.#budgetBytes = Math.min(this.#maxBytes, Math.max(available, kept));
+    const leastBytes = Math.max(MIB, Math.min(this.#peakBytes, this.#maxBytes / 16));
+    this.#budgetBytes = Math.min(this.#maxBytes, Math.max(available, leastBytes));
   }
 
   async #counting(output: FunctionOutput, change: () => Promise<void>): Promise<void> {

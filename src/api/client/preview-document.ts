@@ -57,13 +57,13 @@ export function previewDocument(document: Document, preview: Preview): Document 
     async: settingSchemas.async.safeParse(document['async']).data,
     routes: settingSchemas.routes.safeParse(document['routes']).data,
   };
-  const { triggers: _ofProduction, ...kept } = document;
+  const { triggers: _ofProduction, ...inherited } = document;
   const targets = (['onSuccess', 'onFailure'] as const).flatMap((key) => {
     const target = settings.async?.[key];
     return target === undefined ? [] : [[key, calledName(preview, target as FunctionName)]];
   });
   return {
-    ...kept,
+    ...inherited,
     name: nameInPreview(name, preview.name),
     preview,
     env: { ...(document['env'] as object | undefined), BATON_PREVIEW: preview.name },

@@ -28,7 +28,7 @@ export interface HostFacts {
     readonly domain?: string | undefined;
   }[];
   /** The hosts that stay as they are written. */
-  readonly kept: readonly string[];
+  readonly verbatim: readonly string[];
 }
 
 /**
@@ -70,11 +70,11 @@ export function hostsIn(value: unknown): string[] {
 
 export class PreviewHosts {
   readonly #facts: HostFacts;
-  readonly #kept: ReadonlySet<string>;
+  readonly #verbatim: ReadonlySet<string>;
 
   constructor(facts: HostFacts) {
     this.#facts = facts;
-    this.#kept = new Set(facts.kept.map(normalized));
+    this.#verbatim = new Set(facts.verbatim.map(normalized));
   }
 
   /** Returns the text with the preview's hosts and function names in place of production's. */
@@ -112,7 +112,7 @@ export class PreviewHosts {
     const isRouted = (host: string): boolean =>
       [host, wildcardOf(host) ?? host].some((one) => this.#routesOf(one).length > 0);
     const isOwn = (host: string): boolean => host.startsWith(`${this.#facts.preview}.`);
-    return [...new Set(hosts)].filter((host) => isRouted(host) && !isOwn(host) && !this.#kept.has(host));
+    return [...new Set(hosts)].filter((host) => isRouted(host) && !isOwn(host) && !this.#verbatim.has(host));
   }
 
   #routesOf(host: string): HostRoute[] {
@@ -124,7 +124,7 @@ export class PreviewHosts {
   #moved({ before = '', host: written, port = '', path = '' }: Mention): string | undefined {
     const { preview, functions, routes, dataPlanes } = this.#facts;
     const host = normalized(written);
-    if (!WEB.test(before) || this.#kept.has(host)) return undefined;
+    if (!WEB.test(before) || this.#verbatim.has(host)) return undefined;
     const isServed = routes.map(splitRoute).some((route) => route.host === host && overlap(route.path, path));
     if (isServed) return before + inPreview(written, preview) + port + path;
     for (const { url, internalUrl, domain } of dataPlanes) {

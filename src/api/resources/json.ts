@@ -11,9 +11,9 @@ const TEXT_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
  */
 export function parseWrittenJson(json: string): unknown {
   const value: unknown = JSON.parse(json);
-  const kept = json.replaceAll(TEXT_OR_NUMBER, (token) => {
+  const quoted = json.replaceAll(TEXT_OR_NUMBER, (token) => {
     const isInteger = Number.isSafeInteger(Number(token)) && String(Number(token)) === token;
     return isInteger || token.startsWith('"') ? token : `"${token}"`;
   });
-  return kept === json ? value : JSON.parse(kept);
+  return quoted === json ? value : JSON.parse(quoted);
 }

@@ -80,10 +80,10 @@ function clearWarning(key: string, record: FunctionRecord | undefined): string |
   const revisions = revisionsWith(key, record);
   if (record === undefined || revisions.length === 0) return undefined;
   const numbers = `revision${revisions.length > 1 ? 's' : ''} ${revisions.map(({ number }) => number).join(', ')}`;
-  const kept = 'earlier revisions and backups keep it, so do not use that value for the secret';
+  const caution = 'earlier revisions and backups keep it, so do not use that value for the secret';
   const fix = revisions.some((one) => isInUse(record, one))
-    ? `deploy with --env ${key}- and without it in the project file; ${kept}`
-    : kept;
+    ? `deploy with --env ${key}- and without it in the project file; ${caution}`
+    : caution;
   return `is also a variable of ${numbers}, which is stored in clear: ${fix}`;
 }
 

@@ -2,7 +2,7 @@
  * The types with which the API's handlers read the records of recent requests from the backend (backend.ts).
  * Each data plane stores its own records, so a query has one cursor for each data plane.
  */
-import type { KeptRecord, RequestQuery } from '../../core/requests/record.ts';
+import type { NumberedRecord, RequestQuery } from '../../core/requests/record.ts';
 
 interface RequestCursor {
   readonly dataPlane: string;
@@ -13,7 +13,7 @@ export type RequestsQuery = Omit<RequestQuery, 'after'> & { readonly cursors: re
 
 export interface RequestPage {
   /** The latest records that match, in the order of their arrival. */
-  readonly rows: readonly (KeptRecord & { readonly dataPlane: string })[];
+  readonly rows: readonly (NumberedRecord & { readonly dataPlane: string })[];
   /**
    * The cursors for the next query. They include those of data planes that a new leader does not know yet.
    */

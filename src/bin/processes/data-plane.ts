@@ -43,7 +43,7 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
   });
   const identity = identityOf(file, { peer: file.peer.host }, logger, 'data-plane');
   const host = file.sharedPorts && new SharedPorts(file.dataPlane, file.sharedPorts);
-  const shared = host?.kept;
+  const shared = host?.agentPorts;
   const lists = followServers(path, file, loadDataPlaneFile, logger, (next) => host?.onFile(next));
   const bus = natsBus(
     {

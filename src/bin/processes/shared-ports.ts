@@ -6,7 +6,7 @@ import type { Listen } from '../../config/common.ts';
 import type { DataPlaneFile, SharedPortsKey } from '../../config/data-plane.ts';
 import type { HostListeners } from '../../data-plane/config.ts';
 import { mergedExposition } from '../../lib/exposition.ts';
-import { KeptPorts } from '../../os/kept-ports.ts';
+import { AgentPorts } from '../../os/agent-ports.ts';
 import { SocketFront, type FrontOptions } from '../../proxy/server/front.ts';
 
 /** Below Prometheus' default timeout of 10 s. */
@@ -26,7 +26,7 @@ async function metricsAt({ host, port }: Listen): Promise<string> {
 }
 
 export class SharedPorts {
-  readonly kept: KeptPorts;
+  readonly agentPorts: AgentPorts;
   readonly #id: string;
   readonly #key: SharedPortsKey;
   #siblings: SharedPortsKey['siblings'];
@@ -36,7 +36,7 @@ export class SharedPorts {
     this.#id = id;
     this.#key = key;
     this.#siblings = key.siblings;
-    this.kept = new KeptPorts(key.keeper, this.#hasSiblings);
+    this.agentPorts = new AgentPorts(key.keeper, this.#hasSiblings);
   }
 
   /** The number of data planes changes without a restart of those that stay. */
@@ -47,7 +47,11 @@ export class SharedPorts {
   listeners(forRelay: Partial<FrontOptions>): HostListeners {
     return {
       relay: this.#key.relay,
-      relayFront: new SocketFront({ ...forRelay, portSetting: 'sharedPorts.relay.port', shared: this.kept }),
+      relayFront: new SocketFront({
+        ...forRelay,
+        portSetting: 'sharedPorts.relay.port',
+        shared: this.agentPorts,
+      }),
       ownAdmin: this.#key.ownAdmin,
       ownAdminFront: new SocketFront({ portSetting: 'sharedPorts.ownAdmin.port' }),
       hasSiblings: this.#hasSiblings,

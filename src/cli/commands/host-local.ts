@@ -172,11 +172,11 @@ function addMemberCommands(host: UserCommand): void {
     .runs((context, { force }: ForceFlag) =>
       onAnyHost(context, async (at) => {
         const left = await leaveHost(at, force === true);
-        const kept = left.kept.length === 0 ? '' : `; your own files remain: ${left.kept.join(', ')}`;
+        const remark = left.kept.length === 0 ? '' : `; your own files remain: ${left.kept.join(', ')}`;
         context.value(left, () =>
           left.address === undefined
             ? 'nothing to remove: this is not a host of a cluster\n'
-            : `${left.address} has left, and its data is deleted${kept}\n`,
+            : `${left.address} has left, and its data is deleted${remark}\n`,
         );
       }),
     );

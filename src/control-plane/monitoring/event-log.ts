@@ -103,9 +103,9 @@ export class EventLog {
         (name === '' || event.function === name),
     );
     const { term, seq } = this.#events.at(-1) ?? NOTHING;
-    const kept = Math.min(limit ?? limits.events, limits.events);
+    const rowCount = Math.min(limit ?? limits.events, limits.events);
     return {
-      rows: kept === 0 ? [] : rows.slice(-kept),
+      rows: rowCount === 0 ? [] : rows.slice(-rowCount),
       // The cursor may be ahead of a new leader that has no events yet.
       cursor: isAfter({ term, seq }, after) ? { term, seq } : after,
       missed: isAfter(this.#forgotten, after),

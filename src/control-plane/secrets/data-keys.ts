@@ -65,7 +65,9 @@ export class SecretKeys implements SecretKeysBackend {
     if (current.length > 0 && current.every(({ wrappedBy }) => wrappedBy === key))
       return { key, unchanged: !this.#replica.driver().state.hasDecided(requestId) };
     const rewrapped = current.flatMap((dataKey) => this.#rewrapped(dataKey, key) ?? []);
-    const retired = current.map(({ id }) => id).filter((id) => !rewrapped.some((kept) => kept.id === id));
+    const retired = current
+      .map(({ id }) => id)
+      .filter((id) => !rewrapped.some((wrapped) => wrapped.id === id));
     await this.#commit(
       { requestId, keys: [...rewrapped, cipherOf(this.#ports).newDataKey(key)], retired },
       by,

@@ -18,7 +18,7 @@ export const STREAM_CURSORS = 'stream.*.*.cursor';
 const NO_BODY: Uint8Array = new Uint8Array(0);
 const NO_RETRY = (): boolean => false;
 
-export class KeptCursor {
+export class StoredCursor {
   readonly key: string;
   /** The leader's own copy, which is undefined until it has read or moved the cursor. */
   known: StreamCursor | undefined;

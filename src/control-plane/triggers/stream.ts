@@ -37,7 +37,7 @@ import { PendingMessages } from './pending-messages.ts';
 import type { TriggerHost } from './host.ts';
 import { messageRequest } from './requests.ts';
 import { RunningTrigger, type Owner } from './running.ts';
-import { KeptCursor } from './stream-cursor.ts';
+import { StoredCursor } from './stream-cursor.ts';
 
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = { message: 500, source: 3_000 } as const;
@@ -52,7 +52,7 @@ const OUTLOOK = 'afterwards it waits for baton trigger --from, unless the source
 
 export class RunningStream extends RunningTrigger<StreamTrigger> {
   readonly #sources: MessageSources;
-  readonly #cursor: KeptCursor;
+  readonly #cursor: StoredCursor;
   #consuming: Consuming | undefined;
   /** The highest message that was acknowledged over this connection. */
   #ackedSeq = 0;
@@ -75,7 +75,7 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
   ) {
     super(host, owner, trigger);
     this.#sources = sources;
-    this.#cursor = new KeptCursor(host, owner, isNew ? { kind: 'unstarted' } : undefined);
+    this.#cursor = new StoredCursor(host, owner, isNew ? { kind: 'unstarted' } : undefined);
     // It starts after the turn in which a new leader announces itself.
     host.clock.after(0, () => void this.#run());
   }

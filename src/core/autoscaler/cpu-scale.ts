@@ -49,8 +49,8 @@ export class CpuScale {
    */
   decide(nowMs: number, use: CpuUse, windowMs: number, hasFreeCore: () => boolean): number {
     const { cores, ready, starting, load } = use;
-    const kept = Math.min(Math.ceil(cores / TARGET_CORES), ready + starting, load);
-    const wanted = this.#isSaturated(nowMs, use) && hasFreeCore() ? ready + 1 : kept;
+    const justified = Math.min(Math.ceil(cores / TARGET_CORES), ready + starting, load);
+    const wanted = this.#isSaturated(nowMs, use) && hasFreeCore() ? ready + 1 : justified;
     this.scale = this.#delay.apply(nowMs, wanted, windowMs);
     return this.scale;
   }

@@ -101,14 +101,14 @@ export class LeavingEndpoints<T> {
       if (departure.withdrawnMs === undefined) continue;
       this.nextMs = nowMs + SWEEP_MS;
       const isOverdue = this.#isOverdue(leaving, nowMs);
-      const isKept = this.#keeping(leaving, nowMs).length > 0;
+      const isHeld = this.#keeping(leaving, nowMs).length > 0;
       const haveCallersMoved = nowMs >= departure.withdrawnMs + FOLLOW_MS;
       for (const ticket of tickets) {
         if (isSubscribed(ticket.stream)) {
           const getsNoGrace = ticket.stream === 'following' || state.ending?.isAwaited === true;
           if (isOverdue || (getsNoGrace && haveCallersMoved)) this.#closeOnce(ticket, 0, effects);
         } else if (isOverdue) effects.push({ kind: 'break-off', ticket });
-        else if (isCutByDataPlane(ticket.stream) && !isKept) effects.push({ kind: 'cut', ticket });
+        else if (isCutByDataPlane(ticket.stream) && !isHeld) effects.push({ kind: 'cut', ticket });
       }
     }
   }

@@ -46,14 +46,14 @@ function withNormalEscapes(text: string): string {
 
 function withoutDotSegments(path: string): string {
   const segments = path.replaceAll('\\', '%5C').split('/').slice(1);
-  const kept: string[] = [];
+  const resolved: string[] = [];
   for (const [i, segment] of segments.entries()) {
     const normal = withNormalEscapes(segment);
-    if (normal === '..') kept.pop();
-    if (normal !== '.' && normal !== '..') kept.push(segment);
-    else if (i === segments.length - 1) kept.push('');
+    if (normal === '..') resolved.pop();
+    if (normal !== '.' && normal !== '..') resolved.push(segment);
+    else if (i === segments.length - 1) resolved.push('');
   }
-  return withOneSlash(kept.join('/'));
+  return withOneSlash(resolved.join('/'));
 }
 
 export const withOneSlash = (path: string): string => path.replace(/^\/*/, '/');

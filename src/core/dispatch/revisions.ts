@@ -79,9 +79,9 @@ export class Revisions<T> {
   /**
    * Returns the state of a revision that has an endpoint or a queued request, and therefore must have one.
    */
-  kept(id: RevisionId): RevisionDispatch<T> {
+  existing(id: RevisionId): RevisionDispatch<T> {
     const state = this.#states.get(id);
-    assert(state !== undefined, 'a revision with endpoints or a queue is kept');
+    assert(state !== undefined, 'a revision with endpoints or a queue has a state');
     return state;
   }
 

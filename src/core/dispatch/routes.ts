@@ -93,11 +93,11 @@ export class Routes {
   /**
    * Chooses the revision for one request.
    * @param fn the function's present record in the table
-   * @param kept the number of the revision that the caller's cookie names (RT5), or that was chosen before
+   * @param pinned the number of the revision that the caller's cookie names (RT5), or that was chosen before
    */
-  choose(fn: RoutedFunction, kept?: number): RoutedRevision {
+  choose(fn: RoutedFunction, pinned?: number): RoutedRevision {
     const { routes } = this.inUse(fn);
-    const named = kept === undefined ? undefined : fn.revisions.find(({ number }) => number === kept);
+    const named = pinned === undefined ? undefined : fn.revisions.find(({ number }) => number === pinned);
     if (named !== undefined && percentOf({ routes }, named.id) > 0) return named;
     return revisionOf(fn, draw(routes, this.#options.random));
   }
@@ -284,7 +284,7 @@ export class Routes {
     // An index above the newest one is from another log, as after a restore.
     const isOlder = followed.specIndex < settled.specIndex || followed.specIndex > newest.specIndex;
     if (!isOlder && !this.#mustGoBack(followed, settled)) return;
-    const isServing = isKept(rollout) && this.#endpointsOf(followed) > 0;
+    const isServing = isRetained(rollout) && this.#endpointsOf(followed) > 0;
     const lacksEndpoints = settled.routes.some(({ revision }) => this.#options.endpointsOf(revision) === 0);
     if (isServing && lacksEndpoints && !this.#areEndpointsCurrent) return;
     for (const { revision } of followed.routes) this.#watched.delete(revision);
@@ -307,7 +307,7 @@ export class Routes {
   #mayFollow(rollout: Rollout, nowMs: number): boolean {
     const { followed, newest, served } = rollout;
     const { endpointsOf } = this.#options;
-    if (!isKept(rollout)) return true;
+    if (!isRetained(rollout)) return true;
     const isUnserved = this.#endpointsOf(followed) === 0;
     if (isUnserved && (this.#areEndpointsCurrent || newest.settled === undefined)) return true;
     const gaining = gainingRoutes(followed, newest);
@@ -350,7 +350,7 @@ function watchedRoutes({ followed, newest }: Rollout): Route[] {
 }
 
 /** Whether all revisions of the routes in use still exist. */
-function isKept({ followed, newest }: Rollout): boolean {
+function isRetained({ followed, newest }: Rollout): boolean {
   return followed.routes.every(({ revision }) => has(newest, revision));
 }
 

@@ -60,8 +60,8 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
   apply(command: SecretCommand, _index: number, bounds: MetadataLimits): Executed {
     if (command.kind === 'put-secrets') return this.#edit(command, bounds);
     if (command.kind === 'restore-secrets') return this.#restoreList(command, bounds);
-    const kept = this.#dataKeys.filter(({ id }) => !command.retired.includes(id));
-    this.#dataKeys = [...new Map([...kept, ...command.keys].map((key) => [key.id, key])).values()];
+    const remaining = this.#dataKeys.filter(({ id }) => !command.retired.includes(id));
+    this.#dataKeys = [...new Map([...remaining, ...command.keys].map((key) => [key.id, key])).values()];
     return DONE;
   }
 

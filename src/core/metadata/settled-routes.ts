@@ -65,7 +65,8 @@ export function inheritSettled(
     !areSameRoutes(routes, next.routes)
   )
     return { ...next, settled: { specIndex, routes, isChoice: true } };
-  // Without a fallback, the routes get the index of the replaced record, so that no earlier change can settle afterwards.
+  // Without a fallback, the routes get the index of the replaced record, so that no earlier change can settle
+  // afterwards.
   return { ...next, settled: { specIndex: current.specIndex, routes: next.routes } };
 }
 
@@ -75,8 +76,10 @@ export function inheritSettled(
  * @returns the record's next settled routes, or undefined if they stay
  */
 export function afterServing(record: FunctionRecord, served: SettledRoutes): SettledRoutes | undefined {
-  const isKept = served.routes.every(({ revision }) => record.revisions.some(({ id }) => id === revision));
-  if (!isKept || isSettled(record, served.specIndex)) return undefined;
+  const hasRevisions = served.routes.every(({ revision }) =>
+    record.revisions.some(({ id }) => id === revision),
+  );
+  if (!hasRevisions || isSettled(record, served.specIndex)) return undefined;
   // The marks describe the newest routes, so they stay if only earlier ones have served.
   return areSameRoutes(served.routes, record.routes) ? served : { ...record.settled, ...served };
 }

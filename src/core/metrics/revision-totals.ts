@@ -114,8 +114,8 @@ export class RevisionTotals {
    * room is in use.
    */
   #takeIdle(revision: RevisionId): Totals | undefined {
-    const kept = this.#idle.get(revision);
-    if (this.#idle.delete(revision)) return kept;
+    const ofIdle = this.#idle.get(revision);
+    if (this.#idle.delete(revision)) return ofIdle;
     if (this.isFull) {
       const [oldest] = this.#idle.keys();
       if (oldest === undefined) return undefined;

@@ -15,6 +15,6 @@ export function calledName(
   { name: preview, allowCalls }: Omit<Preview, 'expiresMs'>,
   name: FunctionName,
 ): string {
-  const isKept = allowCalls?.includes(name) === true || splitAddress(name)?.which === preview;
-  return isKept ? name : joinAddress(name, preview);
+  const isUnchanged = allowCalls?.includes(name) === true || splitAddress(name)?.which === preview;
+  return isUnchanged ? name : joinAddress(name, preview);
 }

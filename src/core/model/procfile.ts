@@ -38,8 +38,8 @@ export function hasLine({ revisions }: FunctionRecord, key: number): boolean {
 
 /** Adds a finished line, and drops those that no revision has any more. */
 export function withFinished({ finished = [], ...record }: FunctionRecord, key: number): FunctionRecord {
-  const kept = [...new Set([...finished, key])].filter((one) => hasLine(record, one));
-  return kept.length === 0 ? record : { ...record, finished: kept };
+  const remaining = [...new Set([...finished, key])].filter((one) => hasLine(record, one));
+  return remaining.length === 0 ? record : { ...record, finished: remaining };
 }
 
 /**

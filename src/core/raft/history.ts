@@ -19,7 +19,7 @@ export interface HistoryMark {
  * The number of recent hashes that are remembered. A replica that is further behind is checked once it has
  * come this close.
  */
-const KEPT_HASHES = 65_536;
+const MAX_HASHES = 65_536;
 
 export class AppliedHistory {
   /** A ring buffer of hashes, whose first slot was for `#firstIndex`. */
@@ -50,11 +50,11 @@ export class AppliedHistory {
    */
   contradicts({ index, hash, origin }: HistoryMark, ownOrigin: number): boolean {
     if (origin !== 0 && ownOrigin !== 0 && origin !== ownOrigin) return true;
-    const isKept = index <= this.#lastIndex && index > this.#lastIndex - this.#hashes.length;
-    return isKept && this.#hashes[this.#slotOf(index)] !== hash;
+    const isKnown = index <= this.#lastIndex && index > this.#lastIndex - this.#hashes.length;
+    return isKnown && this.#hashes[this.#slotOf(index)] !== hash;
   }
 
   #slotOf(index: number): number {
-    return (index - this.#firstIndex) % KEPT_HASHES;
+    return (index - this.#firstIndex) % MAX_HASHES;
   }
 }

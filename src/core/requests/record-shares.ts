@@ -4,13 +4,13 @@
  * does not evict the records of a quiet one.
  */
 import { limits } from '../../lib/limits.ts';
-import type { KeptRecord } from './record.ts';
+import type { NumberedRecord } from './record.ts';
 
 export interface Share {
   /** The function's name, or empty for the requests that led to no function. */
   readonly function: string;
   /** The records, oldest first. The list is never empty. */
-  readonly records: KeptRecord[];
+  readonly records: NumberedRecord[];
   /** No request that arrived at or after this time has lost its record. */
   completeSinceMs: number;
 }
@@ -39,7 +39,7 @@ export class RecordShares {
     return this.#completeSinceMs;
   }
 
-  add(record: KeptRecord): void {
+  add(record: NumberedRecord): void {
     const share = this.#byFunction.get(record.function) ?? {
       function: record.function,
       records: [],

@@ -28,7 +28,7 @@ const REWIND_MS = 10_000;
  */
 const REPEAT_MS = 2 * MAX_SKEW_MS;
 /** A cursor keeps this many of its latest gaps, and as many of its longest. */
-const KEPT_GAPS = 4;
+const MAX_GAPS = 4;
 const MAX_DECIDED = 16;
 
 /** The times of a schedule's ticks. All times are wall-clock milliseconds. */
@@ -164,10 +164,10 @@ const gapsOf = ({ gaps = [], gap }: Cursor): readonly Span[] =>
 function dropUntil(cursor: Cursor, atMs: number): Cursor {
   const all: Span[] = [...gapsOf(cursor), [cursor.atMs, atMs]];
   const longest = all
-    .slice(0, -KEPT_GAPS)
+    .slice(0, -MAX_GAPS)
     .sort((a, b) => lengthOf(b) - lengthOf(a))
-    .slice(0, KEPT_GAPS);
-  return { ...cursor, atMs, gap: undefined, gaps: inOrder([...longest, ...all.slice(-KEPT_GAPS)]) };
+    .slice(0, MAX_GAPS);
+  return { ...cursor, atMs, gap: undefined, gaps: inOrder([...longest, ...all.slice(-MAX_GAPS)]) };
 }
 
 /**

@@ -14,9 +14,9 @@ export interface ArtifactChanges {
 export const NO_ARTIFACT_CHANGES: ArtifactChanges = { added: [], removed: [] };
 
 export class CachedArtifacts {
-  readonly #maxKept: number;
+  readonly #maxRetained: number;
   /** The artifacts that stay on the disk, the least recently used first. */
-  readonly #kept: Set<Digest>;
+  readonly #retained: Set<Digest>;
   /** The artifacts that are reported, in the same order. */
   readonly #cached: Set<Digest>;
   /** The changes since the last report. */
@@ -29,10 +29,10 @@ export class CachedArtifacts {
    * @param sandboxes the number of sandboxes that the worker can run
    */
   constructor(cached: readonly Digest[], sandboxes = 0) {
-    this.#maxKept = Math.max(limits.artifactsPerWorker, sandboxes);
+    this.#maxRetained = Math.max(limits.artifactsPerWorker, sandboxes);
     this.#cached = new Set(cached.slice(-limits.artifactsPerWorker));
-    this.#kept = new Set(cached.slice(-this.#maxKept));
-    this.#superfluous = new Set(cached.slice(0, -this.#maxKept));
+    this.#retained = new Set(cached.slice(-this.#maxRetained));
+    this.#superfluous = new Set(cached.slice(0, -this.#maxRetained));
   }
 
   get list(): readonly Digest[] {
@@ -43,15 +43,15 @@ export class CachedArtifacts {
   use(digest: Digest): boolean {
     const isNew = !this.#cached.delete(digest);
     this.#cached.add(digest);
-    this.#kept.delete(digest);
-    this.#kept.add(digest);
+    this.#retained.delete(digest);
+    this.#retained.add(digest);
     this.#superfluous.delete(digest);
     if (!isNew) return false;
     this.#unsent.set(digest, 'added');
     const [oldest] = this.#cached;
     if (this.#cached.size > limits.artifactsPerWorker && oldest !== undefined) this.#unlist(oldest);
-    const [oldestKept] = this.#kept;
-    if (this.#kept.size > this.#maxKept && oldestKept !== undefined) this.giveUp(oldestKept);
+    const [oldestRetained] = this.#retained;
+    if (this.#retained.size > this.#maxRetained && oldestRetained !== undefined) this.giveUp(oldestRetained);
     return true;
   }
 
@@ -77,7 +77,7 @@ export class CachedArtifacts {
 
   /** Forgets an artifact, and returns whether there is something to report. */
   drop(digest: Digest): boolean {
-    this.#kept.delete(digest);
+    this.#retained.delete(digest);
     return this.#unlist(digest);
   }
 

@@ -105,8 +105,8 @@ export function withVary(headers: HeaderList): HeaderList {
 }
 
 export function gzipHeaders(headers: HeaderList): HeaderList {
-  const kept = headers.filter(([name]) => name !== 'content-length' && name !== 'accept-ranges');
-  return [...withCompressedTag(kept), ['content-encoding', 'gzip']];
+  const others = headers.filter(([name]) => name !== 'content-length' && name !== 'accept-ranges');
+  return [...withCompressedTag(others), ['content-encoding', 'gzip']];
 }
 
 /**

@@ -45,8 +45,8 @@ export function wantsPage(request: HeaderList): boolean {
 }
 
 export function pageHeaders(headers: HeaderList): HeaderList {
-  const kept = headers.filter(([name]) => name !== 'content-type' && name !== 'content-length');
-  return [['content-type', 'text/html; charset=utf-8'], ...kept];
+  const others = headers.filter(([name]) => name !== 'content-type' && name !== 'content-length');
+  return [['content-type', 'text/html; charset=utf-8'], ...others];
 }
 
 export function errorPage({ status, reason = '', message, callId }: ShownError): Uint8Array {

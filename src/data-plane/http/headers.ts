@@ -176,13 +176,13 @@ function isOurs(given: string, value: string, { proto }: Caller): boolean {
 export function requestHeadersFromPeer(headers: HeaderList): [string, string][] {
   const out: [string, string][] = [];
   for (const [name, value] of headers) {
-    const isKept =
+    const isForwarded =
       !name.startsWith(INTERNAL) ||
       name === ATTEMPT_HEADER ||
       name === RECEIVED_HEADER ||
       name === CALLER_HEADER ||
       TRIGGER_HEADER.test(name);
-    if (!HOP_BY_HOP.has(name) && name !== 'content-length' && isKept) out.push([name, value]);
+    if (!HOP_BY_HOP.has(name) && name !== 'content-length' && isForwarded) out.push([name, value]);
   }
   if (takesTrailers(headers)) out.push(['te', 'trailers']);
   return out;

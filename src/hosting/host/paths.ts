@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { DEFAULT_KEY_FILE } from '../../config/key-file.ts';
 import { limits } from '../../lib/limits.ts';
 import { shellQuoted } from '../../lib/text.ts';
-import { pauseFileOf } from '../../os/kept-ports.ts';
+import { pauseFileOf } from '../../os/agent-ports.ts';
 import type { Unit } from '../deployment/site.ts';
 
 export interface HostPaths {

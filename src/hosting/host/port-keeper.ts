@@ -15,7 +15,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, chownSync, closeSync, rmSync } from 'node:fs';
 import { limits } from '../../lib/limits.ts';
 import { DescriptorChannel } from '../../os/descriptor-channel.ts';
-import { pauseFileOf } from '../../os/kept-ports.ts';
+import { pauseFileOf } from '../../os/agent-ports.ts';
 
 /** Whoever gets the secret can decrypt the recorded TLS 1.2 sessions of this period. */
 const SECRET_MS = 86_400_000;
@@ -116,7 +116,7 @@ export class PortKeeper {
     const { clock, onGivenUp } = this.#options;
     this.#users.delete(user);
     if (user.isUp && ![...this.#users].some(({ isUp }) => isUp))
-      this.#waiting = clock.after(limits.keptPortsMs, () => onGivenUp(this.release()));
+      this.#waiting = clock.after(limits.agentPortsMs, () => onGivenUp(this.release()));
     else if (this.#waiting === undefined) this.release();
   }
 

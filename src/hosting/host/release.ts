@@ -35,7 +35,7 @@ import { shellWord, type HostPaths } from './paths.ts';
 import { recordFile, updateRecord } from './record.ts';
 
 /** The queue needs it (deploy/nats.conf), so a host that already runs it can still be upgraded. */
-const OLDEST_KEPT_NATS = [2, 12] as const;
+const OLDEST_USABLE_NATS = [2, 12] as const;
 /** The name under which a replaced `baton` waits for `leave`. */
 const REPLACED = '.baton-before-host';
 
@@ -104,7 +104,7 @@ export async function bringInNats({ machine, progress }: Surroundings, release: 
     remove(target);
     copyFile(file, target);
   } catch (error) {
-    if (isChosen || present === undefined || !isAtLeast(present, OLDEST_KEPT_NATS)) throw error;
+    if (isChosen || present === undefined || !isAtLeast(present, OLDEST_USABLE_NATS)) throw error;
     const loss = isAtLeast(present, ELASTIC_NATS) ? '' : ', with which no replica host can be removed';
     progress(`keeping nats-server ${present}${loss}: ${explain(error)}`);
   } finally {
@@ -120,9 +120,9 @@ export async function makeCurrent({ paths }: Surroundings, release: string): Pro
   setLink(paths.current, relative(realpathSync(paths.installation), release));
 }
 
-export function pruneReleases(paths: HostPaths, kept: readonly string[]): void {
+export function pruneReleases(paths: HostPaths, retained: readonly string[]): void {
   for (const name of namesIn(releasesOf(paths)))
-    if (!kept.some((release) => basename(release) === name)) remove(join(releasesOf(paths), name));
+    if (!retained.some((release) => basename(release) === name)) remove(join(releasesOf(paths), name));
 }
 
 function onPath(env: Surroundings['machine']['env'], name: string): string[] {

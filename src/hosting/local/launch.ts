@@ -33,7 +33,7 @@ export interface Launch {
   /** Processes that this command has started so far. */
   readonly started: Member[];
   /** Set: they keep running after a failure or an interruption. */
-  isKept?: true;
+  staysUp?: true;
   /** When it stopped the workers to restart them. Earlier reports describe their previous settings. */
   restartedMs?: number;
   /** If it changed the settings: their restoration, and the workers that ran with them. */

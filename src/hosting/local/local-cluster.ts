@@ -126,7 +126,7 @@ export async function up(
       isStarted = true;
       if (!isResizing) return;
       // The majority of a running cluster may come to depend on the replicas that this command starts, so they stay in any case.
-      if (wasRunning) launch.isKept = true;
+      if (wasRunning) launch.staysUp = true;
       await finishResize(directory, natsServer, launch);
     };
     await despiteLostPort(directory, options, launch, async () => {
@@ -140,9 +140,9 @@ export async function up(
       progress('--host-ports applies only to jails; with --isolation none, functions reach every port');
     return viewOf(directory, cluster);
   } catch (error) {
-    const isKept = launch.isKept ?? (keep && isStarted && !signal.aborted);
-    if (!isKept) await takeBack(launch);
-    await revert(directory, launch, isKept).catch((cause: unknown) =>
+    const staysUp = launch.staysUp ?? (keep && isStarted && !signal.aborted);
+    if (!staysUp) await takeBack(launch);
+    await revert(directory, launch, staysUp).catch((cause: unknown) =>
       progress(`could not restore the previous settings: ${explain(cause)}`),
     );
     // After an interruption any error is reported as one: a Ctrl-C ends children too.
@@ -234,15 +234,15 @@ async function stopWorkers(directory: string, launch: Launch, restore: () => voi
   launch.restartedMs = performance.now();
 }
 
-/** @param isKept the workers that the command started run again too */
+/** @param staysUp the workers that the command started run again too */
 async function revert(
   directory: string,
   { previous, started, progress }: Launch,
-  isKept: boolean,
+  staysUp: boolean,
 ): Promise<void> {
   if (previous === undefined) return;
   progress('restoring the previous settings …');
-  const wanted = new Set([...previous.workers, ...(isKept ? started : [])].map(({ id }) => id));
+  const wanted = new Set([...previous.workers, ...(staysUp ? started : [])].map(({ id }) => id));
   const { path } = await provision('nats-server', progress);
   const restart = async (): Promise<void> => {
     previous.restore();

@@ -31,8 +31,9 @@ export async function assignPublicPorts(directory: string, cluster: LocalCluster
   const own = ownPorts(cluster, loadHostAccess(directory, cluster));
   const isUsable = async (port: number): Promise<boolean> =>
     !own.includes(port) && isPortFree(cluster.host, port);
-  const kept = known[id];
-  if (kept !== undefined && (await isUsable(kept.httpsPort)) && (await isUsable(kept.httpPort))) return;
+  const earlier = known[id];
+  if (earlier !== undefined && (await isUsable(earlier.httpsPort)) && (await isUsable(earlier.httpPort)))
+    return;
   const taken = new Set([...own, ...Object.values(known).flatMap((ports) => Object.values(ports))]);
   const [httpsPort, httpPort] = await freePorts(cluster.host, 2, taken);
   writeAtomically(

@@ -2,7 +2,7 @@
  * Leaves Node's development dependencies, here also called tools, out of a program's artifact, with and
  * without a build. package-path.ts calls this before it selects the files.
  *
- * A package stays if the server imports or names it, or if another package loads it (kept-packages.ts). All
+ * A package stays if the server imports or names it, or if another package loads it (used-packages.ts). All
  * stay if a command runs one of them, since a tool loads others as its plugins, and also if baton cannot tell
  * which ones the server loads.
  */
@@ -24,7 +24,7 @@ import { findModule } from '../node/manifest.ts';
 import { packageNameIn } from '../node/package-loads.ts';
 import { sitePackages } from '../python/editable.ts';
 import { pythonEnvironment } from '../python/python.ts';
-import { KeptPackages } from './kept-packages.ts';
+import { UsedPackages } from './used-packages.ts';
 import { withDependencies } from './native-packages.ts';
 import { installedPackages, productionPackages } from './production-packages.ts';
 import type { WorkCopy } from './step.ts';
@@ -92,10 +92,10 @@ export function developmentFiles(
   const open = code.find((file) => !FOR_BROWSERS.test(relative(directory, file)) && mayLoadAny(file));
   if (open !== undefined && tools.length > 0)
     return keepAll(`baton cannot tell which packages ${relative(directory, open)} loads`);
-  const kept = usedPackages({ directory, homes, words, code, values, tools, isBuilt: copy !== undefined });
+  const inUse = usedPackages({ directory, homes, words, code, values, tools, isBuilt: copy !== undefined });
   // After a build script, a server usually imports its compiler only for development.
   const mayCompile = tools.length > 0 && (copy === undefined || !manifestOf(directory).scripts?.['build']);
-  const loader = kept.loaderOfAny ?? (mayCompile ? compilerOf(kept.directories, code, words) : undefined);
+  const loader = inUse.loaderOfAny ?? (mayCompile ? compilerOf(inUse.directories, code, words) : undefined);
   if (loader !== undefined) return keepAll(`baton cannot tell which packages ${loader} loads`);
   // Without a build, no package manager was asked. A package that no tool needs is then for production.
   const ofTools = copy === undefined ? withDependencies(tools) : undefined;
@@ -107,8 +107,8 @@ export function developmentFiles(
       ];
   // The dependencies of these are followed too, because the package manager knows neither the variants for
   // the workers, nor the packages that the build has added.
-  kept.addInstalled([...production, ...homes]);
-  const needed = new Set([...kept.directories].flatMap(ancestorsOf));
+  inUse.addInstalled([...production, ...homes]);
+  const needed = new Set([...inUse.directories].flatMap(ancestorsOf));
   const isLeftOut = (path: string): boolean => {
     if (isCache(path)) return true;
     const isPackage = packageOf(path)?.directory === path && !/^[.@]/.test(basename(path));
@@ -134,7 +134,7 @@ interface Program {
  * Collects the packages that the code, its data files, the commands and the variables use, with all that
  * those load.
  */
-function usedPackages({ directory, homes, words, code, values, tools, isBuilt }: Program): KeptPackages {
+function usedPackages({ directory, homes, words, code, values, tools, isBuilt }: Program): UsedPackages {
   const found = (names: readonly string[], from: readonly string[]): readonly string[] =>
     names.flatMap((name) => from.flatMap((at) => findPackage(name, at) ?? []));
   const usedBy = (file: string): readonly string[] => {
@@ -154,8 +154,8 @@ function usedPackages({ directory, homes, words, code, values, tools, isBuilt }:
   // ts-node checks the types before it runs a module.
   const hasTypes = [...words].some((word) => /^ts-node\b/.test(word));
   const imports = code.flatMap((file) => (isPython(file) ? [] : referencesIn(file, true).imports));
-  const kept = new KeptPackages({ isBuilt, homes, tools, usedBy });
-  kept.addUsed(
+  const inUse = new UsedPackages({ isBuilt, homes, tools, usedBy });
+  inUse.addUsed(
     [
       ...[...code, ...data].flatMap(usedBy),
       ...found([...run, ...named], homes),
@@ -167,7 +167,7 @@ function usedPackages({ directory, homes, words, code, values, tools, isBuilt }:
       ...imports.filter((name) => name === packageNameIn(name)),
     ],
   );
-  return kept;
+  return inUse;
 }
 
 function toolsOf(home: string): readonly string[] {

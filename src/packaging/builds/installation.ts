@@ -92,8 +92,8 @@ async function reuse(work: Installation): Promise<string | undefined> {
   if ((entry.state.compiledWith ?? ofFunction) !== ofFunction)
     return 'a package was compiled, and the function’s variables have changed';
   const { hooks = [], caches = [] } = steps;
-  const kept = caches.map((name) => mirror.pathOf(join(copy.directory, name)));
-  let changed = await restoreInventory(mirror, inventory, kept);
+  const preserved = caches.map((name) => mirror.pathOf(join(copy.directory, name)));
+  let changed = await restoreInventory(mirror, inventory, preserved);
   if (changed === undefined && hooks.length > 0) {
     if (!(await succeeds(hooks, run))) return 'an install script failed';
     changed = firstChanged(mirror, inventory);

@@ -141,9 +141,9 @@ export class Mirror {
 
   /**
    * Copies the sources that differ from their copies.
-   * @param kept the relative paths whose copies stay as they are
+   * @param preserved the relative paths whose copies stay as they are
    */
-  async write(kept?: ReadonlySet<string>): Promise<void> {
+  async write(preserved?: ReadonlySet<string>): Promise<void> {
     // The versions of the copied sources are recorded, because a renamed directory brings other files to a
     // path, and their times do not show it.
     const record = `${this.#target}.versions`;
@@ -156,7 +156,7 @@ export class Mirror {
       const present = lstatSync(to, { throwIfNoEntry: false });
       const version = `${versionText(stat)} ${path}`;
       versions.push(version);
-      if (kept?.has(path) === true) continue;
+      if (preserved?.has(path) === true) continue;
       if (
         present !== undefined &&
         isSame(stat, present) &&

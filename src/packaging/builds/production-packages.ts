@@ -38,8 +38,8 @@ export async function installAndAsk(
   if (isAsked && 'list' in query) answer = await listedBy(query.list, copy, options);
   if (isAsked && answer === undefined)
     copy.notify(`warning: ${install[0]} did not name the packages for production, so all are packaged`);
-  const kept = installedPackages(root).filter((path) => answer?.has(identityOf(path)) ?? true);
-  writeFileSync(join(copy.scratch, ANSWER), JSON.stringify(kept));
+  const production = installedPackages(root).filter((path) => answer?.has(identityOf(path)) ?? true);
+  writeFileSync(join(copy.scratch, ANSWER), JSON.stringify(production));
 }
 
 /**

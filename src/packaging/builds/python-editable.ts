@@ -60,8 +60,8 @@ export async function buildEditable(editable: Editable, result: string): Promise
   for (const [file, version] of versionsIn(copy.directory)) {
     if (before.get(file) === version) continue;
     const path = relative(copy.directory, file);
-    const isKept = failure === undefined && !BY_PRODUCT.test(path) && !(isForeign && path.endsWith('.so'));
-    if (isKept) cpSync(file, join(result, PARTS.generated, path));
+    const isCopied = failure === undefined && !BY_PRODUCT.test(path) && !(isForeign && path.endsWith('.so'));
+    if (isCopied) cpSync(file, join(result, PARTS.generated, path));
     else if (!before.has(file)) removeWithEmptyParents(file, copy.directory);
   }
   if (failure === undefined) keepPortableParts(installed, result, copy.directory);

@@ -87,9 +87,9 @@ export function makePortable(directory: string, version: string): void {
     for (const file of ['direct_url.json', 'uv_cache.json']) rmSync(join(site, name, file), { force: true });
     const lines = readFileSync(record, 'utf8').split('\n');
     // The lines of scripts are dropped, because the hash of a script covers its original first line.
-    const isKept = (line: string): boolean =>
+    const stays = (line: string): boolean =>
       !line.startsWith('../') && existsSync(join(site, line.split(',')[0] ?? ''));
-    writeFileSync(record, lines.filter(isKept).join('\n'));
+    writeFileSync(record, lines.filter(stays).join('\n'));
   }
 }
 

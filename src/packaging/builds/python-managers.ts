@@ -114,8 +114,8 @@ async function updatePoetryLock(copy: WorkCopy, options: RunOptions): Promise<vo
   for (const { name, range, hashes } of lockedPackages(file)) {
     const earlier = before.filter((one) => one.name === name);
     const same = earlier.find((one) => one.range === range);
-    const isKept = same?.hashes.every((hash) => hashes.includes(hash)) === true;
-    if (earlier.length > 0 && !isKept)
+    const isUnchanged = same?.hashes.every((hash) => hashes.includes(hash)) === true;
+    if (earlier.length > 0 && !isUnchanged)
       throw invalidPath(
         `poetry.lock is outdated, and its update would change the ${same === undefined ? 'version' : 'files'} of ${name}`,
         'run poetry lock in the project, and review the change',

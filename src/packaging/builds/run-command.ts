@@ -9,7 +9,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { commandText } from './step.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-const KEPT_CHARS = 16_384;
+const TAIL_CHARS = 16_384;
 const SHOWN_LINES = 30;
 const DISK_FULL = /no space left on device|disk quota exceeded/i;
 /** Matches npm's warning of a file that it could not unpack for lack of space. npm does not fail then. */
@@ -57,7 +57,7 @@ export async function runCommand(
   let output = '';
   let isIncomplete = false;
   const show = (text: string): void => {
-    output = (output + text).slice(-KEPT_CHARS);
+    output = (output + text).slice(-TAIL_CHARS);
     isIncomplete ||= INCOMPLETE.test(output);
     onLine(mask(linesOf(output).at(-1) ?? ''));
   };

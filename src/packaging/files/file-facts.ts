@@ -62,15 +62,15 @@ export class Facts {
   /** Returns the facts to store, the most recently used first, or undefined if none is new. */
   toKeep(): FactList | undefined {
     if (!this.#hasNew) return undefined;
-    const kept = [...this.#used];
+    const retained = [...this.#used];
     let extraBytes = EXTRA_BYTES;
     for (const fact of this.#earlier) {
       if (this.#used.has(fact[0])) continue;
       extraBytes -= JSON.stringify(fact).length;
       if (extraBytes < 0) break;
-      kept.push(fact);
+      retained.push(fact);
     }
-    return kept;
+    return retained;
   }
 }
 

@@ -16,7 +16,7 @@ import {
   ByteReader,
   cutRecord,
   MAX_CUT_BYTES,
-  MAX_KEPT_BYTES,
+  MAX_RETAINED_BYTES,
   type Layer,
 } from '../../os/layer-pieces.ts';
 
@@ -35,7 +35,7 @@ const NOTHING: Buffer = Buffer.alloc(0);
 
 /** A stretch of the layer: bytes for a piece, and the cut that follows them. */
 interface Stretch {
-  readonly kept: Buffer;
+  readonly retained: Buffer;
   readonly cut: Buffer;
   /**
    * Whether a new piece begins with it. The boundaries around a large file are certain. One that is drawn
@@ -61,13 +61,13 @@ export async function splitLayer(layout: string, layer: Layer): Promise<readonly
   let piece = new BlobWriter(join(layout, 'piece'));
   const names: string[] = [];
   try {
-    for await (const { kept, cut, boundary } of stretchesOf(tar, meanBytes)) {
+    for await (const { retained, cut, boundary } of stretchesOf(tar, meanBytes)) {
       if (boundary !== undefined && piece.size > (boundary === 'certain' ? 0 : meanBytes / 4)) {
         names.push(await store(piece));
         piece = new BlobWriter(piece.file);
       }
-      await piece.write(kept);
-      await cuts.write(cutRecord(kept.length, cut));
+      await piece.write(retained);
+      await cuts.write(cutRecord(retained.length, cut));
     }
   } finally {
     await tar.close();
@@ -85,27 +85,27 @@ async function* stretchesOf(tar: ByteReader, meanBytes: number): AsyncGenerator<
     const padded = Math.ceil(size / BLOCK_BYTES) * BLOCK_BYTES;
     // An extended header is cut out whole, because it may have more exact times, whose lengths vary.
     if (header[AT.type] === PAX_TYPE && BLOCK_BYTES + padded <= MAX_CUT_BYTES) {
-      yield { kept: NOTHING, cut: Buffer.concat([header, await tar.read(padded)]) };
+      yield { retained: NOTHING, cut: Buffer.concat([header, await tar.read(padded)]) };
       continue;
     }
     // The chance of a boundary follows the entry's size, and no other entry affects it.
     const isDrawn = drawFromPath(header) < (BLOCK_BYTES + padded) / meanBytes;
     const boundary = isAfterLarge || padded >= meanBytes ? 'certain' : isDrawn ? 'drawn' : undefined;
     isAfterLarge = padded >= meanBytes;
-    yield { kept: header.subarray(0, AT.time), cut: header.subarray(AT.time, AT.type), boundary };
-    if (header.length > AT.type) yield { kept: header.subarray(AT.type), cut: NOTHING };
+    yield { retained: header.subarray(0, AT.time), cut: header.subarray(AT.time, AT.type), boundary };
+    if (header.length > AT.type) yield { retained: header.subarray(AT.type), cut: NOTHING };
     yield* contentOf(tar, padded);
   }
 }
 
 async function* contentOf(tar: ByteReader, length: number): AsyncGenerator<Stretch> {
   const { mark, markAt, timeAt, sizeAt } = BYTECODE;
-  for (let at = 0; at < length; at += MAX_KEPT_BYTES) {
-    const bytes = await tar.read(Math.min(length - at, MAX_KEPT_BYTES));
+  for (let at = 0; at < length; at += MAX_RETAINED_BYTES) {
+    const bytes = await tar.read(Math.min(length - at, MAX_RETAINED_BYTES));
     if (bytes.length === 0) return;
     const hasTime = at === 0 && bytes.length > sizeAt && mark.equals(bytes.subarray(markAt, timeAt));
-    if (hasTime) yield { kept: bytes.subarray(0, timeAt), cut: bytes.subarray(timeAt, sizeAt) };
-    yield { kept: bytes.subarray(hasTime ? sizeAt : 0), cut: NOTHING };
+    if (hasTime) yield { retained: bytes.subarray(0, timeAt), cut: bytes.subarray(timeAt, sizeAt) };
+    yield { retained: bytes.subarray(hasTime ? sizeAt : 0), cut: NOTHING };
   }
 }
 

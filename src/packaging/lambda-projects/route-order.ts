@@ -18,8 +18,8 @@ export function ordered(routes: Routes, notices: string[]): Routes {
     const key = `${route.method} ${shapeOf(route)}`;
     const first = byKey.get(key);
     const replaces = !route.isUnsupported && (route.isProtected || first?.isUnsupported);
-    const kept = first === undefined || replaces ? route : first;
-    byKey.set(key, { ...kept, isProtected: route.isProtected || first?.isProtected === true });
+    const winner = first === undefined || replaces ? route : first;
+    byKey.set(key, { ...winner, isProtected: route.isProtected || first?.isProtected === true });
     if (first !== undefined)
       notices.push(`warning: ${route.method} ${route.path} is declared twice, and only one of them applies`);
   }

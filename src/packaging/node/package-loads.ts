@@ -1,6 +1,6 @@
 /**
  * Finds the packages and the configuration that an installed package may load, although its manifest does not
- * declare them. kept-packages.ts uses this, so that such a package is not left out as a development
+ * declare them. used-packages.ts uses this, so that such a package is not left out as a development
  * dependency. The package's modules are searched as text.
  */
 import { readFileSync } from 'node:fs';

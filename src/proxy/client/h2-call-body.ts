@@ -11,15 +11,15 @@ import { inNextTurn } from '../common/fairness.ts';
 import { fieldsOf } from '../common/h2-fields.ts';
 
 /** A body is retained for a repeat up to this size. */
-const KEPT_BYTES = 65_536;
+const MAX_REPLAY_BYTES = 65_536;
 
 export class CallBody implements ByteSink {
   readonly #source: ByteSource;
   readonly #onBroken: () => void;
   /** The current stream, which is undefined between two streams. */
   #stream: ClientHttp2Stream | undefined = undefined;
-  #kept: Uint8Array[] | undefined = [];
-  #keptBytes = 0;
+  #replay: Uint8Array[] | undefined = [];
+  #replayBytes = 0;
   #trailers: Trailers = [];
   #isStarted = false;
   #isOver = false;
@@ -36,14 +36,14 @@ export class CallBody implements ByteSink {
 
   /** Whether everything that was read from the source is still retained, so that it can be sent again. */
   get isWhole(): boolean {
-    return this.#kept !== undefined;
+    return this.#replay !== undefined;
   }
 
   sendOn(stream: ClientHttp2Stream): void {
     this.#stream = stream;
     stream.once('wantTrailers', () => stream.sendTrailers(fieldsOf(this.#trailers)));
     stream.on('drain', () => inNextTurn(() => this.#source.resume()));
-    for (const chunk of this.#kept ?? []) stream.write(chunk);
+    for (const chunk of this.#replay ?? []) stream.write(chunk);
     if (this.#isOver) stream.end();
     else if (this.#isStarted) this.#source.resume();
     else {
@@ -59,12 +59,12 @@ export class CallBody implements ByteSink {
 
   /** Drops the retained bytes, because the body will not be sent again. */
   release(): void {
-    this.#kept = undefined;
+    this.#replay = undefined;
   }
 
   /** Cancels the source, because the rest of the body is not wanted. */
   stop(): void {
-    this.#kept = undefined;
+    this.#replay = undefined;
     if (this.#isOver) return;
     this.#isOver = true;
     if (this.#isStarted) this.#source.cancel();
@@ -72,10 +72,10 @@ export class CallBody implements ByteSink {
 
   write(chunk: Uint8Array): boolean {
     if (this.#isOver) return true;
-    this.#kept?.push(chunk);
-    this.#keptBytes += chunk.length;
+    this.#replay?.push(chunk);
+    this.#replayBytes += chunk.length;
     if (this.#stream === undefined || this.#stream.writableEnded) return false;
-    if (this.#keptBytes > KEPT_BYTES) this.#kept = undefined;
+    if (this.#replayBytes > MAX_REPLAY_BYTES) this.#replay = undefined;
     return this.#stream.write(chunk);
   }
 

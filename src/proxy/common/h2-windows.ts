@@ -21,7 +21,7 @@ const DEFAULT_WINDOW_BYTES = 65_535;
 const LARGE_BODY_BYTES = 32_768;
 const ADJUST_MS = 100;
 /** If there are many wide sessions, each stays wide for this long after its last large body. */
-const KEPT_MS = 5_000;
+const NARROW_AFTER_MS = 5_000;
 
 interface WideSession {
   readonly breakOff: () => void;
@@ -144,7 +144,7 @@ export class H2Windows {
     let surplus = this.#sessions.size - this.#fewSessions;
     let isSettled = this.#bodies === 0 && surplus <= 0;
     for (const [session, wide] of this.#sessions) {
-      const isNarrowed = wide.bodies.size === 0 && nowMs - wide.usedMs >= KEPT_MS && surplus-- > 0;
+      const isNarrowed = wide.bodies.size === 0 && nowMs - wide.usedMs >= NARROW_AFTER_MS && surplus-- > 0;
       this.#resize(session, wide, isNarrowed ? DEFAULT_WINDOW_BYTES : share);
       if (wide.unreadAtChange === undefined) {
         if (isNarrowed) this.#sessions.delete(session.off('close', wide.onClose));

@@ -19,7 +19,7 @@ const TARGET_FACTOR = 1.5;
  */
 const QUEUE_MS = 10;
 /** After this time the shortest round trip is measured again, because the route may have changed. */
-const ROUND_TRIP_KEPT_MS = 10_000;
+const ROUND_TRIP_VALID_MS = 10_000;
 
 interface Ping {
   readonly sentMs: number;
@@ -68,7 +68,7 @@ export class SendLimit {
     if (ping === undefined) throw new MuxError('pong without a ping');
     this.#inFlightBytes -= ping.bytes;
     const tookMs = nowMs - ping.sentMs;
-    if (tookMs < this.roundTripMs || (ping.isAlone && nowMs - this.#measuredMs > ROUND_TRIP_KEPT_MS)) {
+    if (tookMs < this.roundTripMs || (ping.isAlone && nowMs - this.#measuredMs > ROUND_TRIP_VALID_MS)) {
       this.roundTripMs = tookMs;
       this.#measuredMs = nowMs;
     }

@@ -131,16 +131,16 @@ class Assembly {
 
   async #reuse(part: Digest, { tree }: Attempt): Promise<UnpackedPart | undefined> {
     const { layered, copiesOf, progress, logger } = this.#options;
-    const kept = layered?.get(part);
-    if (kept !== undefined) {
-      await progress.advance('unpacking', kept.packedBytes);
+    const inLayer = layered?.get(part);
+    if (inLayer !== undefined) {
+      await progress.advance('unpacking', inLayer.packedBytes);
       await runJob({
         kind: 'reuse',
         tree,
-        from: kept.root,
-        listing: { ...kept.listing, files: [], hardLinks: [] },
+        from: inLayer.root,
+        listing: { ...inLayer.listing, files: [], hardLinks: [] },
       });
-      return kept;
+      return inLayer;
     }
     const own = this.#verified.get(part);
     for await (const other of own === undefined ? (copiesOf?.(part) ?? []) : [own]) {

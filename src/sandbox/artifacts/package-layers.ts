@@ -16,7 +16,7 @@ import { removeTree } from './remove-tree.ts';
 
 /** A jail looks for a file in each layer. Of more layers, only the largest stay, so that the following trees need no copy. */
 const MAX_REUSED = 8;
-const LARGEST_KEPT = 3;
+const LARGEST_REUSED = 3;
 
 export class PackageLayers {
   readonly #directory: string;
@@ -57,8 +57,8 @@ export class PackageLayers {
       for (const [part, copy] of checked) found.set(part, copy);
       if (checked.length > 0) roots.push(layer.path);
     }
-    const kept = roots.length > MAX_REUSED ? roots.slice(0, LARGEST_KEPT) : roots;
-    return new Map([...found].filter(([, { root }]) => kept.includes(root)));
+    const reused = roots.length > MAX_REUSED ? roots.slice(0, LARGEST_REUSED) : roots;
+    return new Map([...found].filter(([, { root }]) => reused.includes(root)));
   }
 
   /** Moves a new tree's packages into layers. Fetched parts get their own, so that the next change of the same package copies no other. */

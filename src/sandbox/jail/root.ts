@@ -89,8 +89,8 @@ function share(root: string, place: string): string {
   const inside = quoted(join(root, place));
   const make = `mkdir -p ${quoted(join(root, dirname(place)))}`;
   // Links of the system lead to other shared places. One on the PATH may lead anywhere, so its target is mounted in its place.
-  const isKept = isOfSystem(place) || dirname(place) === '/etc';
-  if (isKept && lstatSync(place).isSymbolicLink())
+  const isSystemPath = isOfSystem(place) || dirname(place) === '/etc';
+  if (isSystemPath && lstatSync(place).isSymbolicLink())
     return `${make} && ln -sfn ${quoted(readlinkSync(place))} ${inside}`;
   const target = statSync(place).isDirectory() ? `mkdir -p ${inside}` : `touch ${inside}`;
   return `${make} && ${target} && mount -o rbind,ro ${quoted(place)} ${inside}`;

@@ -128,11 +128,11 @@ export class PortCursor {
   /** PO2: the block is on the disk before its first port is given out. Blocks whose quarantine is over are left out. */
   async #name(block: number): Promise<void> {
     if (this.#blocks.has(block)) return;
-    const kept = [...this.#blocks].filter((other) =>
+    const inUse = [...this.#blocks].filter((other) =>
       this.#offsets(other).some((offset) => this.#isBarred(offset)),
     );
-    const stored: Stored = { next: ((block + 1) * BLOCK) % this.#size, blocks: [...kept, block] };
-    this.#blocks = new Set(kept);
+    const stored: Stored = { next: ((block + 1) * BLOCK) % this.#size, blocks: [...inUse, block] };
+    this.#blocks = new Set(inUse);
     await mkdir(dirname(this.#path), { recursive: true });
     await writeAtomicallyAsync(this.#path, `${JSON.stringify(stored)}\n`, true);
     await syncPath(dirname(this.#path));

@@ -39,7 +39,7 @@ const hosts = new PreviewHosts({
   routes: ['shop.example.com', 'example.com/api', '*.tenants.example.com', 'xn--bcher-kva.example'],
   deployed: ['admin.example.com'],
   dataPlanes: [{ url: 'http://10.0.0.1:8080', domain: 'fn.example.com' }],
-  kept: [],
+  verbatim: [],
 });
 
 it.each([

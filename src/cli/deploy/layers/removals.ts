@@ -77,8 +77,8 @@ function mayBeDetected({ key, value }: Removal, { layers, merged }: Layered, pla
 }
 
 function missingItems(before: unknown, after: unknown): readonly unknown[] {
-  const kept = new Set([after ?? []].flat().map((item) => JSON.stringify(item)));
-  return [before].flat().filter((item) => !kept.has(JSON.stringify(item)));
+  const remaining = new Set([after ?? []].flat().map((item) => JSON.stringify(item)));
+  return [before].flat().filter((item) => !remaining.has(JSON.stringify(item)));
 }
 
 function lambdaRoutesOf({ env }: Document): readonly string[] {

@@ -282,10 +282,10 @@ function isPlainIn({ document, withheld }: Described, { inner = '' }: Change): b
 function withoutSettings(lookUp: LookUp): LookUp {
   return async (name) => {
     const existing = await lookUp(name);
-    const kept = settingsWithEffect('restricts-callers').map(
+    const inherited = settingsWithEffect('restricts-callers').map(
       (key) => [key, existing?.settings[key]] as const,
     );
-    return existing && { ...existing, settings: Object.fromEntries(kept), secrets: [] };
+    return existing && { ...existing, settings: Object.fromEntries(inherited), secrets: [] };
   };
 }
 

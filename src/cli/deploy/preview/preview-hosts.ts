@@ -16,14 +16,14 @@ type Document = Described['document'];
 /**
  * Reads the routes and data planes from which the preview's hosts follow.
  * @param project all functions of the project, also those that are not deployed now
- * @param kept the hosts of `--keep-host`, which are not replaced
+ * @param verbatim the hosts of `--keep-host`, which are not replaced
  * @param texts all values that the result will be used for, because only the routes of their hosts are read
  */
 export async function previewHostsOf(
   client: ApiClient,
   preview: string,
   project: readonly Described[],
-  kept: readonly string[],
+  verbatim: readonly string[],
   texts: unknown,
 ): Promise<PreviewHosts> {
   const [routes, dataPlanes] = await Promise.all([
@@ -39,7 +39,7 @@ export async function previewHostsOf(
     routes: [...project.flatMap(({ document }) => routesIn(document)), ...copied],
     deployed: routes.rows.filter((row) => !isCopy(row)).map(({ route }) => route),
     dataPlanes: dataPlanes.rows,
-    kept,
+    verbatim,
   });
 }
 

@@ -6,7 +6,7 @@
  * memory.ts calls `relieveHost` with each heartbeat that measures the host. It stops sandboxes without
  * requests, and then those that stay only for long requests or for callers that are bound to them, if that
  * ends the shortage. Requests may touch few pages of a mapped file, so a lack of cache for those files stops
- * only sandboxes that have long been idle (kept.ts).
+ * only sandboxes that have long been idle (lingering.ts).
  */
 import type { FunctionUid } from '../../../lib/ids.ts';
 import { workersOfHost } from '../cluster/roster.ts';

@@ -22,15 +22,15 @@
  *        still go to the previous revision. So may the sandboxes of a minimum (seek-room.ts).
  *   ID7  Idle sandboxes also stop when their host is short of memory (full-host.ts). The last one of a
  *        revision in use stays, because its next request would start it again.
- *   ID8  Any other start takes only the idle sandboxes that the default grace period alone keeps (kept.ts).
- *        These go even during a rollout.
+ *   ID8  Any other start takes only the idle sandboxes that the default grace period alone keeps
+ *        (lingering.ts). These go even during a rollout.
  */
 import type { SandboxId } from '../../../lib/ids.ts';
 import { capacityOf } from '../../autoscaler/kpa.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
-import { isKept } from './kept.ts';
-import { isHandingOver, isStalled, keptWhileStalled } from '../sandboxes/stalled.ts';
+import { isLingering } from './lingering.ts';
+import { isHandingOver, isStalled, floorWhileStalled } from '../sandboxes/stalled.ts';
 import { isStuckBehind } from './successors.ts';
 
 /**
@@ -51,14 +51,14 @@ export function evictableOf(s: LeaderState, node: RevisionNode | undefined, take
   if (
     isHandingOver(s, node.record) &&
     !isStuckBehind(s, node) &&
-    ![...node.placed].every((one) => isKept(s, one))
+    ![...node.placed].every((one) => isLingering(s, one))
   )
     return 0;
   const { load, spec, rolloutFloor } = node;
   // A revision that is being replaced has no traffic, and so no `node.min`, but it still serves. Its
   // `rolloutFloor` may be 0 too, if it has given room to its successor. So the configured minimum counts.
   const min = isRollout ? spec.scaling.min : node.min;
-  const irreplaceable = isStalled(s, node.record) ? keptWhileStalled(s, node) : 0;
+  const irreplaceable = isStalled(s, node.record) ? floorWhileStalled(s, node) : 0;
   let ready = 0;
   let finishing = 0;
   for (const { id, state, roomFor } of node.placed) {
@@ -71,8 +71,8 @@ export function evictableOf(s: LeaderState, node: RevisionNode | undefined, take
   const isInUse = s.nowMs - node.busyMs < LATELY_MS;
   const share =
     s.nowMs - node.roomAttempts.preemptedMs < WON_MS ? takerHas : Math.min(takerHas, isInUse ? 1 : 0);
-  const kept = Math.max(min, rolloutFloor, irreplaceable, needed - finishing, share);
-  return Math.max(0, ready - kept);
+  const floor = Math.max(min, rolloutFloor, irreplaceable, needed - finishing, share);
+  return Math.max(0, ready - floor);
 }
 
 /** Whether a live data plane still reports requests in a sandbox that is withdrawn or surplus. */

@@ -15,7 +15,7 @@ import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { recentCandidates, servingOf, type ListName } from './candidates.ts';
 import { edit } from './edit.ts';
-import { isKept } from './kept.ts';
+import { isLingering } from './lingering.ts';
 import type { Need } from './needs.ts';
 import { RANKS } from './ranks.ts';
 import { chooseVictims, type Victims } from './victims.ts';
@@ -71,7 +71,7 @@ function isLast(s: LeaderState, placed: Placed): boolean {
  */
 export function withdrawVictim(s: LeaderState, need: Need, list: ListName, placed: Placed): void {
   const mayPause = need.kind !== 'host' && list !== 'replaced';
-  const reason = isKept(s, placed) ? 'kept' : mayPause ? 'surplus' : 'unwanted';
+  const reason = isLingering(s, placed) ? 'lingering' : mayPause ? 'surplus' : 'unwanted';
   // The revision's average load still asks for this sandbox, and would start it again.
   if (list === 'idle') s.revisions.get(placed.revision)?.forgetPastLoad(s.nowMs);
   edit(placed).roomFor = need.taker?.id;

@@ -11,7 +11,7 @@
  * exact test of each rank:
  *
  *   postponed     a start that its worker postpones for lack of CPU
- *   kept          long idle, and kept only by the default grace period
+ *   lingering     long idle, and running only because of the default grace period
  *   replaced      of the revision that the waiting one replaces, except its last
  *   idle          without requests, the longest idle first
  *   unneeded      busy, but no synchronous caller needs it, and it is not its revision's last
@@ -31,7 +31,7 @@ import type { Placed, QuotaNode, RevisionNode, WorkerNode } from '../nodes.ts';
 /** The kinds of victims, the cheapest first. The header describes each. */
 export type RankName =
   | 'postponed'
-  | 'kept'
+  | 'lingering'
   | 'replaced'
   | 'idle'
   | 'backlog'
@@ -65,26 +65,26 @@ export const NEEDS: Readonly<Record<NeedKind, readonly RankName[]>> = {
    * A revision's minimum in a quota. Deployments are refused unless all minimums fit, so it may take any
    * other sandbox.
    */
-  guarantee: ['postponed', 'kept', 'replaced', 'idle', 'unneeded', 'surplus', 'further', 'last'],
+  guarantee: ['postponed', 'lingering', 'replaced', 'idle', 'unneeded', 'surplus', 'further', 'last'],
   /**
    * Requests that have queued for half a second. Asynchronous calls count only if their revision has no
    * sandbox.
    */
-  requests: ['postponed', 'kept', 'replaced', 'idle', 'unneeded', 'excess', 'surplus', 'turn'],
+  requests: ['postponed', 'lingering', 'replaced', 'idle', 'unneeded', 'excess', 'surplus', 'turn'],
   /** A backlog of asynchronous calls in a quota, which may get an equal share. */
-  calls: ['postponed', 'kept', 'replaced', 'idle', 'equal', 'surplus'],
+  calls: ['postponed', 'lingering', 'replaced', 'idle', 'equal', 'surplus'],
   /** A minimum on the workers, or the first sandbox of a deployment, even if no request waits. */
-  minimum: ['postponed', 'kept', 'replaced', 'idle', 'backlog', 'surplus'],
+  minimum: ['postponed', 'lingering', 'replaced', 'idle', 'backlog', 'surplus'],
   /** Any other queue. */
-  queue: ['postponed', 'kept', 'replaced', 'idle'],
+  queue: ['postponed', 'lingering', 'replaced', 'idle'],
   /** The sandbox that tests a deployment. It can be skipped, so it takes nothing that is in use. */
-  trial: ['postponed', 'kept', 'idle'],
+  trial: ['postponed', 'lingering', 'idle'],
   /** A run, a release command, or an instance of a background process. */
-  command: ['postponed', 'kept', 'idle', 'surplus'],
+  command: ['postponed', 'lingering', 'idle', 'surplus'],
   /** Running sandboxes have grown into the memory that their host keeps in reserve (full-host.ts). */
-  host: ['kept', 'idle', 'surplus'],
+  host: ['lingering', 'idle', 'surplus'],
   /** A start that no request waits for, such as a move. */
-  start: ['postponed', 'kept', 'replaced'],
+  start: ['postponed', 'lingering', 'replaced'],
   /**
    * A start that replaces its function's sandboxes, if the rows above give it no room. last-sandbox.ts
    * decides.
@@ -99,7 +99,7 @@ export interface Need {
   readonly request: FitRequest;
   /**
    * The part of that size that is measured or declared. For the rest, which is a guess, only the ranks
-   * `postponed` and `kept` are taken.
+   * `postponed` and `lingering` are taken.
    */
   readonly knownMiB: number;
   /**
@@ -126,7 +126,7 @@ export interface Need {
   readonly usedBeforeMs?: number;
   /**
    * Selects functions whose deployment is in progress. The last ready sandbox of each is left to
-   * last-sandbox.ts, unless it has the rank `kept`.
+   * last-sandbox.ts, unless it has the rank `lingering`.
    */
   readonly isDeploying?: (uid: FunctionUid) => boolean;
   /** Set only for the kind `successor`: the function's ready sandboxes. The first in the list stops last. */

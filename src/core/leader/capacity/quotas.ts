@@ -166,11 +166,11 @@ function trim(s: LeaderState, quota: QuotaNode): void {
   for (const { resources } of chained) take(unchained, resources, -1);
   let awaitsGrace = false;
   for (const { placed, node, tier } of inOrderOfLoss(s, quota)) {
-    const isKept = tier <= LAST_TIER;
-    const resource = quota.exceeded(isKept ? unchained : rest);
+    const isProtected = tier <= LAST_TIER;
+    const resource = quota.exceeded(isProtected ? unchained : rest);
     if (resource === undefined || (awaitsGrace && tier < LAST_TIER)) return;
     if (chained.includes(placed)) continue;
-    if (isKept && isInGrace(s, placed)) {
+    if (isProtected && isInGrace(s, placed)) {
       awaitsGrace = true;
       continue;
     }
@@ -237,11 +237,11 @@ function inOrderOfLoss(
       node.spec,
       [...node.placed].filter((one) => !isEnding(one)),
     ).sort((a, b) => lateness(a) - lateness(b));
-    const { kept, needed } = holdingOf(node, own.length);
+    const { guaranteed, needed } = holdingOf(node, own.length);
     const hasReplacement = own[0] !== undefined && lateness(own[0]) === 0;
     return own.map((placed, at) => {
       const isReplaced = hasReplacement && isToMove(s, placed);
-      const tier = isReplaced ? 4 : [node.min, kept, needed].filter((least) => at >= least).length;
+      const tier = isReplaced ? 4 : [node.min, guaranteed, needed].filter((least) => at >= least).length;
       return { placed, node, tier, at };
     });
   });

@@ -39,14 +39,14 @@ export function noteLack(s: LeaderState, { roomAttempts }: RevisionNode): number
  */
 export function mayUseReserve(s: LeaderState, node: RevisionNode): boolean {
   const { ready, starting } = scaleOf(s, node);
-  const kept = Math.max(1, node.min);
-  if (ready + starting - leavingOf(s, node).length >= kept) return false;
+  const floor = Math.max(1, node.min);
+  if (ready + starting - leavingOf(s, node).length >= floor) return false;
   const request = fitRequestOf(node);
   // The reserve is of no use where a reservation does not fit.
   if (!s.cluster.roster.some((worker) => lacksOnlyFreeMemory(worker, request))) return false;
   // Waiting would not help here: no sandbox in use stops for a replacement, and none at all during
   // reconstruction.
-  if (ready + starting >= kept || !s.isReconstructed) return true;
+  if (ready + starting >= floor || !s.isReconstructed) return true;
   const lackedMs = noteLack(s, node);
   const isEvicting = node.roomAttempts.evictions.some(({ sandboxes }) =>
     sandboxes.some(({ id }) => s.sandboxes.placed.has(id)),

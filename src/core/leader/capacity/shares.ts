@@ -28,26 +28,26 @@ import type { RevisionNode } from '../nodes.ts';
 export interface Holding {
   readonly ready: number;
   /** The sandboxes that it keeps in any case (SH1), including those that a rollout requires. */
-  readonly kept: number;
+  readonly guaranteed: number;
   /**
-   * The sandboxes that its synchronous requests need, and at least `kept`. Those above this number go first
-   * (SH3).
+   * The sandboxes that its synchronous requests need, and at least `guaranteed`. Those above this number go
+   * first (SH3).
    */
   readonly needed: number;
 }
 
 /** Returns the holding of a revision with this many ready sandboxes. */
 export function holdingOf(node: RevisionNode, ready: number): Holding {
-  const kept = Math.max(1, node.min, node.rolloutFloor);
-  return { ready, kept, needed: Math.max(kept, neededBy(node)) };
+  const guaranteed = Math.max(1, node.min, node.rolloutFloor);
+  return { ready, guaranteed, needed: Math.max(guaranteed, neededBy(node)) };
 }
 
 /**
  * Returns how many sandboxes the giver must give up at most (SH3, SH4).
  * @param takerHas the taker's sandboxes, including the one that it takes
  */
-export function yieldOf({ ready, kept, needed }: Holding, takerHas: number): number {
-  return Math.max(0, ready - Math.min(needed, Math.max(kept, takerHas)));
+export function yieldOf({ ready, guaranteed, needed }: Holding, takerHas: number): number {
+  return Math.max(0, ready - Math.min(needed, Math.max(guaranteed, takerHas)));
 }
 
 /** Orders givers: first those with more than they need, and then those with the most sandboxes. */

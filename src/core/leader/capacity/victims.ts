@@ -89,7 +89,7 @@ export function chooseVictims(
  */
 function requestsOf(s: LeaderState, need: Need, rank: RankName): FitRequest[] {
   const { request, knownMiB, leastMiB, quota, host } = need;
-  if (rank === 'postponed' || rank === 'kept' || quota !== undefined) return [request];
+  if (rank === 'postponed' || rank === 'lingering' || quota !== undefined) return [request];
   const hasMemory = ({ freeMiB, allocated }: WorkerNode): boolean =>
     (request.sizeMiB ?? 0) + (allocated.expectedMiB ?? 0) <= freeMiB;
   if (host === undefined && s.cluster.roster.every(hasMemory)) return [request];
@@ -218,7 +218,7 @@ function mayGo(
   if (need.predecessors?.includes(placed) !== true && isInGrace(s, placed)) return false;
   const keepsLast =
     rank !== 'postponed' &&
-    rank !== 'kept' &&
+    rank !== 'lingering' &&
     rank !== 'surplus' &&
     need.isDeploying?.(giver.record.uid) === true;
   const allowed =

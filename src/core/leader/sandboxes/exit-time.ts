@@ -9,8 +9,8 @@
  * - With `stopFirst`, requests wait until the old sandbox has exited and the new one is ready. So the old one
  *   gets a quarter of `queueTimeout`. So does the last sandbox of a replaced revision that stops to make room
  *   for its successor.
- * - A kept sandbox, which has long been idle and runs only as a cache, gets 1.5 s. A JavaScript handler also
- *   gets the rest of the `timeout` of its last request, for background work.
+ * - A lingering sandbox, which has long been idle and runs only as a cache, gets 1.5 s. A JavaScript handler
+ *   also gets the rest of the `timeout` of its last request, for background work.
  *
  * A sandbox with a volume may be saving data, so only `stopFirst` shortens its time.
  */
@@ -26,10 +26,10 @@ export type StopReason =
   /** The sandbox may be needed again, so it is paused instead if its function has `keepPausedMs`. */
   | 'surplus'
   /**
-   * The sandbox ran only because of the default grace period (capacity/kept.ts). Many programs ignore
+   * The sandbox ran only because of the default grace period (capacity/lingering.ts). Many programs ignore
    * SIGTERM, and a start that needs its room should not wait long.
    */
-  | 'kept'
+  | 'lingering'
   /** Requests wait for the exit, because the next sandbox has `stopFirst` and cannot start before it. */
   | 'stop-first'
   /**
@@ -39,7 +39,7 @@ export type StopReason =
 
 const SHORTEST_MS = 1_000;
 /** Shorter than the two seconds after which a waiting start would stop a further sandbox for its room. */
-const KEPT_MS = 1_500;
+const LINGERING_EXIT_MS = 1_500;
 
 /**
  * Returns the milliseconds from SIGTERM to the kill. A sandbox of a deleted revision keeps the time in its
@@ -57,9 +57,10 @@ function allowedMs(s: LeaderState, { spec, busyMs, percent }: RevisionNode, reas
   if (sandbox.volumes !== undefined) return routing.timeoutMs;
   // A revision that still has traffic yields only to its own restart, and keeps the usual time.
   if (reason === 'yielded' && percent === 0) return stopGraceMs(routing);
-  if (reason !== 'kept') return routing.timeoutMs;
-  if (sandbox.runtime !== 'javascript') return KEPT_MS;
-  // A handler may have `waitUntil` work from its last request, which may have come just before this leader's term.
+  if (reason !== 'lingering') return routing.timeoutMs;
+  if (sandbox.runtime !== 'javascript') return LINGERING_EXIT_MS;
+  // A handler may have `waitUntil` work from its last request, which may have come just before this leader's
+  // term.
   const idleMs = s.nowMs - Math.max(s.startedMs, busyMs);
-  return Math.max(KEPT_MS, Math.ceil(routing.timeoutMs - idleMs));
+  return Math.max(LINGERING_EXIT_MS, Math.ceil(routing.timeoutMs - idleMs));
 }

@@ -54,7 +54,7 @@ export const isStandIn = (s: LeaderState, { id, percent, record }: RevisionNode)
  * that could not start again. That is so without the right to start, with secrets that it has never had, and
  * after failed starts.
  */
-export function keptWhileStalled(s: LeaderState, node: RevisionNode): number {
+export function floorWhileStalled(s: LeaderState, node: RevisionNode): number {
   if (node.percent > 0 || !s.rollouts.open.has(node.record.uid)) return 0;
   const { failures, placed, spec } = node;
   const isInDoubt = (one: Placed): boolean =>

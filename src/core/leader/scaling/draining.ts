@@ -16,7 +16,7 @@
  */
 import { limits } from '../../../lib/limits.ts';
 import type { CurrentScale } from '../../autoscaler/kpa.ts';
-import { isKept } from '../capacity/kept.ts';
+import { isLingering } from '../capacity/lingering.ts';
 import { isEnding, isStarting, type Placed, type RevisionNode } from '../nodes.ts';
 import { leavingOf } from '../sandboxes/counts.ts';
 import { unmark } from '../sandboxes/marks.ts';
@@ -56,11 +56,11 @@ export function cancelFailedMoves(s: LeaderState, node: RevisionNode): void {
 
 /**
  * Withdraws, without a replacement, the leaving sandboxes that have long been idle and run only as a cache
- * (capacity/kept.ts).
+ * (capacity/lingering.ts).
  */
-export function stopKept(s: LeaderState, node: RevisionNode): void {
-  for (const placed of leavingOf(s, node).filter((one) => isKept(s, one)))
-    withdraw(s, placed, `it is idle, and ${whyMoved(s, placed)}`, 'kept');
+export function stopLingering(s: LeaderState, node: RevisionNode): void {
+  for (const placed of leavingOf(s, node).filter((one) => isLingering(s, one)))
+    withdraw(s, placed, `it is idle, and ${whyMoved(s, placed)}`, 'lingering');
 }
 
 /**

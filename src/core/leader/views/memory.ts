@@ -48,7 +48,7 @@ export function memoryView(s: LeaderState, isShown: (name: FunctionName) => bool
 }
 
 /** A sandbox that `min` keeps. */
-interface Kept {
+interface Resident {
   readonly node: RevisionNode;
   readonly placed: Placed;
 }
@@ -67,24 +67,24 @@ interface FreeMemory {
 function worstHostLoss(s: LeaderState, isShown: (name: FunctionName) => boolean): MemoryView['hostLoss'] {
   const workers = s.cluster.roster.filter(({ availability }) => availability === 'available');
   if (workers.every(({ view }) => view.readings.room === undefined)) return undefined;
-  const keptByHost = new Map<string, Kept[]>();
+  const residentsByHost = new Map<string, Resident[]>();
   const measured = new Map(workers.map(({ host, lastMiB }) => [host, lastMiB]));
   const reservable = new Map(workers.map((one) => [one, one.capacity.memoryMiB - one.used.memoryMiB]));
   for (const node of s.revisions.touched())
     for (const [i, placed] of [...node.placed].filter(({ state }) => state === 'ready').entries()) {
       const { worker, resources } = placed;
       if (i < node.min) {
-        const kept = keptByHost.get(worker.host) ?? [];
-        keptByHost.set(worker.host, kept);
-        kept.push({ node, placed });
+        const residents = residentsByHost.get(worker.host) ?? [];
+        residentsByHost.set(worker.host, residents);
+        residents.push({ node, placed });
       } else if (reservable.has(worker)) {
         add(measured, worker.host, sizeMiBOf(placed));
         add(reservable, worker, resources.memoryMiB);
       }
     }
   let worst: MemoryView['hostLoss'];
-  for (const [host, kept] of keptByHost) {
-    const homeless = homelessAfterLoss(host, kept, { measured, reservable });
+  for (const [host, residents] of residentsByHost) {
+    const homeless = homelessAfterLoss(host, residents, { measured, reservable });
     const missingMiB = Math.ceil(homeless.reduce((sum, { placed }) => sum + sizeMiBOf(placed), 0));
     const [first] = homeless;
     if (first === undefined || missingMiB < (worst?.missingMiB ?? 0)) continue;
@@ -100,13 +100,13 @@ function worstHostLoss(s: LeaderState, isShown: (name: FunctionName) => boolean)
  */
 function homelessAfterLoss(
   lost: string,
-  kept: readonly Kept[],
+  residents: readonly Resident[],
   { measured, reservable }: FreeMemory,
-): Kept[] {
+): Resident[] {
   const taken = new Map<string | WorkerNode, number>();
   const leftOf = <Key extends string | WorkerNode>(free: ReadonlyMap<Key, number>, key: Key): number =>
     (free.get(key) ?? 0) - (taken.get(key) ?? 0);
-  const isHomeless = ({ node, placed }: Kept): boolean => {
+  const isHomeless = ({ node, placed }: Resident): boolean => {
     const request = fitRequestOf(node);
     let isSuited = false;
     for (const worker of reservable.keys()) {
@@ -120,7 +120,7 @@ function homelessAfterLoss(
     }
     return isSuited;
   };
-  return kept.toSorted((a, b) => sizeMiBOf(b.placed) - sizeMiBOf(a.placed)).filter(isHomeless);
+  return residents.toSorted((a, b) => sizeMiBOf(b.placed) - sizeMiBOf(a.placed)).filter(isHomeless);
 }
 
 function add<Key>(sums: Map<Key, number>, key: Key, mebibytes: number): void {

@@ -38,7 +38,7 @@ export interface Project {
   readonly usedBy: (file: string) => readonly string[];
 }
 
-export class KeptPackages {
+export class UsedPackages {
   /** The directories of the packages that stay, with links resolved. */
   readonly directories: Set<string> = new Set();
   /** A used package that may load any development dependency. */

@@ -10,7 +10,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { PortKeeper } from '../../src/hosting/host/port-keeper.ts';
 import { isPortFree } from '../../src/os/ports.ts';
 import { limits } from '../../src/lib/limits.ts';
-import { KeptPorts } from '../../src/os/kept-ports.ts';
+import { AgentPorts } from '../../src/os/agent-ports.ts';
 import { SocketFront } from '../../src/proxy/server/front.ts';
 import { until } from '../e2e/harness.ts';
 
@@ -31,7 +31,7 @@ beforeEach(() => {
 
 function startAgent(): PortKeeper {
   const after = (ms: number, run: () => void): { cancel(): void } => {
-    if (ms === limits.keptPortsMs) deadlines.add(run);
+    if (ms === limits.agentPortsMs) deadlines.add(run);
     return { cancel: () => void deadlines.delete(run) };
   };
   const keeper = new PortKeeper({ path, gid: undefined, clock: { after }, onGivenUp: () => undefined });
@@ -43,8 +43,8 @@ function startAgent(): PortKeeper {
 async function start(
   name: string,
   { port = PORT, isUp = true } = {},
-): Promise<{ kept: KeptPorts; exit: () => void }> {
-  const kept = new KeptPorts(path, () => true);
+): Promise<{ kept: AgentPorts; exit: () => void }> {
+  const kept = new AgentPorts(path, () => true);
   const server = createServer((socket) => socket.end(name));
   const exit = (): void => {
     server.close();
@@ -114,7 +114,7 @@ describe.runIf(process.platform === 'linux')('a kept port', () => {
   });
 
   it('is given back a caller by a busy data plane', async () => {
-    const shared = new KeptPorts(path, () => true);
+    const shared = new AgentPorts(path, () => true);
     const front = new SocketFront({ shared });
     onTestFinished(() => front.close(0).finally(() => shared.close()));
     await front.listen({ host, port: PORT }, (request) => {

@@ -26,7 +26,7 @@ interface Address {
 /** Node has no public way to it. */
 const descriptorOf = (server: Server): number => (Reflect.get(server, '_handle') as { fd: number }).fd;
 
-export class KeptPorts {
+export class AgentPorts {
   /** The same in all data planes of the host. Undefined: no agent was reached yet. */
   secret: string | undefined;
   readonly #path: string;
@@ -47,7 +47,7 @@ export class KeptPorts {
   /** A pause ends well before the agent would close the ports. */
   async untilUnpaused(): Promise<void> {
     const isOver = (): boolean => !existsSync(pauseFileOf(this.#path));
-    await holdsWithin(systemClock, isOver, { everyMs: RETRY_MS, timeoutMs: limits.keptPortsMs / 2 });
+    await holdsWithin(systemClock, isOver, { everyMs: RETRY_MS, timeoutMs: limits.agentPortsMs / 2 });
   }
 
   /** Listens on the agent's socket for this address. If there is none, it opens one, and gives the agent a copy. */
