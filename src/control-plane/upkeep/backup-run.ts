@@ -17,7 +17,7 @@ import {
   backupsAmong,
   folderOf,
   nextBackup,
-  surplusOf,
+  expiredOf,
   urlOf,
   type BackupObject,
 } from '../../core/backups/objects.ts';
@@ -155,7 +155,7 @@ export class BackupRun {
     const schedule = this.#schedule;
     const listed = backupsAmong(await this.#bucket.list(folderOf(schedule)), schedule);
     const older = listed.filter(({ createdMs }) => createdMs < newest.createdMs);
-    for (const { key } of surplusOf([...older, newest], this.#progress, schedule.keep)) {
+    for (const { key } of expiredOf([...older, newest], this.#progress, schedule.keep)) {
       await this.#bucket.remove(key);
       this.#deleted++;
     }

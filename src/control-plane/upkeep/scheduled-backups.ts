@@ -13,7 +13,7 @@ import {
 import { invalidField } from '../../api/resources/invalid.ts';
 import { timetableOf } from '../../api/resources/timetable.ts';
 import type { ScheduleBackend, UpkeepChange } from '../../api/server/upkeep-backend.ts';
-import { backupsAmong, folderOf, surplusOf, urlOf, type BackupObject } from '../../core/backups/objects.ts';
+import { backupsAmong, folderOf, expiredOf, urlOf, type BackupObject } from '../../core/backups/objects.ts';
 import { afterFailure, dueMs, isOverdue } from '../../core/backups/timing.ts';
 import type { BackupSchedule, BucketPlace } from '../../core/model/upkeep.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -248,11 +248,11 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     const present = await this.#backupsAt(settings, credentials);
     // `disable` removes the stored `keep` and leaves the backups, so the default must not delete them
     // silently.
-    const surplus = surplusOf(present, progress, settings.keep).length;
-    if ((request.keep ?? stored?.keep) === undefined && surplus > 0)
+    const expired = expiredOf(present, progress, settings.keep).length;
+    if ((request.keep ?? stored?.keep) === undefined && expired > 0)
       throw invalidField(
         'keep',
-        `missing, and the default of ${settings.keep} would delete ${surplus + 1} backups`,
+        `missing, and the default of ${settings.keep} would delete ${expired + 1} backups`,
         'pass the number of backups to keep',
       );
     await change.ensureKey();

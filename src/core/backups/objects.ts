@@ -63,7 +63,7 @@ export function nextBackup(
 }
 
 /** Returns the backups to delete, which are the owner's verified ones except the newest `keep`. */
-export function surplusOf(
+export function expiredOf(
   backups: readonly BackupObject[],
   { owner, unverified }: Ownership,
   keep: number,

@@ -26,7 +26,7 @@ import {
   gainTraffic,
   isUnheardOf,
   keepMinimum,
-  noteSurplus,
+  noteExcess,
   renewRollout,
   retire,
   servedBy,
@@ -75,7 +75,7 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
   }
   if (before === undefined) return;
   if (record.routes.some(({ revision, percent }) => percent > percentOf(before, revision)))
-    noteSurplus(s, record, served);
+    noteExcess(s, record, served);
   continueRollout(s, record);
   advanceRollouts(s);
 }

@@ -244,8 +244,8 @@ function oversleeps(s: LeaderState, node: RevisionNode): boolean {
   const scale = scaleOf(s, node);
   if (!active.has(id)) {
     // The end of a rollout wakes the revisions that it has replaced.
-    const hasSurplus = scale.ready > min && !s.rollouts.open.has(node.record.uid);
-    return hasSurplus || scale.ready + scale.starting < min || load + leavingOf(s, node).length > 0;
+    const hasExcess = scale.ready > min && !s.rollouts.open.has(node.record.uid);
+    return hasExcess || scale.ready + scale.starting < min || load + leavingOf(s, node).length > 0;
   }
   if ((active.wakeMs(id) ?? 0) <= s.nowMs + IDLE_STEP_MS) return false;
   return (

@@ -178,7 +178,7 @@ export class PauseCache {
    * Evicts until the worker's capacity is enough for all sandboxes (PC2). A running one counts with its
    * reservation, or with its use if that is higher.
    */
-  takeSurplus(nowMs: number): readonly Eviction[] {
+  takeExcess(nowMs: number): readonly Eviction[] {
     if (!this.#mayBeOverfull || this.#paused.size === 0) return NONE;
     this.#mayBeOverfull = false;
     const freeSlots = this.#capacity.sandboxes - this.#running.size - this.#paused.size;
@@ -229,15 +229,15 @@ export class PauseCache {
     nowMs: number,
   ): readonly Eviction[] {
     if (freeSlots >= 0 && freeMiB >= 0) return NONE;
-    const surplus: Eviction[] = [];
+    const excess: Eviction[] = [];
     const byValue = [...candidates].sort(([, a], [, b]) => valueOf(a, nowMs) - valueOf(b, nowMs));
     for (const [id, paused] of byValue) {
       if (freeSlots >= 0 && freeMiB >= 0) break;
-      surplus.push(this.#take(id, freeMiB < 0 ? 'its memory is needed' : 'its sandbox slot is needed'));
+      excess.push(this.#take(id, freeMiB < 0 ? 'its memory is needed' : 'its sandbox slot is needed'));
       freeSlots++;
       freeMiB += sizeMiBOf(paused);
     }
-    return surplus;
+    return excess;
   }
 
   #take(sandbox: SandboxId, reason: string): Eviction {

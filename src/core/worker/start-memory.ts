@@ -125,8 +125,8 @@ export class StartMemory {
       const sizeMiB = Math.max(1, this.#sizeOf(revision, first));
       const fitting = Math.min(starts.length, Math.max(0, Math.floor(freeMiB / sizeMiB)));
       freeMiB -= fitting * sizeMiB;
-      const surplus = starts.slice(fitting).map(({ sandbox }) => sandbox);
-      return this.#hasLasted(revision, surplus.length > 0, nowMs) ? surplus : [];
+      const excess = starts.slice(fitting).map(({ sandbox }) => sandbox);
+      return this.#hasLasted(revision, excess.length > 0, nowMs) ? excess : [];
     });
   }
 

@@ -103,13 +103,13 @@ export async function completeDataPlanes(at: Surroundings, given: number | undef
 
 async function shrink(at: Surroundings, record: HostRecord, count: number): Promise<void> {
   const { paths } = at;
-  const surplus = DATA_PLANES.slice(count).filter((service) => existsSync(configFile(paths, service)));
-  for (const service of surplus)
+  const excess = DATA_PLANES.slice(count).filter((service) => existsSync(configFile(paths, service)));
+  for (const service of excess)
     await withProgress(at.progress, `stopping ${service} after its running asynchronous calls`, () =>
       servicesOf(at, record).stop(service),
     );
   await runWith(at, count);
-  for (const service of surplus)
+  for (const service of excess)
     for (const pathOf of [stateDirectory, configFile]) remove(pathOf(paths, service));
   await announce(at, record, count);
 }

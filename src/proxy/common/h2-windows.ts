@@ -141,10 +141,10 @@ export class H2Windows {
     for (const wide of this.#sessions.values()) this.#unreadBytes += unreadOf(wide);
     const share = this.#share();
     const nowMs = performance.now();
-    let surplus = this.#sessions.size - this.#fewSessions;
-    let isSettled = this.#bodies === 0 && surplus <= 0;
+    let excess = this.#sessions.size - this.#fewSessions;
+    let isSettled = this.#bodies === 0 && excess <= 0;
     for (const [session, wide] of this.#sessions) {
-      const isNarrowed = wide.bodies.size === 0 && nowMs - wide.usedMs >= NARROW_AFTER_MS && surplus-- > 0;
+      const isNarrowed = wide.bodies.size === 0 && nowMs - wide.usedMs >= NARROW_AFTER_MS && excess-- > 0;
       this.#resize(session, wide, isNarrowed ? DEFAULT_WINDOW_BYTES : share);
       if (wide.unreadAtChange === undefined) {
         if (isNarrowed) this.#sessions.delete(session.off('close', wide.onClose));

@@ -61,7 +61,7 @@ export const pausing: readonly Mutant[] = [
     'a worker refuses a create for a slot that a paused sandbox has',
     {
       file: 'src/core/worker/worker-core.ts',
-      find: "this.#forgetPaused(paused, '');\n    this.#evict(this.#cache.takeSurplus(nowMs));",
+      find: "this.#forgetPaused(paused, '');\n    this.#evict(this.#cache.takeExcess(nowMs));",
       replace: "this.#forgetPaused(paused, '');",
     },
     UNIT,

@@ -6,7 +6,7 @@ import {
   backupsAmong,
   chooseBackup,
   nextBackup,
-  surplusOf,
+  expiredOf,
   type BackupObject,
 } from '../../../src/core/backups/objects.ts';
 import { afterFailure, dueMs, isOverdue } from '../../../src/core/backups/timing.ts';
@@ -35,7 +35,7 @@ it('recognizes only its own names, directly below the prefix', () => {
 
 it('deletes no backup of another cluster, and counts no unverified one', () => {
   const all = [at(1, namesake), at(2), at(3), at(4), at(5)];
-  expect(surplusOf(all, { ...own, unverified: [at(4).key] }, 2)).toEqual([at(2)]);
+  expect(expiredOf(all, { ...own, unverified: [at(4).key] }, 2)).toEqual([at(2)]);
 });
 
 it('names a backup as the newest although the clock went back', () => {

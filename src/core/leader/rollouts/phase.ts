@@ -10,13 +10,13 @@
  * name, so it skips `retired`.
  *
  * Two numbers go with the phase. The floor is the scale that the revision gets regardless of its load,
- * because a new revision has no load yet, and an old one must serve until data planes switch. The surplus
+ * because a new revision has no load yet, and an old one must serve until data planes switch. The excess
  * counts its sandboxes beyond its share of the traffic, so that the next change of routes does not take them
- * for needed ones. It is unrelated to the state `surplus` of a sandbox.
+ * for needed ones.
  */
 export type Rollout =
   /** Only the load and the minimum decide the revision's scale. */
-  | { readonly phase: 'steady'; readonly surplus: number }
+  | { readonly phase: 'steady'; readonly excess: number }
   | Gaining
   /** The revision has lost its traffic, but data planes may still use it. */
   | {
@@ -39,13 +39,13 @@ interface Gaining {
   /** Sandboxes that it gets regardless of the load, until they are ready. */
   readonly floor: number;
   /** Sandboxes beyond its share of the traffic, until it is scaled down. */
-  readonly surplus: number;
+  readonly excess: number;
   /** Whether a sandbox of a revision that it replaces has stopped to make room for its first one. */
   readonly isGivenRoom: boolean;
 }
 
 /** The phase of a revision outside any rollout. */
-export const STEADY: Rollout = { phase: 'steady', surplus: 0 };
+export const STEADY: Rollout = { phase: 'steady', excess: 0 };
 
 /** Whether the revision is gaining traffic. */
 export const isGaining = (rollout: Rollout): rollout is Gaining =>
@@ -56,8 +56,8 @@ export const floorOf = (rollout: Rollout): number =>
   rollout.phase === 'steady' || rollout.phase === 'retired' ? 0 : rollout.floor;
 
 /** Returns the number of sandboxes beyond the revision's share of the traffic. */
-export const surplusOf = (rollout: Rollout): number =>
-  rollout.phase === 'replaced' || rollout.phase === 'retired' ? 0 : rollout.surplus;
+export const excessOf = (rollout: Rollout): number =>
+  rollout.phase === 'replaced' || rollout.phase === 'retired' ? 0 : rollout.excess;
 
 /** Returns the phase of a revision that begins or continues to gain traffic, with these changes. */
 export function gaining(before: Rollout, changes: Partial<Gaining>): Rollout {
@@ -65,7 +65,7 @@ export function gaining(before: Rollout, changes: Partial<Gaining>): Rollout {
   return {
     phase: 'growing',
     floor: floorOf(before),
-    surplus: surplusOf(before),
+    excess: excessOf(before),
     isGivenRoom: false,
     ...changes,
   };
@@ -84,11 +84,11 @@ export function replaced(before: Rollout, floor: number): Rollout {
 /** Returns the phase without its floor. For a growing revision, that ends its part in the rollout. */
 export function withoutFloor(before: Rollout): Rollout {
   if (before.phase === 'steady' || before.phase === 'retired') return before;
-  return before.phase === 'growing' ? { phase: 'steady', surplus: before.surplus } : { ...before, floor: 0 };
+  return before.phase === 'growing' ? { phase: 'steady', excess: before.excess } : { ...before, floor: 0 };
 }
 
-/** Returns the phase with this surplus. A revision that has lost its traffic has none. */
-export function withSurplus(before: Rollout, surplus: number): Rollout {
+/** Returns the phase with this excess. A revision that has lost its traffic has none. */
+export function withExcess(before: Rollout, excess: number): Rollout {
   if (before.phase === 'replaced' || before.phase === 'retired') return before;
-  return { ...before, surplus: Math.max(0, surplus) };
+  return { ...before, excess: Math.max(0, excess) };
 }

@@ -34,7 +34,7 @@ import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import { continueRollout, isAwaited, keepOne, restIfIdle } from './fallback.ts';
 import { publishReady } from './handover.ts';
-import { gaining, replaced, STEADY, surplusOf, withoutFloor, withSurplus } from './phase.ts';
+import { gaining, replaced, STEADY, excessOf, withoutFloor, withExcess } from './phase.ts';
 
 /**
  * Gives the revision of a new function its initial scale. No worker or data plane can know of it yet, so even
@@ -145,7 +145,7 @@ export function servedBy(s: LeaderState, { routes }: FunctionRecord): number {
     if (node === undefined) continue;
     const has = presentOrWanted(s, node);
     all += has;
-    needed += Math.max(0, has - surplusOf(node.rollout));
+    needed += Math.max(0, has - excessOf(node.rollout));
   }
   return Math.max(Math.min(all, 1), needed);
 }
@@ -155,14 +155,14 @@ export function servedBy(s: LeaderState, { routes }: FunctionRecord): number {
  * @param served the sandboxes that the traffic needs. They are divided into whole shares that add up to this
  *   number
  */
-export function noteSurplus(s: LeaderState, { routes }: FunctionRecord, served: number): void {
+export function noteExcess(s: LeaderState, { routes }: FunctionRecord, served: number): void {
   let [percents, shared] = [0, 0];
   for (const { revision, percent } of routes) {
     percents += percent;
     const share = Math.round((served * percents) / 100) - shared;
     shared += share;
     const node = s.revisions.get(revision);
-    if (node !== undefined) edit(node).rollout = withSurplus(node.rollout, presentOrWanted(s, node) - share);
+    if (node !== undefined) edit(node).rollout = withExcess(node.rollout, presentOrWanted(s, node) - share);
   }
 }
 

@@ -9,7 +9,7 @@
 import { assert } from '../../../lib/assert.ts';
 import { isStarting, type Placed, type RevisionNode } from '../nodes.ts';
 import { inOrderOfKeeping } from '../placing/spreading.ts';
-import { reduceSurplus } from '../rollouts/handover.ts';
+import { reduceExcess } from '../rollouts/handover.ts';
 import { isStopping, leavingOf } from '../sandboxes/counts.ts';
 import { isForeign } from '../sandboxes/ownership.ts';
 import { openRequestsOf, scaleAway } from '../sandboxes/surplus.ts';
@@ -64,6 +64,6 @@ export function shrink(s: LeaderState, node: RevisionNode, count: number): void 
   const inOrder = inOrderOfKeeping(s, node.spec, candidates).reverse();
   const ranked = inOrder.sort((a, b) => RANKS.indexOf(rankOf(s, a)) - RANKS.indexOf(rankOf(s, b)));
   const why = whyOf(s, node);
-  reduceSurplus(node, count);
+  reduceExcess(node, count);
   for (const placed of ranked.slice(0, count)) scaleAway(s, node, placed, why);
 }

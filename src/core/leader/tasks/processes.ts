@@ -219,7 +219,7 @@ function keep(s: LeaderState, node: TaskNode, plan: TaskPlan, count: number): bo
     alive.filter(isLeaving),
   ];
   const inOrder = groups.flatMap((some) => inOrderOfKeeping(s, plan.spec, some));
-  for (const surplus of inOrder.splice(count)) stopTask(s, surplus, `the count is ${count}`);
+  for (const excess of inOrder.splice(count)) stopTask(s, excess, `the count is ${count}`);
   replace(s, node, plan, inOrder, count);
   for (let missing = count - all.length; missing > 0 && s.nowMs >= record.backoffUntilMs; missing--) {
     if (!takeStart(s)) break;

@@ -99,12 +99,12 @@ export async function shrinkReplicas(resizing: Resizing, wanted: number | undefi
     if (wanted === undefined && joining === undefined) return;
     const status = await leaderStatus(resizing);
     const settled = settledIn(directory).map(({ id }): string => id);
-    const surplus = settled.length - (wanted ?? settled.length);
+    const excess = settled.length - (wanted ?? settled.length);
     const dead = status.replicas.filter(({ id, role }) => role === 'unreachable' && settled.includes(id));
     const next =
       [...settled, joining?.id ?? ''].find((id) => status.removedReplicas.includes(id)) ??
-      (surplus >= 0 ? joining?.id : undefined) ??
-      (surplus > 0 ? (dead.at(-1)?.id ?? settled.at(-1)) : undefined);
+      (excess >= 0 ? joining?.id : undefined) ??
+      (excess > 0 ? (dead.at(-1)?.id ?? settled.at(-1)) : undefined);
     if (next === undefined) return;
     await remove(resizing, next, status);
   }

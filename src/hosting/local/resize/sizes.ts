@@ -83,7 +83,7 @@ export function without(cluster: LocalCluster, ids: readonly string[]): LocalClu
 }
 
 /** The ids beyond the wanted count. */
-export function surplusOf(
+export function excessOf(
   processes: readonly { readonly id: string }[],
   wanted: number = processes.length,
 ): string[] {
