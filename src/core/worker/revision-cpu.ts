@@ -15,7 +15,7 @@ const COMPUTING_SHARE = 0.6;
  * Below this many sandboxes for each core, a saturated revision may still grow, so that cheap requests get
  * sandboxes of their own beside expensive ones.
  */
-export const SMALL_SCALE = 8;
+export const FEW_SANDBOXES_PER_CORE = 8;
 
 export class RevisionCpu {
   /** The revision's serving sandboxes, in the order of their last samples. */
@@ -34,7 +34,7 @@ export class RevisionCpu {
   }
 
   get isSmall(): boolean {
-    return this.sandboxes.size < SMALL_SCALE * this.#cores;
+    return this.sandboxes.size < FEW_SANDBOXES_PER_CORE * this.#cores;
   }
 
   /**

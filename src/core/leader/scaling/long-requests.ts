@@ -14,9 +14,10 @@
  * Each revision with a CPU limit has one `LongRequests`. cpu-limit.ts calls `review` before each decision,
  * and reads the results.
  */
-import { SMALL_SCALE } from '../../worker/revision-cpu.ts';
 import type { RevisionNode } from '../nodes.ts';
 
+/** Fewer abandoned requests than this may come from impatient callers, and do not prove an overload. */
+export const FEW_ABANDONED = 8;
 /** The time between two reviews. It covers several reports of the data planes. */
 const REVIEW_MS = 3_000;
 /**
@@ -79,7 +80,7 @@ export class LongRequests {
     }
     this.isStalled = now.load > 0 && now.responses - before.responses < cores;
     // A few impatient visitors must not stop the scale that a batch beside them needs.
-    if (left >= Math.min(SMALL_SCALE, now.load / REVIEWS) || this.isCapped(nowMs)) return;
+    if (left >= Math.min(FEW_ABANDONED, now.load / REVIEWS) || this.isCapped(nowMs)) return;
     // This floor only permits starts, and the autoscaler asks for no more than the load. It is twice the
     // load, to leave room for cheap requests that arrive before the next review.
     if (this.isStalled || this.isLateBatch(node, before, now)) this.floor = 2 * now.load;
