@@ -25,7 +25,7 @@ const config = '^src/config/';
 const api = '^src/api/';
 const apiClient = ['^src/api/client/', '^src/api/resources/(spec|parts)'];
 const adapters = '^src/adapters/';
-const systemClock = '^src/adapters/system/clock';
+const systemClock = '^src/os/clock';
 const proxy = '^src/proxy/';
 const runtime = '^src/runtime/';
 const sandbox = '^src/sandbox/';
@@ -36,6 +36,68 @@ const hosting = '^src/hosting/';
 const cluster = '^cluster/';
 const roles = ['^src/control-plane/', '^src/data-plane/', '^src/worker/'];
 
+/** The folders directly under src, and those under src/core. Each imports only those before it. */
+const srcOrder = [
+  'lib',
+  'core',
+  'wire',
+  'ports',
+  'calls',
+  'os',
+  'tls',
+  'images',
+  'config',
+  'runtime',
+  'api',
+  'proxy',
+  'adapters',
+  'sandbox',
+  'control-plane',
+  'data-plane',
+  'worker',
+  'packaging',
+  'hosting',
+  'cli',
+  'dev',
+  'bin',
+];
+const coreOrder = [
+  'model',
+  'clock',
+  'timing',
+  'raft',
+  'access',
+  'requests',
+  'metrics',
+  'placement',
+  'autoscaler',
+  'endpoints',
+  'fleet',
+  'triggers',
+  'alerts',
+  'backups',
+  'calls',
+  'worker',
+  'metadata',
+  'https',
+  'dispatch',
+  'leader',
+  'hosts',
+];
+
+/**
+ * An order excludes cycles between folders, and none of them can import a new folder until it is listed.
+ * dependency-cruiser's own `scope: 'folder'` misses a cycle that passes through different subfolders.
+ */
+const ordered = (parent, order) =>
+  order.map((folder, at) => ({
+    name: 'no-folder-cycles',
+    comment: 'a folder imports only those before it in srcOrder or coreOrder',
+    severity: 'error',
+    from: { path: `${parent}${folder}/` },
+    to: { path: `${parent}[^/]+/`, pathNot: `${parent}(${order.slice(0, at + 1).join('|')})/` },
+  }));
+
 /** Folders of the leader. Each imports only those before it. */
 const leaderOrder = ['agenda', 'sandboxes', 'placing', 'capacity', 'rollouts', 'scaling'];
 
@@ -43,6 +105,8 @@ const leaderOrder = ['agenda', 'sandboxes', 'placing', 'capacity', 'rollouts', '
 module.exports = {
   forbidden: [
     { name: 'no-cycles', severity: 'error', from: {}, to: { circular: true } },
+    ...ordered('^src/', srcOrder),
+    ...ordered(core, coreOrder),
     rule('lib-imports-nothing', lib, [], 'lib has no domain'),
     rule('core-is-pure', core, [lib], 'decisions know no port, no wire, no role'),
     {
@@ -72,7 +136,12 @@ module.exports = {
       [core, lib, wire, ports],
       'stored calls, for data planes and the leader',
     ),
-    rule('os-knows-no-domain', os, [lib, systemClock], 'files, locks and processes of this machine'),
+    rule(
+      'os-knows-no-domain',
+      os,
+      [lib, `${ports}system`],
+      'the clock, files, locks and processes of this machine',
+    ),
     rule(
       'images-start-nothing',
       images,
@@ -138,7 +207,7 @@ module.exports = {
     rule(
       'config-stands-alone',
       config,
-      [lib, os, systemClock, tls, '^src/core/model/'],
+      [lib, os, tls, '^src/core/model/'],
       'schemas of files, with the names that core gives',
     ),
     rule(
@@ -175,13 +244,13 @@ module.exports = {
     rule(
       'cluster-spawns',
       cluster,
-      [hosting, lib, os, systemClock, tls, config, `${api}client/`],
+      [hosting, lib, os, tls, config, `${api}client/`],
       'it starts clusters through hosting, and imports no code of their processes',
     ),
     rule(
       'hosting-spawns',
       hosting,
-      [lib, os, systemClock, tls, config, `${api}client/`],
+      [lib, os, tls, config, `${api}client/`],
       'it runs processes and imports none of their code',
     ),
     {
@@ -193,7 +262,7 @@ module.exports = {
     rule(
       'chaos-is-an-outsider',
       '^chaos/',
-      [cluster, hosting, `${api}client`, `${api}resources/parts`, lib, os, systemClock, config],
+      [cluster, hosting, `${api}client`, `${api}resources/parts`, lib, os, config],
       'it sees what a user sees',
     ),
     {

@@ -2,7 +2,7 @@
 import { membersOf } from '../src/hosting/local/members.ts';
 import { hasCluster } from '../src/hosting/local/topology.ts';
 import { POLL_MS } from '../cluster/testbed/testbed.ts';
-import { systemClock } from '../src/adapters/system/clock.ts';
+import { systemClock } from '../src/os/clock.ts';
 import { loadLocalCluster } from '../src/config/cluster.ts';
 import { holdsWithin } from '../src/lib/waiting.ts';
 import { TOXIPROXY } from './network/toxiproxy.ts';

@@ -2,7 +2,7 @@
  * Polls the cluster: queries all replicas, as an operator would, and reads the logs of all processes. It records leaders, violations of
  * agreement (verifiers/agreement.ts), the fence under which each participant acted, and the workers' sandboxes.
  */
-import { systemClock } from '../src/adapters/system/clock.ts';
+import { systemClock } from '../src/os/clock.ts';
 import { sleep } from '../src/lib/waiting.ts';
 import type { Chronicle } from './histories/chronicle.ts';
 import { ProcessLog, type LogLine } from './histories/process-log.ts';

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { systemClock } from '../src/adapters/system/clock.ts';
+import { systemClock } from '../src/os/clock.ts';
 import { BatonError, isBatonError } from '../src/lib/errors.ts';
 import { prng } from '../src/lib/prng.ts';
 import { sleep } from '../src/lib/waiting.ts';

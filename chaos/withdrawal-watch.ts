@@ -1,5 +1,5 @@
 /** Polls every data plane's table until it is stopped. */
-import { systemClock } from '../src/adapters/system/clock.ts';
+import { systemClock } from '../src/os/clock.ts';
 import { sleep } from '../src/lib/waiting.ts';
 import type { Chronicle } from './histories/chronicle.ts';
 import type { Observer } from './observer.ts';

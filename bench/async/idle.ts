@@ -1,5 +1,5 @@
 /** Two clusters at the same time with the same idle functions, which have the key `async` in one of them. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { openColdCluster, registerCold } from '../cold/cluster.ts';
 import { CpuMeter } from '../lib/machine.ts';

@@ -1,5 +1,5 @@
 /** The asynchronous calls of the failover benchmark's cluster. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError, isBatonError } from '../../src/lib/errors.ts';
 import { Obstacle, until } from '../../src/lib/waiting.ts';
 import { failoverPlan } from '../failover/cluster.ts';

@@ -1,5 +1,5 @@
 /** Time and memory per waiting call, with a backlog and with a tenth of it. Linear growth keeps them constant. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { registerFunctions } from '../failover/cluster.ts';
 import { rssMiB } from '../lib/machine.ts';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { natsBus } from '../../src/adapters/nats/nats-bus.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { systemLogger } from '../../src/adapters/system/logger.ts';
 import type { NatsClient } from '../../src/config/common.ts';
 import { loadDataPlaneFile } from '../../src/config/data-plane.ts';

@@ -1,5 +1,5 @@
 /** One of the driver's data planes: it sends demand and reports, and follows the endpoint stream. It has no listener and no table. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { EndpointBatch } from '../../src/core/model/broadcast.ts';
 import type { DataPlaneMessage, RevisionLoad } from '../../src/core/model/data-plane-report.ts';
 import { NO_FENCE, type Fence } from '../../src/core/model/fence.ts';

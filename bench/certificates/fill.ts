@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { down, start, stop, up } from '../../src/hosting/local/local-cluster.ts';
 import { topologyDefaults } from '../../src/hosting/local/topology.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../../src/lib/errors.ts';

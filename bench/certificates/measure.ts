@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { batonProgram } from '../../src/hosting/package-root.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { roleFlags } from '../../src/os/role-flags.ts';
 import { sleep, until } from '../../src/lib/waiting.ts';
 import { median } from '../lib/figures.ts';

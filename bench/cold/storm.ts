@@ -1,7 +1,7 @@
 /** First starts of functions while thousands of requests wait for another one. */
 import type { Answer } from '../../cluster/testbed/caller.ts';
 import { Load } from '../../cluster/testbed/load.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import type { BenchCluster } from '../lib/cluster.ts';

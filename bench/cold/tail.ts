@@ -1,7 +1,7 @@
 /** Where the slowest percent of cold starts waits: by the stages of `Server-Timing`, and by the scheduler's counters for each process. */
 import { readFileSync } from 'node:fs';
 import { Caller, failureOf } from '../../cluster/testbed/caller.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { REQUEST_TIMEOUT_MS } from '../lib/cluster.ts';
 import { round } from '../lib/figures.ts';
 import { cpuUs } from '../lib/machine.ts';

@@ -1,6 +1,6 @@
 /** One leader lost: the fault, the new leader, the first cold start, and the restart of the lost replica. */
 import { total } from '../../src/hosting/local/metrics.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import { Obstacle, sleep, within } from '../../src/lib/waiting.ts';

@@ -3,7 +3,7 @@
  * sandboxes; each cold one goes to the next function of a long list, which has scaled to zero since its last call.
  */
 import { Load, steadily, type Send } from '../../cluster/testbed/load.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { Latencies } from '../../cluster/testbed/latencies.ts';
 import type { Answer } from '../../cluster/testbed/caller.ts';
 import type { BenchCluster } from '../lib/cluster.ts';

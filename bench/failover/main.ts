@@ -10,7 +10,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError, explain } from '../../src/lib/errors.ts';
 import { prng } from '../../src/lib/prng.ts';
 import { BenchCluster } from '../lib/cluster.ts';

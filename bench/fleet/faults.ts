@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { ClusterStatus } from '../../src/api/client/client.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { holdsWithin, Obstacle, sleep, until } from '../../src/lib/waiting.ts';

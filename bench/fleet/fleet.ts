@@ -5,7 +5,7 @@ import { secretsKeyFile } from '../../src/hosting/host/paths.ts';
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import { HostTestbed } from '../../cluster/testbed/hosts/host-testbed.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { ApiClient, ClusterStatus } from '../../src/api/client/client.ts';
 import { explain, isTransient } from '../../src/lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../src/lib/waiting.ts';

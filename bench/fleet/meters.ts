@@ -1,6 +1,6 @@
 /** Reads the CPU, memory, traffic and connections of hosts from /proc (proc_pid_net(5)). */
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { textOf } from '../../src/os/kernel-files.ts';

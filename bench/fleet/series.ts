@@ -1,6 +1,6 @@
 /** The program that measures one series, at the switch of its hosts. Arguments: the series as JSON, and the file for the result. */
 import { join } from 'node:path';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { loadAverage } from '../lib/machine.ts';
 import { runBench, writeJson } from '../lib/program.ts';

@@ -10,7 +10,7 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { TestHost } from '../../cluster/testbed/hosts/test-host.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
 import { proportionalMiB } from '../burst/clones/memory.ts';

@@ -10,7 +10,7 @@ import {
   type ClusterFiles,
   type TestbedOptions,
 } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { Replica } from '../../src/api/client/client.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { sleep } from '../../src/lib/waiting.ts';

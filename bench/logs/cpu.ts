@@ -1,7 +1,7 @@
 /** The CPU per request of a function that logs one line, in its sandbox and its worker together. */
 import type { ClusterView } from '../../src/hosting/local/local-cluster.ts';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { until } from '../../src/lib/waiting.ts';
 import { median } from '../lib/figures.ts';

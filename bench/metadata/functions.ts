@@ -2,7 +2,7 @@
  * `--functions N`: so many functions are registered in a cluster that has data planes and workers. How long it takes, and what all processes
  * use at rest before and after.
  */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { BenchCluster, IN_FLIGHT, simulatedFleet, STUB } from '../lib/cluster.ts';
 import { round } from '../lib/figures.ts';

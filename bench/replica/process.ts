@@ -10,7 +10,7 @@ import { FileArtifactStore } from '../../src/adapters/artifact-file/artifact-fil
 import { artifactHttp } from '../../src/adapters/artifact-http/artifact-http.ts';
 import { FileLogStore } from '../../src/adapters/log-file/log-file.ts';
 import { natsBus } from '../../src/adapters/nats/nats-bus.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { systemLogger } from '../../src/adapters/system/logger.ts';
 import { systemNonce, systemRandom } from '../../src/adapters/system/random.ts';
 import { parseFunctionDocument } from '../../src/api/resources/spec.ts';

@@ -1,7 +1,7 @@
 /** The registrations that are measured: distinct functions of one shared artifact. */
 import { createHash } from 'node:crypto';
 import { Load, type Send } from '../../cluster/testbed/load.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { distribution, type Distribution } from '../lib/figures.ts';
 
 /** The artifact, uploaded once and never run. */

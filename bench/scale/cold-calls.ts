@@ -1,6 +1,6 @@
 /** Cold calls, one each 25 ms and each to the next function: the effect of a failover on a client, by stage. */
 import { call } from '../../cluster/testbed/request.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { Records } from '../failover/records.ts';
 import { distribution, round, type Distribution } from '../lib/figures.ts';

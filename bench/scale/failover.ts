@@ -2,7 +2,7 @@
  * The leader is killed. Cold calls continue, each to a function without a sandbox, and the other replicas are polled for the leader and its
  * state. All times are of the machine's monotonic clock; those of this process are late by one poll at most.
  */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { Obstacle, sleep, until } from '../../src/lib/waiting.ts';
 import type { Distribution } from '../lib/figures.ts';

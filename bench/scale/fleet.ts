@@ -1,5 +1,5 @@
 /** A cluster with thousands of simulated workers in one process beside it, and sandboxes on all of them. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { Obstacle, until } from '../../src/lib/waiting.ts';
 import { BenchCluster, simulatedFleet, STUB } from '../lib/cluster.ts';
 import type { Bench } from '../lib/program.ts';

@@ -1,7 +1,7 @@
 /** The size of the data plane's reports to the leader, while it has the endpoints of a whole fleet. */
 import { readFileSync } from 'node:fs';
 import { connect } from 'nats';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { NatsClient } from '../../src/config/common.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { median } from '../lib/figures.ts';

@@ -1,5 +1,5 @@
 /** The cost of an idle fleet for its leader. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { round } from '../lib/figures.ts';
 import { cpuUs, rssMiB } from '../lib/machine.ts';

@@ -2,7 +2,7 @@
 import { Agent } from 'node:http';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { call } from '../../cluster/testbed/request.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { round } from '../lib/figures.ts';
 

@@ -1,5 +1,5 @@
 /** The leader's one thread is held for a second: it must lose leadership, and another replica must lead. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { Replica } from '../../src/api/client/client.ts';
 import { holdsWithin, until } from '../../src/lib/waiting.ts';
 import type { BenchCluster } from '../lib/cluster.ts';

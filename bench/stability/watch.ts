@@ -1,5 +1,5 @@
 /** Watches the term of a cluster without faults: each increase is a false election. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import type { BenchCluster } from '../lib/cluster.ts';
 import { loadAverage } from '../lib/machine.ts';

@@ -1,5 +1,5 @@
 /** Times boots, resumes and warm requests of functions with `keepPaused`, and a burst of resumes. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import type { Packaged } from '../../src/packaging/packaged.ts';

@@ -1,5 +1,5 @@
 /** Sends the invocations of a trace when they are due, and learns from each answer where the time went. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { failureOf, type Answer } from '../../cluster/testbed/caller.ts';
 import { runOpenLoop } from '../../cluster/testbed/load.ts';

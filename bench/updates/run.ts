@@ -1,6 +1,6 @@
 /** One run: requests in an open loop, and changes one after the other meanwhile. */
 import { failureOf } from '../../cluster/testbed/caller.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { prng, type Prng } from '../../src/lib/prng.ts';
 import { poissonArrivals, runOpenLoop } from '../../cluster/testbed/load.ts';
 import { sleep } from '../../src/lib/waiting.ts';

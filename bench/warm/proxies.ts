@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/hosting/ports.ts';
 import { acceptsConnections } from '../../src/hosting/local/readiness.ts';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { Obstacle, until } from '../../src/lib/waiting.ts';
 import type { Bench } from '../lib/program.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterView } from '../../src/hosting/local/local-cluster.ts';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { until } from '../../src/lib/waiting.ts';

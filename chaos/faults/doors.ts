@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:net';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { until } from '../../src/lib/waiting.ts';

@@ -7,7 +7,7 @@
  *   LK3  after the repair traffic flows again over every lane.
  */
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { until } from '../../src/lib/waiting.ts';
 import type { Network } from '../network/network.ts';

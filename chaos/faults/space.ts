@@ -7,7 +7,7 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, cpSync, openSync, readdirSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { POLL_MS, type Wrap } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError, explain, isBatonError } from '../../src/lib/errors.ts';
 import { until } from '../../src/lib/waiting.ts';
 import type { StageReplica } from '../roster.ts';

@@ -5,7 +5,7 @@ import { createSecureContext } from 'node:tls';
 import { SWITCH_ADDRESS, type HostTestbed } from '../../cluster/testbed/hosts/host-testbed.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 import { HANGS } from '../../src/hosting/watchdog/watchdog.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { ApiClient, ClusterStatus } from '../../src/api/client/client.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';
 import { Obstacle, sleep, until, type Attempt } from '../../src/lib/waiting.ts';

@@ -1,6 +1,6 @@
 /** Divides a stage into hosts with little memory: each is a worker and its jails in one cgroup. Their use is sampled throughout. */
 import { stop } from '../../src/hosting/local/local-cluster.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import { MemoryCgroup } from '../faults/memory-limit.ts';
 import type { MemorySample } from '../report/memory-svg.ts';

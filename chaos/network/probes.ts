@@ -4,7 +4,7 @@
  */
 import { connect, type ConnectionOptions, type NatsConnection } from 'nats';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { until } from '../../src/lib/waiting.ts';
 import { laneName, WITNESS, type Lane } from './wires.ts';
 

@@ -9,7 +9,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Toxiproxy as Client, type Proxy, type ToxicAttributeTypes } from 'toxiproxy-node-client';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { logTail, processOf, startDetached, stopProcess } from '../../src/hosting/processes.ts';
 import { provision, type Progress } from '../../src/hosting/provision/provision.ts';

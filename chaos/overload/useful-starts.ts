@@ -1,6 +1,6 @@
 /** The phases in which further sandboxes do help, so that a worker must not hold them back. */
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import type { Play } from '../play.ts';
 import type { IdleHost, Scaling } from '../verifiers/overload.ts';

@@ -16,7 +16,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { explain } from '../../src/lib/errors.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import { pick } from '../draw.ts';

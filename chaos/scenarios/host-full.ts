@@ -8,7 +8,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellWord, stateDirectory } from '../../src/hosting/host/paths.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import type { HostPlay, Scene, Span } from '../hosts/play.ts';
 import { judgeDeployments } from '../verifiers/hosts.ts';

@@ -5,7 +5,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import type { Testbed } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { ApiClient } from '../../src/api/client/client.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';

@@ -1,7 +1,7 @@
 /** The steps of the demo; each returns its measurements. */
 import { spawnSync } from 'node:child_process';
 import { Agent } from 'node:http';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { until } from '../../src/lib/waiting.ts';
 import { getJson } from '../../src/hosting/local/readiness.ts';
 import { distribution, round, type Distribution } from '../testbed/latencies.ts';

@@ -3,7 +3,7 @@
  * a fraction of the CPU of a full client, because the load must not disturb what is measured on the same machine.
  */
 import { connect, type Socket } from 'node:net';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { Send } from './load.ts';
 
 export interface Answer {

@@ -1,5 +1,5 @@
 /** The load generator. A request's latency counts from the time when it was due, so it includes any delay of the generator itself. */
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 
 /**

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { ApiClient, type Replica } from '../../src/api/client/client.ts';
 import { urlOf, type LocalCluster } from '../../src/config/cluster.ts';
 import { BatonError } from '../../src/lib/errors.ts';

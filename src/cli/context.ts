@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { clientIdentity } from '../hosting/local/certificates.ts';
 import { sudoBaton } from '../hosting/local/sudo.ts';
-import { backgroundClock } from '../adapters/system/clock.ts';
+import { backgroundClock } from '../os/clock.ts';
 import { ApiClient, type ReplyOf, type RequestOf, type UnaryMethod } from '../api/client/client.ts';
 import { CLUSTER_FILE, loadLocalCluster, type LocalCluster } from '../config/cluster.ts';
 import { readTextFile } from '../config/text.ts';

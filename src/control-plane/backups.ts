@@ -5,7 +5,7 @@
  * same form succeeds without a change, so a restore can be repeated.
  */
 import type { BackupBackend, BackupPart } from '../api/server/backend.ts';
-import { canonical } from '../core/metadata/canonical.ts';
+import { canonical } from '../core/model/canonical.ts';
 import { hasEntry } from '../core/metadata/restore.ts';
 import { partsOf } from '../core/model/function.ts';
 import type {

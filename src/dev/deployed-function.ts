@@ -1,5 +1,5 @@
 /** Sends the versions of one function to the cluster of `baton dev`, and prints where they serve. */
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from '../os/clock.ts';
 import { triggerLines } from '../cli/commands/trigger.ts';
 import { hostUrl } from '../cli/connection/host-url.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';

@@ -1,5 +1,5 @@
 /** The lines of `baton dev`: notes and errors, each once, and the unexpected exits of processes. */
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from '../os/clock.ts';
 import type { ApiClient } from '../api/client/client.ts';
 import { renderError, type Terminal } from '../cli/terminal/terminal.ts';
 import { sleep } from '../lib/waiting.ts';

@@ -1,7 +1,7 @@
 /** Watches folders instead of files, because editors replace files. Node's recursive watch would visit every installed package. */
 import { lstatSync, watch, type FSWatcher, type Stats } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from '../os/clock.ts';
 import { BatonError } from '../lib/errors.ts';
 import { sleep } from '../lib/waiting.ts';
 import { contains } from '../packaging/files/left-out.ts';

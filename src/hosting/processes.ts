@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from '../os/clock.ts';
 import { BatonError } from '../lib/errors.ts';
 import { holdsWithin } from '../lib/waiting.ts';
 import { isAlive, startTime, STOP_FILE_VARIABLE, type StartedProcess } from '../os/process-identity.ts';

@@ -1,5 +1,5 @@
 /** The restart loop of both supervisors: of a local cluster, and of a host without systemd. */
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from '../os/clock.ts';
 import { sleep } from '../lib/waiting.ts';
 
 const POLL_MS = 100;

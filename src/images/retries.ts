@@ -2,7 +2,7 @@
  * Repeats a run of skopeo after a passing fault of the registry. skopeo's own `--retry-times` does not repeat a
  * layer that got a 502, at least in version 1.9.
  */
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from '../os/clock.ts';
 import { limits } from '../lib/limits.ts';
 import { sleep } from '../lib/waiting.ts';
 import { isPassingFault } from './skopeo.ts';

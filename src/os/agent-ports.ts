@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { closeSync, existsSync } from 'node:fs';
 import type { Server } from 'node:net';
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from './clock.ts';
 import { joinHostPort } from '../lib/host-port.ts';
 import { limits } from '../lib/limits.ts';
 import { holdsWithin, sleep, within } from '../lib/waiting.ts';

@@ -3,7 +3,7 @@
  * The last release reads these files too, so each user of the lock keeps its own format.
  */
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { systemClock } from '../adapters/system/clock.ts';
+import { systemClock } from './clock.ts';
 import type { BatonError } from '../lib/errors.ts';
 import { until } from '../lib/waiting.ts';
 

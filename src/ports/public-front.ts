@@ -1,5 +1,5 @@
 /** A data plane's listeners for browsers, and the certificates of the one for HTTPS. */
-import type { CertificateIndex } from '../core/https/certificate-index.ts';
+import type { CertificateIndex } from '../core/model/certificate-index.ts';
 import type { ServedCertificate } from '../core/model/https.ts';
 import type { HttpFront } from './http-front.ts';
 import type { SecretOpener } from './secret-crypto.ts';

@@ -14,7 +14,7 @@ import { Agent, request } from 'node:http';
 import { freePorts } from '../../src/hosting/ports.ts';
 import { batonProgram, packageRoot } from '../../src/hosting/package-root.ts';
 import { Load, type Send } from '../../cluster/testbed/load.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { until as untilResult, type Attempt } from '../../src/lib/waiting.ts';
 import { isAlive, startTime, type StartedProcess } from '../../src/os/process-identity.ts';

@@ -8,7 +8,7 @@ import { faketime } from '../../chaos/faults/faketime.ts';
 import { supervise } from '../../src/hosting/local/supervisor.ts';
 import type { TopologyOptions } from '../../src/hosting/local/topology.ts';
 import { createFiles, Testbed, type Wrap } from '../../cluster/testbed/testbed.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { Obstacle, until as poll } from '../../src/lib/waiting.ts';
 import { http, until, type StatusView } from './harness.ts';
 

@@ -1,6 +1,6 @@
 /** Renewals under load while leaders are killed, and by the authority's advice. BATON_TEST_HTTPS_SECONDS sets the length of the first test. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { hasPebble } from '../https/pebble.ts';
 import { LOOPBACK, Site } from '../https/site.ts';

@@ -6,7 +6,7 @@ import { afterAll, assert, beforeAll, beforeEach, describe, expect, it } from 'v
 import { HostTestbed, obstacleToHosts, SWITCH_ADDRESS } from '../../cluster/testbed/hosts/host-testbed.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 import { distribution } from '../../cluster/testbed/latencies.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep, until } from '../../src/lib/waiting.ts';
 import { Pebble } from '../https/pebble.ts';
 import {

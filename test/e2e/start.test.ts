@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { logTail, processOf } from '../../src/hosting/processes.ts';
 import { batonProgram } from '../../src/hosting/package-root.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import { baton, TestCluster } from './harness.ts';
 

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, assert, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import { TestHosts, type TestHost } from '../setup/hosts.ts';
 import { FaultyStore } from '../upkeep/faulty-store.ts';

@@ -3,7 +3,7 @@ import { Agent, request } from 'node:https';
 import { createSecureContext, type TLSSocket } from 'node:tls';
 import { PORTS } from '../../src/hosting/deployment/site.ts';
 import { Load, steadily } from '../../cluster/testbed/load.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 
 /** `ms` is the duration of the function `echo`, so that some requests and calls are running at any moment. */

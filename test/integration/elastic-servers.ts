@@ -14,7 +14,7 @@ import { JetStreamCallStore } from '../../src/adapters/jetstream/call-store.ts';
 import { QueueConnection } from '../../src/adapters/jetstream/connection.ts';
 import { JetStreamServers } from '../../src/adapters/jetstream/servers.ts';
 import { NatsLink, type LinkOptions } from '../../src/adapters/nats/link.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { Obstacle, until as untilResult, type Attempt } from '../../src/lib/waiting.ts';
 import type { CallStore } from '../../src/ports/call-store.ts';
 import type { Logger } from '../../src/ports/system.ts';

@@ -7,7 +7,7 @@ import { freePorts } from '../../src/hosting/ports.ts';
 import { provision } from '../../src/hosting/provision/provision.ts';
 import { ThreadKeepAlive } from '../../src/adapters/keep-alive/keep-alive.ts';
 import { natsBus } from '../../src/adapters/nats/nats-bus.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { until } from '../e2e/harness.ts';
 import { quiet } from '../unit/system/quiet-logger.ts';
 

@@ -6,7 +6,7 @@ import { freePorts } from '../../src/hosting/ports.ts';
 import { acceptsConnections } from '../../src/hosting/local/readiness.ts';
 import { provision } from '../../src/hosting/provision/provision.ts';
 import { natsBus } from '../../src/adapters/nats/nats-bus.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { limits } from '../../src/lib/limits.ts';
 import type { Bus } from '../../src/ports/bus.ts';
 import { until } from '../e2e/harness.ts';

@@ -12,7 +12,7 @@ import { renderNatsConf } from '../../src/hosting/nats/render.ts';
 import { provision } from '../../src/hosting/provision/provision.ts';
 import { probe } from '../../src/adapters/nats/dial.ts';
 import { NatsLink } from '../../src/adapters/nats/link.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import type { TlsFiles } from '../../src/tls/files.ts';
 import { until } from '../e2e/harness.ts';
 import { holder, testAuthority } from '../fixtures/certificates.ts';

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { packageRoot } from '../../src/hosting/package-root.ts';
-import { systemClock } from '../../src/adapters/system/clock.ts';
+import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
 import { killWhere, pidsWhere, send } from '../../src/sandbox/process/proc.ts';
 

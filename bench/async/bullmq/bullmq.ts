@@ -5,7 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Caller } from '../../../cluster/testbed/caller.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { acceptsConnections } from '../../../src/hosting/local/readiness.ts';
 import { freePorts } from '../../../src/hosting/ports.ts';
 import { BatonError } from '../../../src/lib/errors.ts';

@@ -1,6 +1,6 @@
 /** Callers on plain sockets, which take little CPU from the starts. */
 import { connect, type NetConnectOpts } from 'node:net';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { sleep } from '../../../src/lib/waiting.ts';
 
 const CONNECTIONS = 16;

@@ -1,5 +1,5 @@
 /** Bursts of callers at one function, its warm throughput, and a steady rate of starts. */
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { sleep } from '../../../src/lib/waiting.ts';
 import type { Packaged } from '../../../src/packaging/packaged.ts';
 import type { BenchCluster } from '../../lib/cluster.ts';

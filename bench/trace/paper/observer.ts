@@ -1,6 +1,6 @@
 /** Samples the cluster and its machine during a replay. */
 import { readFileSync } from 'node:fs';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { sleep } from '../../../src/lib/waiting.ts';
 import { machineMs } from '../../burst/cpu-split.ts';
 import type { BenchCluster } from '../../lib/cluster.ts';

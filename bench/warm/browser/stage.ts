@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { NETWORK, Switch } from '../../../cluster/testbed/hosts/switch.ts';
 import { TestHost } from '../../../cluster/testbed/hosts/test-host.ts';
 import { siteCertificates } from '../../../cluster/testbed/site-certificates.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { explain } from '../../../src/lib/errors.ts';
 import { Obstacle, until } from '../../../src/lib/waiting.ts';
 import type { Bench } from '../../lib/program.ts';

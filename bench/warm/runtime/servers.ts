@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { acceptsConnections } from '../../../src/hosting/local/readiness.ts';
 import { freePorts } from '../../../src/hosting/ports.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { until } from '../../../src/lib/waiting.ts';
 import { NO_WARM_UP, READ_CODE } from '../../../src/runtime/protocol.ts';

@@ -2,7 +2,7 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { sleep } from '../../../src/lib/waiting.ts';
 import { DATA_PLANES, hostPaths, UNITS, type HostPaths } from '../../../src/hosting/host/paths.ts';
 import type { Service } from '../../../src/hosting/host/services.ts';

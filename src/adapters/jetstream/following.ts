@@ -6,7 +6,7 @@ import type { Consumer, ConsumerMessages, JsMsg } from '@nats-io/jetstream';
 import { ABSENT_SEQ } from '../../lib/jetstream-health.ts';
 import { within } from '../../lib/waiting.ts';
 import type { FollowedHead, Follower } from '../../ports/call-store.ts';
-import { systemClock } from '../system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { codeOf, CODES, failure, type QueueConnection, type Session } from './connection.ts';
 import { REQUEST_TIMEOUT_MS } from './requests.ts';
 

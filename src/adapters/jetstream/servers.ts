@@ -18,7 +18,7 @@ import { sleep } from '../../lib/waiting.ts';
 import type { QueueProgress, QueueServers } from '../../ports/queue-servers.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 import { NatsLink, type LinkOptions } from '../nats/link.ts';
-import { systemClock } from '../system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { codeOf, CODES, failure, QueueConnection } from './connection.ts';
 import { REQUEST_TIMEOUT_MS } from './requests.ts';
 import { MAX_REPLICAS, streamNameOf } from './stream.ts';

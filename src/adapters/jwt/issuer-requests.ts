@@ -7,7 +7,7 @@ import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { within } from '../../lib/waiting.ts';
 import { hasProxy } from '../../os/proxy-variables.ts';
-import { systemClock } from '../system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 
 export interface Reply {
   /** The document's name, for messages. */

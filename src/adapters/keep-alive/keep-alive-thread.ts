@@ -5,7 +5,7 @@ import { raiseThreadPriority } from '../../os/thread-priority.ts';
 import type { Logger } from '../../ports/system.ts';
 import { Identity } from '../../tls/identity.ts';
 import { natsBus } from '../nats/nats-bus.ts';
-import { systemClock } from '../system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ThreadData, ThreadUpdate } from './keep-alive.ts';
 import { Repeater } from './repeater.ts';
 

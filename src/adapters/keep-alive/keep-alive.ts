@@ -7,7 +7,7 @@ import type { Logger } from '../../ports/system.ts';
 import type { IdentityFiles } from '../../tls/files.ts';
 import type { Login } from '../nats/dial.ts';
 import type { LinkOptions } from '../nats/link.ts';
-import { systemClock } from '../system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { RepeaterOptions } from './repeater.ts';
 
 export interface KeepAliveOptions extends Pick<LinkOptions, 'servers' | 'onServers'> {

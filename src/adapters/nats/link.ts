@@ -26,7 +26,7 @@ import { explain } from '../../lib/errors.ts';
 import { natsVersionWarning } from '../../lib/nats-version.ts';
 import { holdsWithin, sleep } from '../../lib/waiting.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
-import { backgroundClock } from '../system/clock.ts';
+import { backgroundClock } from '../../os/clock.ts';
 import { addressOf, dial, inboxOf, KeyRefusedError, PINGS_OUT, type Login } from './dial.ts';
 
 /** Between two attempts at one server. */

@@ -19,7 +19,7 @@ import { explain } from '../../lib/errors.ts';
 import { within } from '../../lib/waiting.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Tracer } from '../../ports/tracer.ts';
-import { backgroundClock } from '../system/clock.ts';
+import { backgroundClock } from '../../os/clock.ts';
 
 /** The SDK's default of 5 s is long for someone who waits for a trace. */
 const EXPORT_EVERY_MS = 1_000;

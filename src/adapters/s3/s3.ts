@@ -21,7 +21,7 @@ import { Obstacle, until } from '../../lib/waiting.ts';
 import { outboundAgent } from '../../os/outbound.ts';
 import { countGarbage } from '../../os/garbage.ts';
 import type { Bucket, BucketCredentials, OpenBucket, Written } from '../../ports/bucket.ts';
-import { systemClock } from '../system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { isBusy, isOutage, statusOf, storeError } from './s3-errors.ts';
 import { REQUEST_MS, S3Transport, type SendOptions } from './s3-transport.ts';
 

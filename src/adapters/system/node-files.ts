@@ -19,7 +19,7 @@ import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { DiskProbe } from '../../ports/disk-probe.ts';
 import type { Files, OpenFile } from '../../ports/files.ts';
-import { systemClock } from './clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { lockDirectory } from './directory-lock.ts';
 
 /**

@@ -7,7 +7,7 @@ import { limits } from '../../lib/limits.ts';
 import { within } from '../../lib/waiting.ts';
 import { connectionCode, loginHeader, outboundAgent } from '../../os/outbound.ts';
 import type { CallWebhook, DeliveryFailure } from '../../ports/webhook.ts';
-import { systemClock } from '../system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 
 const TIMEOUT_MS = limits.alertDeliveryMs;
 const BODY_MS = 1_000;

@@ -3,7 +3,7 @@
  * The command line uses it to follow such a command. The streams consist of single calls with a position or a
  * sequence number. Each can be repeated, so both streams continue across failovers.
  */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { isTransient } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';

@@ -1,6 +1,6 @@
 /** The clock of this process' role. Its wall time is the cluster's. */
 import { hostname } from 'node:os';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { ClusterTime } from '../../core/clock/cluster-time.ts';
 import type { Clock } from '../../ports/system.ts';
 

@@ -1,6 +1,6 @@
 /** The condition that a process reports: its machine, its clock, and the last test of its disk. */
 import { hostname } from 'node:os';
-import { backgroundClock, systemClock } from '../../adapters/system/clock.ts';
+import { backgroundClock, systemClock } from '../../os/clock.ts';
 import { TimedDiskProbe } from '../../adapters/system/disk-probe.ts';
 import { NO_DISK_USE, type Condition, type Fault, type StoredBytes } from '../../core/model/condition.ts';
 import { limits } from '../../lib/limits.ts';

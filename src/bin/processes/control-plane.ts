@@ -13,7 +13,7 @@ import { FileLogStore } from '../../adapters/log-file/log-file.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { watchServerCertificates } from '../../adapters/nats/server-certificates.ts';
 import { KeyFileCipher, type KeySource } from '../../adapters/secret-crypto/secret-crypto.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { filesOnProbedDisk } from '../../adapters/system/node-files.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
 import { loadControlPlaneFile, type ControlPlaneFile } from '../../config/control-plane.ts';

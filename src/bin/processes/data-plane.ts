@@ -8,7 +8,7 @@ import { SocketUpstream } from '../../proxy/client/upstream.ts';
 import { joseJwt } from '../../adapters/jwt/jose-jwt.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { startTracer } from '../../adapters/otel/start-tracer.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { nodeMetrics } from '../../adapters/system/node-metrics.ts';
 import { ZlibDeflater } from '../../adapters/system/deflater.ts';
 import { systemRandom } from '../../adapters/system/random.ts';

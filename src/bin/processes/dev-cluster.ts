@@ -18,7 +18,7 @@ import { MemoryBroker } from '../../adapters/memory-bus/broker.ts';
 import { secretOpener } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { freePort } from '../../adapters/system/free-port.ts';
 import { startTracer } from '../../adapters/otel/start-tracer.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { ZlibDeflater } from '../../adapters/system/deflater.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
 import { FileTable } from '../../adapters/table-file/file.ts';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { secretOpener } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { FileTable } from '../../adapters/table-file/file.ts';
-import { CertificateIndex } from '../../core/https/certificate-index.ts';
+import { CertificateIndex } from '../../core/model/certificate-index.ts';
 import type { ServedCertificate } from '../../core/model/https.ts';
 import { listenProblem } from '../../os/port-owner.ts';
 import type { PublicFront } from '../../ports/public-front.ts';

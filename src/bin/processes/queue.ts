@@ -2,7 +2,7 @@
 import { JetStreamCallStore } from '../../adapters/jetstream/call-store.ts';
 import { JetStreamHealth } from '../../adapters/jetstream/server-health.ts';
 import { JetStreamServers } from '../../adapters/jetstream/servers.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { NatsClient } from '../../config/common.ts';
 import type { ControlPlaneFile } from '../../config/control-plane.ts';
 import { QUEUE_MIB, queueClient, type QueueAccess, type QueueSettings } from '../../config/queue.ts';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import { CGROUPS } from '../../sandbox/jail/cgroup-home.ts';
 import { stopForwarding } from '../../sandbox/jail/network-forwarding.ts';

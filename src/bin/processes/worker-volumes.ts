@@ -1,6 +1,6 @@
 /** Follows the volumes of a worker's configuration, and of the file beside it. A change restarts nothing. */
 import { dirname, join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { loadVolumesFile, VOLUMES_FILE, type VolumeSettings } from '../../config/volumes.ts';
 import { explain } from '../../lib/errors.ts';
 import { within } from '../../lib/waiting.ts';

@@ -22,7 +22,7 @@ import { startLogExport } from '../../adapters/otel/start-log-export.ts';
 import { OutputFiles } from '../../adapters/output-file/output-file.ts';
 import { sharedBus } from '../../adapters/shared-bus/shared-bus.ts';
 import { secretOpener } from '../../adapters/secret-crypto/secret-crypto.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { hostId } from '../../adapters/system/host-id.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
 import { FleetStateFile } from '../../adapters/worker-state/fleet-state.ts';

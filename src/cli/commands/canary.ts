@@ -1,6 +1,6 @@
 /** The flags of `baton deploy --canary`, and following a canary to its end. The cluster runs it, so leaving early changes nothing. */
 import { Option, type Command } from 'commander';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ApiClient, Canary, CanarySteps, PutFunctionReply } from '../../api/client/client.ts';
 import { parseSteps, planOf } from '../../api/client/client.ts';
 import { BatonError, isBatonError, isTransient } from '../../lib/errors.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../hosting/local/topology.ts';
 import { untilWorkersReport } from '../../hosting/local/worker-reports.ts';
 import { ownVolumes } from '../../hosting/volumes.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { loadLocalCluster, type LocalCluster } from '../../config/cluster.ts';
 import type { Sources } from '../../config/sources.ts';
 import { ISOLATIONS } from '../../config/worker.ts';

@@ -1,6 +1,6 @@
 /** `baton drain` drains a worker and waits until no sandbox is left there, also across failovers. */
 import { Option } from 'commander';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ApiClient, Drain } from '../../api/client/client.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';

@@ -1,5 +1,5 @@
 /** `baton host list|remove|rotate-authority`: the commands that act on the whole cluster (docs/operate/hosts.md). */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { ApiClient, type AuthorityState, type Host, type HostProgress } from '../../api/client/client.ts';
 import { DEFAULT_PORTS } from '../../config/jail-network.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';

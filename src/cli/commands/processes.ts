@@ -1,5 +1,5 @@
 /** Waits for a function's background processes after a command has replaced them, so that a crash loop is no success. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ApiClient, FunctionMessage, ProcessState } from '../../api/client/client.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';

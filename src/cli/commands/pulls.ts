@@ -1,5 +1,5 @@
 /** Prints a worker's progress with an image or a large artifact, while a deployment waits for it. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ApiClient } from '../../api/client/client.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { Context } from '../context.ts';

@@ -1,6 +1,6 @@
 /** `baton replica add` and `baton replica remove` repeat their call until the change is complete, also across failovers. */
 import { Option } from 'commander';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ApiClient, ReplicaChange } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';

@@ -1,7 +1,7 @@
 /** `baton run` starts a command in a new sandbox of a function. `baton runs` lists and stops such commands, and `baton restart` replaces all sandboxes. */
 import { constants } from 'node:os';
 import { Option } from 'commander';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ApiClient, Run, RunEnd } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { functionName, sandboxId } from '../../lib/ids.ts';

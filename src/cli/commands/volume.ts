@@ -9,7 +9,7 @@ import {
   removeVolume,
   type VolumeSite,
 } from '../../hosting/volumes.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { allowedField } from '../../config/volumes.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isLabel } from '../../lib/ids.ts';

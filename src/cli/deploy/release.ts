@@ -3,7 +3,7 @@
  * command, such as a migration, the cluster runs that first, and its output is printed here. After the
  * registration, the command waits until the function's background processes run.
  */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import {
   DISCARDED,
   type ApiClient,

@@ -1,5 +1,5 @@
 /** The loop of the commands that print until Ctrl-C. It continues through elections and restarts of replicas. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { isTransient } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { Context } from '../context.ts';

@@ -8,7 +8,7 @@ import type { PutRequest } from '../../api/server/backend.ts';
 import type { ReleaseStart, StartedRun } from '../../api/server/runs-backend.ts';
 import type { TrialPlan } from '../../core/leader/nodes.ts';
 import type { TaskPlan } from '../../core/leader/tasks/tasks.ts';
-import { canonical } from '../../core/metadata/canonical.ts';
+import { canonical } from '../../core/model/canonical.ts';
 import type { OpenRelease, RequestId } from '../../core/model/metadata.ts';
 import type { TaskEnd } from '../../core/model/task.ts';
 import type { ApiToken } from '../../core/model/token.ts';

@@ -7,7 +7,7 @@ import { unknownFunction } from '../../api/errors.ts';
 import type { RunRequest, RunsBackend, StartedRun } from '../../api/server/runs-backend.ts';
 import type { TaskPlan } from '../../core/leader/tasks/tasks.ts';
 import type { RunRow } from '../../core/leader/types.ts';
-import { canonical } from '../../core/metadata/canonical.ts';
+import { canonical } from '../../core/model/canonical.ts';
 import { type FunctionSpec, mainRevision } from '../../core/model/function.ts';
 import { stampOf, withSecretsStamp } from '../../core/model/secret.ts';
 import { SHELL, type TaskReply, type TaskRequest } from '../../core/model/task.ts';

@@ -11,7 +11,7 @@ import type {
   UpkeepChange,
 } from '../../api/server/upkeep-backend.ts';
 import { STEP_MS, type Observation } from '../../core/alerts/tracker.ts';
-import { canonical } from '../../core/metadata/canonical.ts';
+import { canonical } from '../../core/model/canonical.ts';
 import { EMPTY_LEDGER, type Alert, type Ledger, type Receiver } from '../../core/model/upkeep.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { pick } from '../../lib/objects.ts';

@@ -6,7 +6,7 @@
  * A revoked key, or a change of a function's settings or tags, may shut callers out. Such a change is
  * reported only once it is in the table file, so that a restart without a leader cannot undo it.
  */
-import { canonical } from '../metadata/canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import type { RoutedFunction } from '../model/function.ts';
 import type { SpecReplica, SpecUpdate } from './spec-replica.ts';
 

@@ -2,13 +2,15 @@
  * The policies of load balancing, which choose the endpoint for the next request. A function selects one by
  * its name in `BALANCING`, and revision-dispatch.ts calls it. A slot is room for one request at an endpoint.
  *
- * To add a policy, add an entry there. An older replica cannot decode the new name, so list it with a new capability under `laterValues` of
- * its key in ../model/revision-keys.ts. The golden test does not detect an omission, because names are strings on the wire. An older data
- * plane rejects the name too, so wire/spec-codec.ts must send data planes a known name and a new field. Then describe
- * it in the key's schema, and run `npm run docs`.
+ * To add a policy, add an entry there, and its name to `LOAD_BALANCING` in ../model/function.ts. An older
+ * replica cannot decode the new name, so list it with a new capability under `laterValues` of its key in
+ * ../model/revision-keys.ts. The golden test does not detect an omission, because names are strings on the
+ * wire. An older data plane rejects the name too, so wire/spec-codec.ts must send data planes a known name
+ * and a new field. Then describe it in the key's schema, and run `npm run docs`.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Prng } from '../../lib/prng.ts';
+import type { LoadBalancing } from '../model/function.ts';
 import type { EndpointState } from './endpoint.ts';
 
 export interface Candidates {
@@ -24,7 +26,7 @@ export interface Candidates {
 }
 
 /** The policies by the name that a specification uses. To add a policy, add an entry. */
-export const BALANCING = {
+export const BALANCING: Readonly<Record<LoadBalancing, (candidates: Candidates) => EndpointState>> = {
   /** Takes the less loaded of two random endpoints. */
   'two-choices'({ free, random, nearer }: Candidates): EndpointState {
     const i = random.below(free.length);
@@ -69,7 +71,7 @@ export const BALANCING = {
   cookie({ free, random }: Candidates): EndpointState {
     return at(free, random.below(free.length));
   },
-} as const;
+};
 
 /**
  * Whether `one` is preferred, usually because it has fewer requests. At equal load, an untried endpoint goes

@@ -9,7 +9,7 @@ import { limits } from '../../lib/limits.ts';
 import type { AuditRecord } from '../model/audit.ts';
 import { mainRevision } from '../model/function.ts';
 import type { AddAudit, BackupEntry } from '../model/metadata.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type Mutation, type ReplicatedTable } from './table.ts';
 
 interface Snapshot {

@@ -5,7 +5,7 @@
  */
 import { hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
 import type { BackupEntry, CallStoreNote, NoteCallStore } from '../model/metadata.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import type { Executed, ReplicatedTable } from './table.ts';
 
 interface Snapshot {

@@ -33,7 +33,7 @@ import {
 import type { PutFunction, RouteFunction } from '../model/metadata.ts';
 import { stillFinished } from '../model/procfile.ts';
 import { settingsAfter, withoutPublicRevisions } from '../model/settings.ts';
-import { canonical, canonicalSpec } from './canonical.ts';
+import { canonical, canonicalSpec } from '../model/canonical.ts';
 import { inheritSettled } from './settled-routes.ts';
 import { withLineage } from './trigger-lineage.ts';
 

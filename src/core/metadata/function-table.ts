@@ -28,7 +28,7 @@ import { ArtifactIndex } from './artifact-index.ts';
 import { withoutDefaults, withoutPublicRevisions, type FunctionSettings } from '../model/settings.ts';
 import { withFinished } from '../model/procfile.ts';
 import type { PrefixRule } from '../model/token.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { deploy, reroute } from './changes.ts';
 import type { QuotaTable } from './quota-table.ts';
 import { backupEntries, withRestored } from './restore.ts';

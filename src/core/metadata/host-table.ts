@@ -8,7 +8,7 @@ import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../l
 import { limits } from '../../lib/limits.ts';
 import type { Host, HostsCluster, JoinToken, RemovedHost } from '../model/host.ts';
 import type { BackupEntry, EditHosts } from '../model/metadata.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import type { Executed, ReplicatedTable } from './table.ts';
 
 interface Header {

@@ -5,10 +5,10 @@
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import { CertificateIndex } from '../https/certificate-index.ts';
+import { CertificateIndex } from '../model/certificate-index.ts';
 import type { AcmeAccount, Backoff, Certificate, HostOrder, HttpsEdit } from '../model/https.ts';
 import type { BackupEntry, EditHttps } from '../model/metadata.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 
 interface Snapshot {

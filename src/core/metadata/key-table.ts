@@ -13,7 +13,7 @@ import { limits } from '../../lib/limits.ts';
 import { KeyIndex } from '../access/key-index.ts';
 import type { CallerKey } from '../model/access.ts';
 import type { BackupEntry, CreateKey, RevokeKey } from '../model/metadata.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import type { FunctionTable } from './function-table.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 

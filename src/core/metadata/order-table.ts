@@ -30,7 +30,7 @@ import type {
 } from '../model/metadata.ts';
 import type { LatestChoice, Order, ValueName } from '../model/order.ts';
 import { reaches } from '../model/token.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { changedValues, choosesAll, chosenValues, valuesToChange } from './order-values.ts';
 import type { Executed, Mutation, ReplicatedTable } from './table.ts';
 

@@ -8,7 +8,7 @@ import type { FunctionRecord } from '../model/function.ts';
 import type { FunctionCommand } from '../model/metadata.ts';
 import { VALUE_NAMES, type Order, type ValueName } from '../model/order.ts';
 import { asDeployed, SETTING_NAMES, settingsWithEffect, type SettingName } from '../model/settings.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { deploy, reroute } from './changes.ts';
 
 /** A function's record, or undefined if it does not exist. */

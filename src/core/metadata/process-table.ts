@@ -6,7 +6,7 @@
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import type { BackupEntry, KnownProcess, PutProcesses } from '../model/metadata.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import type { Executed, ReplicatedTable } from './table.ts';
 
 interface Snapshot {

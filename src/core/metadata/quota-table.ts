@@ -17,7 +17,7 @@ import {
   type Reserved,
 } from '../model/quota.ts';
 import { prefixRuleAt, type PrefixRule } from '../model/token.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 
 type Command = PutQuota | DeleteQuota;

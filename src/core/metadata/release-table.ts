@@ -7,7 +7,7 @@
 import type { FunctionName } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
 import type { BackupEntry, ClaimTask, EndRelease, OpenRelease } from '../model/metadata.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import type { Executed, ReplicatedTable } from './table.ts';
 
 type Command = ClaimTask | EndRelease;

@@ -16,7 +16,7 @@ import {
   type DataKey,
   type FunctionSecrets,
 } from '../model/secret.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type MetadataLimits, type ReplicatedTable } from './table.ts';
 
 interface Snapshot {

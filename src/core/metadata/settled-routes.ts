@@ -26,7 +26,7 @@ import {
   type RoutesOutcome,
   type SettledRoutes,
 } from '../model/function.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 
 /**
  * - `deployment`: the change adds a revision, or is the next step of a canary.

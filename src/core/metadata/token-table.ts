@@ -7,7 +7,7 @@ import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../l
 import { limits } from '../../lib/limits.ts';
 import type { BackupEntry, CreateToken, RevokeToken } from '../model/metadata.ts';
 import type { ApiToken } from '../model/token.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 
 type Command = CreateToken | RevokeToken;

@@ -5,7 +5,7 @@
  */
 import { percentOf, type FunctionRecord, type Revision } from '../model/function.ts';
 import { identityOf, isSchedule, positionOf, type Trigger } from '../model/trigger.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 
 /**
  * Returns a text for the purpose of a trigger. Code that handles the calls of one trigger also handles those

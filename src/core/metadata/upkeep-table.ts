@@ -15,7 +15,7 @@ import {
   type Receiver,
   type UpkeepEdit,
 } from '../model/upkeep.ts';
-import { canonical } from './canonical.ts';
+import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 
 interface Snapshot {

@@ -24,9 +24,8 @@
  * 8. Run `npm run docs`, add a line to CHANGELOG.md, and describe its use on the feature's page. A special written form also needs a line
  *    in test/unit/docs/project-schema.ts.
  */
-import { PLACEMENT } from '../placement/placement.ts';
 import { versionOfFeatures, type CapabilityName, type Feature } from './capabilities.ts';
-import { EGRESS, type FunctionSpec, type SandboxSpec } from './function.ts';
+import { EGRESS, type FunctionSpec, type PlacementStrategy, type SandboxSpec } from './function.ts';
 
 interface Key<Value> {
   /** Whether every revision has the key. All other keys are optional in the codecs. */
@@ -73,9 +72,17 @@ export type SpecPart = keyof FunctionSpec;
 
 const REQUIRED = { isRequired: true } as const;
 
-const PLACEMENT_CAPABILITIES = Object.fromEntries(
-  Object.entries(PLACEMENT).map(([name, { since }]) => [name, since]),
-);
+/**
+ * The capability of each placement policy, or undefined if every supported release has the policy. Replicas
+ * without it could not decode the name, so they cause a refusal of the deployment.
+ */
+const PLACEMENT_CAPABILITIES: Readonly<Record<PlacementStrategy, CapabilityName | undefined>> = {
+  'least-allocated': undefined,
+  'bin-packing': undefined,
+  random: undefined,
+  'round-robin': undefined,
+  'artifact-locality': undefined,
+};
 
 const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
   sandbox: {

@@ -15,7 +15,7 @@
  *
  * Then `npm run docs` rewrites the reference pages, baton.schema.json and the dashboard's list of effects.
  */
-import { canonical } from '../metadata/canonical.ts';
+import { canonical } from './canonical.ts';
 import type { AccessSettings } from './access.ts';
 import type { AsyncSettings } from './call.ts';
 import { versionOfFeatures, type CapabilityName, type Feature } from './capabilities.ts';

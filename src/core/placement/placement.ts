@@ -17,7 +17,7 @@
  * rounded to whole numbers as there, because 50 mCPU on a machine of 64 cores would not move them.
  */
 import type { Prng } from '../../lib/prng.ts';
-import type { CapabilityName } from '../model/capabilities.ts';
+import type { PlacementStrategy } from '../model/function.ts';
 import type { ResourceSpec } from '../model/resources.ts';
 import { fits, type Candidate, type FitRequest } from './filter.ts';
 import type { Spread } from './spread.ts';
@@ -97,15 +97,7 @@ export interface Choice<T extends Candidate> {
   readonly holding: Cursor;
 }
 
-export type PlacementStrategy =
-  'least-allocated' | 'bin-packing' | 'random' | 'round-robin' | 'artifact-locality';
-
 interface Strategy {
-  /**
-   * The capability of a policy that the last release lacks. Its replicas could not decode the name, so they
-   * cause a refusal of the deployment.
-   */
-  readonly since?: CapabilityName;
   /** A description of the worker that it chooses, as Markdown for docs/reference/function-keys.md. */
   readonly description: string;
   /** Returns a worker that fits, or undefined if none does. */
@@ -113,15 +105,16 @@ interface Strategy {
 }
 
 /**
- * The placement policies, by the name that a function's key `placement` gives. The schemas, the codec, the version check, the reference
- * pages and the property test follow from this table.
+ * The placement policies, by the name that a function's key `placement` gives. The reference pages and the
+ * property test follow from this table.
  *
  * To add a policy, edit these files. The compiler or a test fails until each step is done.
  *
- *   1. This file: add its name to `PlacementStrategy`, and a row with a new capability (model/capabilities.ts).
- *      Most policies pass a score to `search`, as `bin-packing` does.
- *   2. test/unit/placement/placement.test.ts: add the workers that it chooses to `CHOSEN`.
- *   3. CHANGELOG.md: name it in the section of the next release.
+ *   1. model/function.ts: add its name to `PLACEMENT_STRATEGIES`, which the schemas and the codec use.
+ *   2. model/revision-keys.ts: give it a new capability (model/capabilities.ts) in `PLACEMENT_CAPABILITIES`.
+ *   3. This file: add a row. Most policies pass a score to `search`, as `bin-packing` does.
+ *   4. test/unit/placement/placement.test.ts: add the workers that it chooses to `CHOSEN`.
+ *   5. CHANGELOG.md: name it in the section of the next release.
  *
  * Then `npm run docs` rewrites the reference pages and baton.schema.json.
  */

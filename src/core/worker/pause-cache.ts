@@ -16,7 +16,7 @@
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { canonicalSpec } from '../metadata/canonical.ts';
+import { canonicalSpec } from '../model/canonical.ts';
 import type { CreateSandbox } from '../model/command.ts';
 import type { MemoryRoom } from '../model/memory-room.ts';
 import { unmeasuredMiB } from '../model/memory.ts';

@@ -10,7 +10,7 @@
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { unlink } from 'node:fs/promises';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { SyncHostReply, SyncHostRequest } from '../../api/client/client.ts';
 import { BatonError, explain, isBatonError, isTransient } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';

@@ -1,6 +1,6 @@
 /** Puts a configuration into effect: the files, then NATS, then the other processes. Each step can be repeated. */
 import { isDeepStrictEqual } from 'node:util';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import { isReady } from './health.ts';
 import { reloadNats } from './nats-reload.ts';

@@ -1,5 +1,5 @@
 /** A host's calls to its cluster. They carry the host secret, and show no certificate, so they also work after the host's have expired. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import {
   ApiClient,
   type HostCertificates,

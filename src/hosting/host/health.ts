@@ -1,5 +1,5 @@
 /** Waits until a host's processes serve, and explains why they do not. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { DataPlaneFile } from '../../config/data-plane.ts';
 import { readDocument } from '../../config/parse.ts';
 import { BatonError } from '../../lib/errors.ts';

@@ -1,5 +1,5 @@
 /** `baton host join`: adds this host to a cluster. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { fetchAuthority } from '../../api/client/authority.ts';
 import type { JoinHostReply, JoinHostRequest } from '../../api/client/client.ts';
 import { parseJoinToken } from '../../api/client/credentials.ts';

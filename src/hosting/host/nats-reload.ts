@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import { inProc, type StartedProcess } from '../../os/process-identity.ts';

@@ -4,7 +4,7 @@
  *   HV1  it is refused while a majority of the replicas responds, or one that has applied more entries;
  *   HV2  once the replica is the only member, the leader frees the queue from the lost servers, and a repeated command only continues the removals.
  */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { ApiClient, Host, Replica } from '../../api/client/client.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';

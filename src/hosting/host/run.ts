@@ -1,7 +1,7 @@
 /** Starts a host that is set up, and waits until it serves. Without systemd it then stays in the foreground. */
 import { once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import { collectAllGarbage } from '../../os/garbage.ts';

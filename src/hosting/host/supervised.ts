@@ -3,7 +3,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import type { StartedProcess } from '../../os/process-identity.ts';

@@ -1,6 +1,6 @@
 /** Starts and stops processes of a local cluster, and waits until they serve. */
 import { dirname, join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { LocalCluster } from '../../config/cluster.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { holdsWithin, Obstacle } from '../../lib/waiting.ts';

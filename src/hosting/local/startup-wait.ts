@@ -4,7 +4,7 @@
  * It lasts up to five minutes. It fails earlier if no further process has become ready for 30 s, without the time in which one computes, or
  * waits for a processor or the disk.
  */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { BatonError } from '../../lib/errors.ts';
 import { Obstacle, until, type Attempt, type Polling } from '../../lib/waiting.ts';
 import { watchActivity } from '../../os/process-activity.ts';

@@ -1,6 +1,6 @@
 /** Watches the processes of a local cluster: waits for their end, or restarts them. */
 import { join, resolve } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { CLUSTER_FILE, type LocalCluster } from '../../config/cluster.ts';
 import { until } from '../../lib/waiting.ts';
 import { PolledFiles } from '../../os/polled-files.ts';

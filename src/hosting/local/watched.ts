@@ -1,5 +1,5 @@
 /** The processes of a local cluster, for its supervisor's watchdog. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { ApiClient } from '../../api/client/client.ts';
 import { urlOf, type LocalCluster } from '../../config/cluster.ts';
 import { joinHostPort } from '../../lib/host-port.ts';

@@ -14,7 +14,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NatsConnection, TlsOptions } from 'nats';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
 import type { Group, MetaGroup } from '../../lib/jetstream-group.ts';

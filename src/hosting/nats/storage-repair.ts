@@ -5,7 +5,7 @@
  *   NS2  if the fault returns, the pause between restarts doubles.
  */
 import type { NatsConnection } from 'nats';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import {
   ABSENT_SEQ,
   HEALTH_SUBJECT,

@@ -1,5 +1,5 @@
 /** Kills processes that hang. Their supervisor then starts them again, as after a crash. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { HangJudge, OBSERVE_EVERY_MS, type Observation } from '../../lib/hang-judge.ts';
 import { sleep } from '../../lib/waiting.ts';
 import { watchActivity, type IdleLoop } from '../../os/process-activity.ts';

@@ -2,7 +2,7 @@
  * Reports the progress of one artifact to all starts that wait for it. Each report extends the deadline of a trial.
  * While no start waits, it slows the work down instead, and through the connection also the replica's.
  */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { WantedArtifact, WantedCode } from '../../ports/unpacked-artifacts.ts';
 

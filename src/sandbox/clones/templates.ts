@@ -1,6 +1,6 @@
 /** A worker's templates by revision, and the reasons why other revisions are booted instead. The worker's core decides when a template ends. */
 import { createHash } from 'node:crypto';
-import { canonicalSpec } from '../../core/metadata/canonical.ts';
+import { canonicalSpec } from '../../core/model/canonical.ts';
 import { explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';

@@ -9,7 +9,7 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { DEFAULT_CPU_MILLIS } from '../../core/model/resources.ts';
 import { CpuWeights, type Weight } from '../../core/worker/cpu-weights.ts';
 import { limits } from '../../lib/limits.ts';

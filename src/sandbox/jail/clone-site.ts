@@ -2,7 +2,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { rmdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { holdsWithin } from '../../lib/waiting.ts';

@@ -5,7 +5,7 @@
 import { createSocket, type RemoteInfo } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer, isIPv6, type AddressInfo, type Socket } from 'node:net';
-import { backgroundClock } from '../../adapters/system/clock.ts';
+import { backgroundClock } from '../../os/clock.ts';
 import { limits } from '../../lib/limits.ts';
 import { within } from '../../lib/waiting.ts';
 import { reset } from '../../proxy/common/reset.ts';

@@ -10,7 +10,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { systemRandom } from '../../adapters/system/random.ts';
 import { explain } from '../../lib/errors.ts';
 import { opensAnyPort } from '../../lib/host-ports.ts';

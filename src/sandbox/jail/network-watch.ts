@@ -1,5 +1,5 @@
 /** Follows the host's other firewalls while a worker runs: Docker may start later, and the operator may add the missing rules. */
-import { backgroundClock, systemClock } from '../../adapters/system/clock.ts';
+import { backgroundClock, systemClock } from '../../os/clock.ts';
 import { explain, type BatonError } from '../../lib/errors.ts';
 import type { Logger } from '../../ports/system.ts';
 import { droppingRules } from './host-firewalls.ts';

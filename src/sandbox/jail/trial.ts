@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { explain } from '../../lib/errors.ts';
 import { NO_HOST_PORTS } from '../../lib/host-ports.ts';
 import { limits } from '../../lib/limits.ts';

@@ -1,5 +1,5 @@
 /** Freezes a sandbox once it is idle, and checks it after it was thawed. */
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { until, type Attempt } from '../../lib/waiting.ts';

@@ -2,7 +2,7 @@
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import type { TerminalSize } from '../../core/model/task.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { RequestHead } from '../../proxy/server/h1-request-head.ts';
-import { systemClock } from '../../adapters/system/clock.ts';
+import { systemClock } from '../../os/clock.ts';
 import { RequestReader } from './request-reader.ts';
 
 const BUSY = /[?&]busyMs=(\d{1,7})(?:&|$)/;

@@ -11,7 +11,7 @@ import {
 import type { PublicPort } from '../../../src/lib/host-ports.ts';
 import type { SandboxId } from '../../../src/lib/ids.ts';
 import { PortCursor } from '../../../src/sandbox/process/ports.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { prng } from '../../../src/lib/prng.ts';
 import { ask, HOST, INTERNET, isAllowed, LINK_LOCAL, Machine, NEIGHBOUR, PRIVATE, shell } from './machine.ts';
 

@@ -6,7 +6,7 @@
 import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { canonical } from '../../../src/core/metadata/canonical.ts';
+import { canonical } from '../../../src/core/model/canonical.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { RememberedRequest } from '../../../src/core/metadata/request-table.ts';
 import type { FunctionRecordOfFormat1 } from '../../../src/core/model/format-1.ts';

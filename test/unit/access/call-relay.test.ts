@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { connect, createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { CallRelay } from '../../../src/sandbox/process/call-relay.ts';
 import { readVoucher, VoucherSigner } from '../../../src/wire/voucher.ts';

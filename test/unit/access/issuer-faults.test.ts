@@ -1,7 +1,7 @@
 /** A JWT issuer that cannot be reached is a fault of the data plane's condition. */
 import { expect, it } from 'vitest';
 import { joseJwt } from '../../../src/adapters/jwt/jose-jwt.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { IssuerUsers } from '../../../src/core/access/issuer-users.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import { KeySets } from '../../../src/data-plane/access/key-sets.ts';

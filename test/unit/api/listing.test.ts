@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
 import { ApiService } from '../../../src/api/server/service.ts';
 import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';

@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
 import { MemoryCallStore } from '../../../src/adapters/memory-call-store/memory-call-store.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { callStoreContract, CONTRACT_MAX_BYTES } from './contract.ts';
 
 describe('the in-memory call store', () => {

@@ -1,5 +1,5 @@
 /** The metrics that each kind of process exports, rendered by the production code from figures that give every series a sample. */
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { clusterExpirySeries } from '../../../src/api/resources/certificate-views.ts';
 import { backupSeries, problemSeries } from '../../../src/api/server/metrics.ts';
 import { faultSeries, functionSeries } from '../../../src/control-plane/monitoring/function-series.ts';

@@ -127,4 +127,18 @@ describe('the layer check', () => {
     });
     expect(out).toContain('error no-cycles');
   });
+
+  test.each([
+    ['src', 'config', 'dev'],
+    ['src/core', 'model', 'placement'],
+    ['src/core', 'model', 'unlisted'],
+  ])('refuses a cycle between folders of %s, %s and %s, whose files have none', (parent, lower, upper) => {
+    const out = plant({
+      [`${parent}/${lower}/a/x.ts`]: `export { y } from '../../${upper}/b/y.ts';\n`,
+      [`${parent}/${upper}/b/y.ts`]: 'export const y: number = 1;\n',
+      [`${parent}/${upper}/c/x.ts`]: `export { y } from '../../${lower}/d/y.ts';\n`,
+      [`${parent}/${lower}/d/y.ts`]: 'export const y: number = 1;\n',
+    });
+    expect(out).toContain(`error no-folder-cycles: ${parent}/${lower}/a/x.ts`);
+  });
 });

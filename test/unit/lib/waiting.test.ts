@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { BatonError, isTransient } from '../../../src/lib/errors.ts';
 import { holdsWithin, Obstacle, sleep, until, within, type Attempt } from '../../../src/lib/waiting.ts';
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { keepRunning, type Exited, type RestartPolicy } from '../../../src/hosting/restarts.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 
 beforeEach(() => {
   vi.useFakeTimers({ now: 0 });

@@ -4,7 +4,7 @@
  * whether two replicas have the same state.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { canonical } from '../../../src/core/metadata/canonical.ts';
+import { canonical } from '../../../src/core/model/canonical.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { RequestTable } from '../../../src/core/metadata/request-table.ts';
 import type { MetadataOutcome } from '../../../src/core/model/metadata.ts';

@@ -1,6 +1,6 @@
 /** Counts of requests in a data plane and in the leader. */
 import { describe, expect, it } from 'vitest';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { functionSeries } from '../../../src/control-plane/monitoring/function-series.ts';
 import { RequestHistory } from '../../../src/core/metrics/request-history.ts';
 import { RequestMeter } from '../../../src/core/metrics/request-meter.ts';

@@ -1,6 +1,6 @@
 /** The revisions for which a data plane exports series, and when. */
 import { expect, it } from 'vitest';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { RequestMeter } from '../../../src/core/metrics/request-meter.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import { FunctionSeries, type SeriesSources } from '../../../src/data-plane/monitoring/function-series.ts';

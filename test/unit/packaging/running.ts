@@ -9,7 +9,7 @@ import { build } from 'esbuild';
 import { onTestFinished } from 'vitest';
 import { packageRoot } from '../../../src/hosting/package-root.ts';
 import { freePorts } from '../../../src/hosting/ports.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { until } from '../../../src/lib/waiting.ts';
 import type { PackagedFunction } from '../../../src/packaging/package-function.ts';
 import { CHANNEL, encodeMessage, NO_WARM_UP } from '../../../src/runtime/protocol.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { PlacementStrategy } from '../../../src/core/model/function.ts';
 import { PLACEMENT_STRATEGIES } from '../../../src/core/model/function.ts';
 import { explainNoRoom, type Candidate } from '../../../src/core/placement/filter.ts';
 import {
@@ -7,7 +8,6 @@ import {
   mostAllocated,
   Placer,
   SCORED,
-  type PlacementStrategy,
 } from '../../../src/core/placement/placement.ts';
 import { prng } from '../../../src/lib/prng.ts';
 import { fleet, request, take, worker, type Worker } from './fixtures.ts';

@@ -2,7 +2,7 @@
 import { SocketFront, type FrontOptions } from '../../../src/proxy/server/front.ts';
 import { SocketUpstream, type UpstreamOptions } from '../../../src/proxy/client/upstream.ts';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { ZlibDeflater } from '../../../src/adapters/system/deflater.ts';
 import { systemRandom } from '../../../src/adapters/system/random.ts';
 import type { SandboxAddress } from '../../../src/core/model/sandbox.ts';

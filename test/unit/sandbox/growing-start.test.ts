@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import { watchGrowth } from '../../../src/sandbox/process/growing-start.ts';
 
 function watched(usedMiB: number, canFreeze = true) {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
-const clock = new URL('../../../src/adapters/system/clock.ts', import.meta.url).href;
+const clock = new URL('../../../src/os/clock.ts', import.meta.url).href;
 
 /** A double of this size, and the two clocks' halves of a reading, leave so much open. */
 const ROUNDING_MS = 0.1;

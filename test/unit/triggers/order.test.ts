@@ -11,7 +11,7 @@ import {
 import { asyncPolicy } from '../../../src/core/model/call.ts';
 import { dataPlaneId, functionName } from '../../../src/lib/ids.ts';
 import type { SourceMessage } from '../../../src/ports/message-sources.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 
 let held: PendingMessages;
 /** The messages that the source has delivered to any reader, and that are not acknowledged. */

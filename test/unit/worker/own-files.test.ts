@@ -8,7 +8,7 @@ import { processExit } from '../../../src/core/model/exit.ts';
 import { ArtifactCache } from '../../../src/sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { systemClock } from '../../../src/os/clock.ts';
 import type { Task } from '../../../src/core/model/task.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { clusterId, replicaId, sandboxId, workerId } from '../../../src/lib/ids.ts';

@@ -4,7 +4,7 @@ import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
-import { systemClock } from '../../../adapters/system/clock.ts';
+import { systemClock } from '../../../os/clock.ts';
 import { loadLocalCluster, type LocalCluster } from '../../../config/cluster.ts';
 import { WORKER_RELOADED } from '../../../config/worker.ts';
 import { holdsWithin } from '../../../lib/waiting.ts';

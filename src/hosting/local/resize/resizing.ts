@@ -1,5 +1,5 @@
 /** The context of one resize, and its waits for the cluster. */
-import { systemClock } from '../../../adapters/system/clock.ts';
+import { systemClock } from '../../../os/clock.ts';
 import { ApiClient } from '../../../api/client/client.ts';
 import { loadLocalCluster } from '../../../config/cluster.ts';
 import { BatonError, isTransient } from '../../../lib/errors.ts';

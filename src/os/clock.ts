@@ -1,5 +1,5 @@
 /** Real time. */
-import type { Clock, Timer } from '../../ports/system.ts';
+import type { Clock, Timer } from '../ports/system.ts';
 
 /**
  * Both clocks read the machine's monotonic time; one begins with this process, the other with the machine. So times of two processes on one

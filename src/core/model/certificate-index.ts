@@ -2,8 +2,8 @@
  * An index of the certificates for callers, by the names that they cover. Replicas and data planes both use
  * it, so they choose the same certificate for a host.
  */
-import { wildcardOf } from '../model/host-route.ts';
-import type { Selectable } from '../model/https.ts';
+import { wildcardOf } from './host-route.ts';
+import type { Selectable } from './https.ts';
 
 export class CertificateIndex<One extends Selectable> {
   readonly #byFingerprint = new Map<string, One>();
